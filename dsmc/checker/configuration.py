@@ -77,26 +77,28 @@ class Configuration(Frozen):
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
-        found: dict[str, list[str]] = {}
+        by_instance: dict[str, list[str]] = {}
         for instance, text in self.assumptions:
-            found.setdefault(instance, []).append(text)
-        return found
+            by_instance.setdefault(instance, []).append(text)
+        return by_instance
 
     def describe(self) -> dict[str, str]:
         """Return a line of text for each part that applies to the spec."""
-        alike: dict[str, list[str]] = {}  # such as the tables of one database
-        for instance, texts in self.group_assumptions().items():
-            relevant = (self._omit_uncalled(instance, text) for text in texts)
-            alike.setdefault("; ".join(relevant), []).append(instance)
-        constants = (pair for pair in self.constants if pair[0] not in self.defaults)
-        parts = {
-            "constants": ", ".join(f"{name} = {value}" for name, value in constants),
-            "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
-            "nodes": self.partitioned_nodes.describe() if self.partitioned_nodes else "",
-            UNPARTITIONED: ", ".join(self.unpartitioned),
-            **{f"{', '.join(of)} assume{'s' * (len(of) == 1)}": text for text, of in alike.items()},
-            **{one.property: one.nodes.describe() for one in self.majorities},
-            **dict(line for one in self.inferences for line in _describe_inference(one)),
+        constants = [
+            f"{name} = {value}" for name, value in self.constants if name not in self.defaults
+        ]
+        parts = {"constants": ", ".join(constants)}
+        if self.faults or self.has_roles:
+            parts["faults"] = "; ".join(self.faults) or "none"
+        if self.partitioned_nodes:
+            parts["nodes"] = self.partitioned_nodes.describe()
+        parts[UNPARTITIONED] = ", ".join(self.unpartitioned)
+        parts.update(self._describe_assumptions())
+        for majority in self.majorities:
+            parts[majority.property] = majority.nodes.describe()
+        for inference in self.inferences:
+            parts.update(_describe_inference(inference))
+        parts |= {
             "disk": "; ".join(self.disk),
             "punctual": self._describe_punctual(),
             "network": self._summarise_network(),
@@ -104,6 +106,16 @@ class Configuration(Frozen):
             "fairness": "" if self.fair else "none",
         }
         return {name: text for name, text in parts.items() if text}
+
+    def _describe_assumptions(self) -> Iterator[tuple[str, str]]:
+        """Yield a heading and a text for each group of instances that assume the same."""
+        groups: dict[str, list[str]] = {}  # such as the tables of one database
+        for instance, texts in self.group_assumptions().items():
+            relevant = (self._omit_uncalled(instance, text) for text in texts)
+            groups.setdefault("; ".join(relevant), []).append(instance)
+        for text, instances in groups.items():
+            verb = "assumes" if len(instances) == 1 else "assume"
+            yield f"{', '.join(instances)} {verb}", text
 
     def _omit_uncalled(self, instance: str, assumption: str) -> str:
         """Drop each further clause that ends with the name of a procedure which nothing calls."""
@@ -148,21 +160,23 @@ class Configuration(Frozen):
 def evaluate_configuration(job: Job) -> Configuration:
     """Return the configuration with the values of its constants, which may take long to compute."""
     checked = check_spec(job.files, job.instance)
-    found = read_configuration(job, evaluate_constants(job))
-    majorities = tuple(_list_majorities(checked.program)) if checked.program else ()
-    threads = list_punctual_threads(checked.program) if checked.program else ()
-    punctual = tuple((thread.role.name, thread.name) for thread in threads)
-    if checked.program:
-        inferences = list_inferences(checked.program, checked.program.promises)
-        disk = tuple(describe_disk_assumptions(checked.program))
-        unpartitioned = list_unpartitioned(checked.program)
-        found = replace(found, inferences=inferences, disk=disk, unpartitioned=unpartitioned)
-        if any(SERVERS in fault.flags for fault in checked.program.faults):
-            nodes = find_cap_topology(checked.program).name_nodes()
-            found = replace(found, partitioned_nodes=nodes)
+    configuration = read_configuration(job, evaluate_constants(job))
+    if program := checked.program:
+        threads = list_punctual_threads(program)
+        configuration = replace(
+            configuration,
+            majorities=tuple(_list_majorities(program)),
+            punctual=tuple((thread.role.name, thread.name) for thread in threads),
+            inferences=list_inferences(program, program.promises),
+            disk=tuple(describe_disk_assumptions(program)),
+            unpartitioned=list_unpartitioned(program),
+        )
+        if any(SERVERS in fault.flags for fault in program.faults):
+            nodes = find_cap_topology(program).name_nodes()
+            configuration = replace(configuration, partitioned_nodes=nodes)
     if checked.assumptions:
-        found = replace(found, uncalled=_list_uncalled(job))
-    return replace(found, assumptions=checked.assumptions, majorities=majorities, punctual=punctual)
+        configuration = replace(configuration, uncalled=_list_uncalled(job))
+    return replace(configuration, assumptions=checked.assumptions)
 
 
 def _list_uncalled(job: Job) -> frozenset[str]:
@@ -184,8 +198,8 @@ def evaluate_constants(job: Job) -> dict[str, str]:
 
 def _list_unset(job: Job) -> dict[str, str]:
     """Return `none` for each thread count whose default, if it were set, would change the model."""
-    counts = (one for one in list_items(job.files, job.instance) if isinstance(one, ThreadCount))
-    return {one.name.text: "none" for one in counts if one.is_ignored}
+    counts = (item for item in list_items(job.files, job.instance) if isinstance(item, ThreadCount))
+    return {count.name.text: "none" for count in counts if count.is_ignored}
 
 
 def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
@@ -193,7 +207,7 @@ def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
     name = inference.history
 
     def cite(spans: tuple[Span, ...]) -> str:
-        return ", ".join(f"`{quote_span(one)}` ({one.source.name}:{one.line})" for one in spans)
+        return ", ".join(f"`{quote_span(span)}` ({span.source.name}:{span.line})" for span in spans)
 
     if inference.requests:
         advice = f"to state the requests yourself, record `{name}.request`"
@@ -227,16 +241,19 @@ def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Con
     definitions |= {name.text: value for name, value in instance.constants}
     constants = {name: quote(value) if value else "?" for name, value in definitions.items()}
     constants |= _list_unset(job)
+    constants.update(values or {})
+    defaults = (
+        name for name, value in definitions.items() if value and is_prelude(value.span.source)
+    )
+
     detectors = [item for item in (*items, instance.detector) if isinstance(item, ast.Detector)]
     return Configuration(
-        tuple({**constants, **(values or {})}.items()),
-        tuple(map(describe_clause, list_fault_clauses(job))),
-        "; ".join(_describe_network(job, items, {**constants, **(values or {})})),
-        detectors[-1].kind if detectors else "",
+        constants=tuple(constants.items()),
+        faults=tuple(map(describe_clause, list_fault_clauses(job))),
+        network="; ".join(_describe_network(job, items, constants)),
+        detector=detectors[-1].kind if detectors else "",
         has_roles=any(isinstance(item, ast.Role) for item in items),
-        defaults=frozenset(
-            name for name, value in definitions.items() if value and is_prelude(value.span.source)
-        ),
+        defaults=frozenset(defaults),
     )
 
 
@@ -250,15 +267,26 @@ def list_fault_clauses(job: Job) -> list[ast.FaultClause]:
 def write_overrides(
     job: Job, constants: Mapping[str, str], budgets: Mapping[int, int | None]
 ) -> Overrides:
-    """Return what the user has set, with other constants, and other budgets by position of fault line."""
-    given = {
-        n.text: quote(v) for n, v in job.instance.constants if n.span.source.name == COMMAND_LINE
+    """Return the `-D` and `--faults` settings of a job, with some constants and budgets changed.
+
+    The keys of `budgets` are positions of fault lines. A budget of 0 removes its line.
+    """
+    values = {
+        name.text: quote(value)
+        for name, value in job.instance.constants
+        if name.span.source.name == COMMAND_LINE
     }
-    block, faults = job.instance.faults, None
+    values.update(constants)
+
+    block = job.instance.faults
+    faults = None
     if budgets or (block and block.span.source.name == COMMAND_LINE):
-        kept = ((c, budgets.get(n)) for n, c in enumerate(list_fault_clauses(job)))
-        faults = "; ".join(describe_clause(clause, limit) for clause, limit in kept if limit != 0)
-    return Overrides(tuple(f"{n}={value}" for n, value in {**given, **constants}.items()), faults)
+        faults = "; ".join(
+            describe_clause(clause, budgets.get(position))
+            for position, clause in enumerate(list_fault_clauses(job))
+            if budgets.get(position) != 0
+        )
+    return Overrides(tuple(f"{name}={value}" for name, value in values.items()), faults)
 
 
 def format_flags(overrides: Overrides) -> str:
@@ -282,8 +310,10 @@ def describe_clause(
             changes[part.span] = f"{gap}at most {part.limit.value}"
         elif isinstance(part, ast.Word) and words and part.text in words:
             changes[part.span] = words[part.text]
-    parts = (part for part in (*clause.parts, clause.when) if part and part.span not in changes)
-    return quote(clause, changes | dict(name for part in parts for name in _list_qualified(part)))
+    unchanged = [part for part in (*clause.parts, clause.when) if part and part.span not in changes]
+    for part in unchanged:
+        changes.update(_list_qualified(part))
+    return quote(clause, changes)
 
 
 def _list_qualified(node: Node) -> Iterator[tuple[Span, str]]:
@@ -312,17 +342,28 @@ def _describe_network(
     )
     by_options: dict[str, list[str]] = {}
     for message in messages:
-        words, delay = [option.text for option in message.options], message.delay
-        if _is_unset(delay, constants):
-            message, delay = replace(message, delay=None), None
-        if (own := get_imported_network(message, job.instance.network)) and own != common:
-            kind, delay = resolve_network(message, own)
-            words += [] if kind in words else [kind]
-            if common.delay and not delay and kind != NetworkKind.SYNCHRONOUS.value:
-                words.append("without delay bound")
-        if options := " ".join([*words, _describe_delay(delay)] if delay else words):
+        if _is_unset(message.delay, constants):
+            message = replace(message, delay=None)
+        if options := _describe_options(job, message, common):
             by_options.setdefault(options, []).append(message.name.text)
-    yield from (f"{options} for {', '.join(names)}" for options, names in by_options.items())
+    for options, names in by_options.items():
+        yield f"{options} for {', '.join(names)}"
+
+
+def _describe_options(job: Job, message: ast.Message, common: ast.Network) -> str:
+    """Return the options of a message, with those that it has from the network of an imported file."""
+    words = [option.text for option in message.options]
+    delay = message.delay
+    imported = get_imported_network(message, job.instance.network)
+    if imported and imported != common:
+        kind, delay = resolve_network(message, imported)
+        if kind not in words:
+            words.append(kind)
+        if common.delay and not delay and kind != NetworkKind.SYNCHRONOUS.value:
+            words.append("without delay bound")
+    if delay:
+        words.append(_describe_delay(delay))
+    return " ".join(words)
 
 
 def _describe_delay(delay: ast.Delay) -> str:
@@ -345,13 +386,16 @@ def quote(node: Node, changes: Mapping[Span, str] | None = None) -> str:
 def quote_span(place: Span, changes: Mapping[Span, str] | None = None) -> str:
     """Like `quote`, for any part of a source."""
     source, position, end = place
+    replacements = _find_line_ends(place)
+    replacements.update(changes or {})
     text = ""
-    for span, new in sorted(
-        {**_find_line_ends(place), **(changes or {})}.items(), key=lambda change: change[0][1:]
-    ):
-        text, position = text + source.text[position : span.start] + new, span.end
-    rows = (text + source.text[position:end]).splitlines()
-    return " ".join(word for row in rows for word in row.partition("#")[0].split())
+    for span in sorted(replacements, key=lambda span: (span.start, span.end)):
+        text += source.text[position : span.start] + replacements[span]
+        position = span.end
+    text += source.text[position:end]
+
+    without_comments = (line.partition("#")[0] for line in text.splitlines())
+    return " ".join(word for line in without_comments for word in line.split())
 
 
 def _find_line_ends(span: Span) -> dict[Span, str]:

@@ -78,13 +78,16 @@ _RELEASES = (
 
 def accept_earlier_counts(job: Job, surprises: Sequence[Surprise], options: Options) -> Comparison:
     """Remove the surprises about counts that an earlier release gave. A limit makes them unknown."""
-    found = Comparison(tuple(surprises))
+    comparison = Comparison(tuple(surprises))
+    notes: list[str] = []
     later: Rewrite | None = None
     for release in _RELEASES:
-        if not found.interrupted:
-            step = _accept(job, found.surprises, options, release, later)
-            found, later = step._replace(notes=(*found.notes, *step.notes)), release.rewrite
-    return found
+        comparison = _accept(job, comparison.surprises, options, release, later)
+        notes += comparison.notes
+        if comparison.interrupted:
+            break
+        later = release.rewrite
+    return comparison._replace(notes=tuple(notes))
 
 
 def _accept(
@@ -94,29 +97,36 @@ def _accept(
     release: _Release,
     later: Rewrite | None,
 ) -> Comparison:
-    """Do that for one release. `later` gives the lowering with which the counts were last compared."""
+    """Remove the surprises about counts that one release gave.
+
+    `later` gives the lowering with which the counts were last compared.
+    """
     counts = set(map(describe_count, job.expectations))
-    miscounts = [one for one in surprises if one.expected in counts and not one.unknown]
+    miscounts = [
+        surprise for surprise in surprises if surprise.expected in counts and not surprise.unknown
+    ]
     if not miscounts:
         return Comparison(tuple(surprises))
     earlier: Sequence[Surprise] = miscounts
     with catch_stop() as caught, enforce_limits(options.limits), suppress(Mistakes):
         earlier = _compare_earlier(job, miscounts, options, release.rewrite, later)
     if caught.reason:
-        earlier = [replace(one, unknown=True) for one in miscounts]
-    unmet, notes = [], []
-    for one in surprises:
-        against = [other for other in earlier if _is_same_subject(one, other)]
-        if one not in miscounts or not all(other.unknown for other in against):
-            unmet.append(one)
-        elif against:
+        earlier = [replace(surprise, unknown=True) for surprise in miscounts]
+
+    unmet = []
+    notes = []
+    for surprise in surprises:
+        unmet_earlier = [other for other in earlier if _is_same_subject(surprise, other)]
+        if surprise not in miscounts or not all(other.unknown for other in unmet_earlier):
+            unmet.append(surprise)
+        elif unmet_earlier:
             stopped = f"a limit stopped the comparison with the count of dsmc {release.version}"
-            found = f"{one.found}, and {stopped}"
-            unmet.append(replace(one, found=found, unknown=True))
+            found = f"{surprise.found}, and {stopped}"
+            unmet.append(replace(surprise, found=found, unknown=True))
         else:
             notes.append(
-                f"`expect {one.expected}` is met as dsmc {release.version} counted, which"
-                f" {release.difference}; the result is now {one.found}"
+                f"`expect {surprise.expected}` is met as dsmc {release.version} counted, which"
+                f" {release.difference}; the result is now {surprise.found}"
             )
     return Comparison(tuple(unmet), tuple(notes), caught.is_interrupt)
 
@@ -131,7 +141,7 @@ def _compare_earlier(
     job: Job, miscounts: list[Surprise], options: Options, earlier: Rewrite, later: Rewrite | None
 ) -> Sequence[Surprise]:
     """Return the surprises of the earlier lowering. It needs no search if it gives the same system."""
-    names = tuple(one.property for one in miscounts)
+    names = tuple(surprise.property for surprise in miscounts)
     selected = names if all(names) else options.properties or None
     variant = derive(job, properties=selected, rewrite=earlier)
     if variant.system == derive(job, properties=selected, rewrite=later).system:

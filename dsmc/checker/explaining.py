@@ -39,7 +39,8 @@ def record_run(job: Job, machine: PythonMachine, number: int, run: Run) -> Trace
 
     There is none if the initialisation itself fails.
     """
-    prop, known = machine.system.properties[number], _recorded.setdefault(machine, {})
+    prop = machine.system.properties[number]
+    known = _recorded.setdefault(machine, {})
     if not run.states and isinstance(prop, y.Transition):  # it fails in an initial state
         run = Run((next(s for s in machine.starts if starts_badly(machine, prop, s)),))
     key = job.name, number, run
@@ -60,14 +61,17 @@ def explain_run(
     from dsmc.traces.explanation.causes import add_causes, drop_untested
     from dsmc.traces.wording.causes import state_causes
 
-    known, key = _explained.setdefault(machine, {}), (job.name, number, run, tests_causes)
+    known = _explained.setdefault(machine, {})
+    key = (job.name, number, run, tests_causes)
     if key in known:
         return Explanation(known[key])
     with limit_recording(run):
         recorded = record_run(job, machine, number, run)
     if recorded is None:
         return None
-    trace, note = drop_untested(recorded), ""
+
+    trace = drop_untested(recorded)
+    note = ""
     if tests_causes:
         try:
             with overtime(SHORT_OVERTIME):

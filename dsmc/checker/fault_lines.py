@@ -34,6 +34,7 @@ class FaultLine(Frozen):
         for word in self.clause.parts:
             if word.span.end in ends:  # the span of such a fault ends with its target
                 place = next(n for n, part in enumerate(parts) if part is word)
+                # Remove the comma before the target, or else the one after it.
                 first = place - 1 if parts[place - 1] == _COMMA else place
                 del parts[first : first + 2]
         return replace(self.clause, parts=tuple(parts))
@@ -41,9 +42,11 @@ class FaultLine(Frozen):
 
 def list_fault_lines(job: Job) -> list[FaultLine]:
     """Return the lines of the job's `faults` blocks. Raises `Mistakes`."""
-    lines, rest = [], unchosen(job).faults  # in the order of their lines
+    lines = []
+    rest = unchosen(job).faults  # in the order of their lines
     for clause in list_fault_clauses(job):
-        count = sum(fault.shared == rest[0].shared for fault in rest) if rest[0].shared else 1
+        shared = rest[0].shared  # the faults of a line with several targets have this in common
+        count = sum(fault.shared == shared for fault in rest) if shared else 1
         lines.append(FaultLine(clause, rest[:count]))
         rest = rest[count:]
     return lines
@@ -54,7 +57,8 @@ def list_loss_lines(job: Job) -> list[FaultLine]:
     lines = []
     for message in unchosen(job).messages:
         if message.lossy:
-            name, span = message.kind.name, message.span
+            name = message.kind.name
+            span = message.span
             clause = ast.FaultClause((ast.Word("lose"), ast.Word(name).at(span))).at(span)
             fault = Fault("lose", None, name, "", None, frozenset()).at(span)
             lines.append(FaultLine(clause, (fault,)))

@@ -44,13 +44,14 @@ class Outcome(Frozen):
 
     def retract_doubted(self) -> Outcome:
         """Withdraw the proofs that the doubts touch, and drop the doubts."""
-        ledger, s = self.ledger, self.statistics
+        ledger = self.ledger
+        statistics = self.statistics
         for doubt in self.doubts:
             if doubt.properties is None or doubt.properties:
                 ledger = ledger.retract(doubt.properties)
-                depth = s.complete_depth if doubt.kind is DoubtKind.ALARM else 0
-                s = replace(s, complete=False, complete_depth=depth)
-        return replace(self, ledger=ledger, statistics=s, doubts=())
+                depth = statistics.complete_depth if doubt.kind is DoubtKind.ALARM else 0
+                statistics = replace(statistics, complete=False, complete_depth=depth)
+        return replace(self, ledger=ledger, statistics=statistics, doubts=())
 
     def list_stops(self) -> list[str]:
         """Return why the search ended early, and why each property that it examined is open."""

@@ -46,7 +46,9 @@ def find_hint(
 
 def _suggest_fairness(steps: Iterable[TracedStep]) -> str:
     origins = (step.action.origin for step in steps)
-    names = ", ".join(dict.fromkeys(f"`{written(one.starts or one.text)}`" for one in origins))
+    names = ", ".join(
+        dict.fromkeys(f"`{written(origin.starts or origin.text)}`" for origin in origins)
+    )
     return names and f"a plain `action` ({names}) never has to run; if it must, write `fair action`"
 
 
@@ -86,7 +88,9 @@ def _is_goal(machine: PythonMachine, prop: y.Invariant, run: Run) -> bool:
     reads = set(looked_at([prop.expr], system.functions_by_name))
     if all(reads.isdisjoint(s.assigned(action.body)) for action in system.actions):
         return False
-    is_true_at_first = any(_is_true(machine, prop, one) for one in islice(machine.starts, _STATES))
+    is_true_at_first = any(
+        _is_true(machine, prop, state) for state in islice(machine.starts, _STATES)
+    )
     return not is_true_at_first and _may_become_true(machine, prop, run)
 
 
@@ -95,7 +99,8 @@ def _may_become_true(machine: PythonMachine, prop: y.Invariant | y.Quiescent, ru
     if machine.is_sampled or machine.system.observers:  # their steps call a solver or a checker
         return True
     actions = [action for action in machine.system.actions if action.origin.kind.is_own]
-    seen, queue = {run.states[-1]}, deque(run.states[-1:])
+    seen = {run.states[-1]}
+    queue = deque(seen)
     while queue:
         for step in machine.steps_from(queue.popleft(), actions):
             if step.target is not None and step.target not in seen:

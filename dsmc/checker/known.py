@@ -21,7 +21,9 @@ class KnownResults:
         on_compiled: Callable[[System], None],
         on_validated: Callable[[Result], None] = lambda _: None,
     ) -> None:
-        self._announce, self._on_compiled, self._on_validated = announce, on_compiled, on_validated
+        self._announce = announce
+        self._on_compiled = on_compiled
+        self._on_validated = on_validated
         self.has_listener = announce is not None
         self.system: System | None = None
         self.decided: dict[str, Result] = {}

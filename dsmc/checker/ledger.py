@@ -327,7 +327,8 @@ class Ledger(Frozen):
 
     def judge(self, probed: Probed, number: int) -> Verdict:
         """Return the verdict on a property of the probed system."""
-        entry, wants_run = self.entries.get(number), is_witness(probed.system.properties[number])
+        entry = self.entries.get(number)
+        wants_run = is_witness(probed.system.properties[number])
         if isinstance(entry, Transferred):
             entry = entry.entry
         if isinstance(entry, RunFound | CaseFound):

@@ -46,30 +46,36 @@ def enforce_limits(limits: Limits) -> AbstractContextManager[None]:
 
 
 def limited(check: Callable[P, Report]) -> Callable[P, Report]:
-    """Decorate a function of `job`, `options` and optionally `program`, `known` and `runner`, so that
-    a limit, Ctrl-C or lack of memory in any phase gives a report and not an exception.
+    """Make a check return a report even if a limit, Ctrl-C or lack of memory ends it in any phase.
+
+    The check has the parameters `job` and `options`, and optionally `program`, `known` and `runner`.
     """
     signature = inspect.signature(check)
 
     @functools.wraps(check)
     def run(*args: P.args, **kwargs: P.kwargs) -> Report:
-        given = signature.bind(*args, **kwargs).arguments
-        job, options = given["job"], given.get("options") or Options()
-        began, report = time.perf_counter(), None
+        arguments = signature.bind(*args, **kwargs).arguments
+        job = arguments["job"]
+        options = arguments.get("options") or Options()
+
+        began = time.perf_counter()
+        report = None
         with catch_stop() as caught, enforce_limits(options.limits):
             report = check(*args, **kwargs)
         if report is not None:  # Ctrl-C may have come after the last poll
             return replace(report, interrupted=True) if caught.reason else report
+
         stop = caught.reason
-        seconds, known = time.perf_counter() - began, given.get("known")
+        seconds = time.perf_counter() - began
+        known = arguments.get("known")
         if known and known.decided:
             is_enough = options.first and has_counterexample(known.decided.values())
             if is_enough and not caught.is_interrupt:
                 stop = FIRST_FOUND
             report = _report_known(job, known.system, known.decided, stop, seconds)
         else:
-            report = report_unknown(job, options, stop, given.get("program"), seconds)
-        runner = given.get("runner")
+            report = report_unknown(job, options, stop, arguments.get("program"), seconds)
+        runner = arguments.get("runner")
         return _add_counts(report, runner.log) if runner else report
 
     return run
@@ -114,10 +120,11 @@ def _report_known(
     job: Job, system: System, decided: Mapping[str, Result], stop: str, seconds: float
 ) -> Report:
     """Report a check that was abandoned after it had decided some properties."""
+    listed = (
+        prop for prop in system.properties if prop.name in decided or not isinstance(prop, NoError)
+    )
     results = tuple(
-        decided.get(prop.name) or Result(prop, Verdict.UNKNOWN, note=stop)
-        for prop in system.properties
-        if prop.name in decided or not isinstance(prop, NoError)
+        decided.get(prop.name) or Result(prop, Verdict.UNKNOWN, note=stop) for prop in listed
     )
     unmet = tuple(unexpected(job, results))
     # Range errors, counts and coverage are open even if every listed property is decided.

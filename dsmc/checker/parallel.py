@@ -52,24 +52,29 @@ def run_checks(
     the options have a limit. That share would override a model's limit: see `find_memory_limit`.
     """
     results: list[R | WorkerLost] = []
-    limits, seconds_left = options.limits, TimeLeft(options.limits.seconds)
+    limits = options.limits
+    seconds_left = TimeLeft(limits.seconds)
 
     def schedule(workers: int) -> Iterator[tuple[T, Options, Watcher | None]]:
-        own, weight = options, sum(map(weigh, tasks))
+        """Yield the arguments of each check, at the moment when a worker is free for it."""
+        own = options
         if is_parallel(options):
             own, memory = share_machine(options, workers)
             own = replace(own, limits=replace(limits, memory=limits.memory or memory))
+
+        weight_left = sum(map(weigh, tasks))
         for index, task in enumerate(tasks):
-            left = seconds_left()
-            if index and left == 0:
+            seconds = seconds_left()
+            if index and seconds == 0:
                 return
-            share = left and left * min(1.0, workers * weigh(task) / weight)
-            weight -= weigh(task)
+            if seconds:
+                seconds *= min(1.0, workers * weigh(task) / weight_left)
+            weight_left -= weigh(task)
             watch = watch_next(results)
             if watch and is_parallel(options):
                 watch(Progress(0, 0, 0, 0, 0.0))
                 watch = None
-            yield task, replace(own, limits=own.limits.with_left(share)), watch
+            yield task, replace(own, limits=own.limits.with_left(seconds)), watch
 
     with (
         catch_stop() as caught,

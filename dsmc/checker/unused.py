@@ -44,13 +44,16 @@ def list_unused(
     """
     lines = list(list_unused_settings(job, settings))
     refuted = {surprise.property for surprise in unmet}
-    for one in job.expectations:
-        is_refuted = isinstance(one, ExpectProperty | ExpectTolerance) and one.name in refuted
-        if is_refuted or one in decided:
+    for expectation in job.expectations:
+        is_refuted = (
+            isinstance(expectation, ExpectProperty | ExpectTolerance)
+            and expectation.name in refuted
+        )
+        if is_refuted or expectation in decided:
             continue
-        if not isinstance(one, expectations):
-            lines.append(_describe_kind(one))
-        elif isinstance(one, ExpectProperty) and one.steps is not None:
+        if not isinstance(expectation, expectations):
+            lines.append(_describe_kind(expectation))
+        elif isinstance(expectation, ExpectProperty) and expectation.steps is not None:
             lines.append("expect … in N steps")
     return tuple(dict.fromkeys(lines))
 

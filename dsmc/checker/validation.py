@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from dsmc.base.aliases import forward
 from dsmc.checker.options import Options
@@ -14,52 +14,66 @@ def reject_ignored(options: Options, given: Collection[str]) -> None:
     `given` names the fields that were set explicitly. Only the command line asks for this: a program
     may use one `Options` for several engines.
     """
-    o = options
-    of_states = {
-        "--checkpoint": o.checkpoint,
-        "--store": o.store != "exact",
-        "--search": o.order != "breadth",
-        "--all": o.to_the_end,
-        "--coverage": o.coverage,
-        "--explain-pruning": o.explain_pruning,
-        "--counterexamples": o.counterexamples > 1,
-        "--max-states": o.limits.states,
-        "--first": o.first,
-        "--cluster": o.cluster,
-        "--workers": o.workers,
+    for message in _list_conflicts(options, given):
+        raise ValueError(message)
+
+
+def _list_conflicts(options: Options, given: Collection[str]) -> Iterator[str]:
+    is_set = {
+        "--checkpoint": options.checkpoint,
+        "--store": options.store != "exact",
+        "--search": options.order != "breadth",
+        "--all": options.to_the_end,
+        "--coverage": options.coverage,
+        "--explain-pruning": options.explain_pruning,
+        "--counterexamples": options.counterexamples > 1,
+        "--max-states": options.limits.states,
+        "--first": options.first,
+        "--cluster": options.cluster,
+        "--workers": options.workers,
     }
-    flags = ", ".join(flag for flag, value in of_states.items() if value)
-    is_python, is_z3, is_lineage = o.engine == "python", o.engine == "z3", o.strategy == "lineage"
-    is_tuned = of_states["--store"] or of_states["--search"]
-    of_c = ("--checkpoint", "--store", "--search", "--cluster")
-    for_c = ", ".join(flag for flag in of_c if of_states[flag])
-    conflicts = {
-        f"--engine symbolic cannot be combined with {for_c}": for_c and o.engine == "symbolic",
-        "--workers needs --cluster; use --threads on one machine": o.workers and not o.cluster,
-        "--cluster cannot be combined with --checkpoint": o.cluster and o.checkpoint,
-        "--resume needs --checkpoint DIR": o.resume and not o.checkpoint,
-        "--checkpoint cannot be combined with --engine python": o.checkpoint and is_python,
-        "--checkpoint cannot be combined with --store fingerprint or --search depth": (
-            o.checkpoint and is_tuned
-        ),
-        "--store and --search cannot be combined with --engine python": is_python and is_tuned,
-        "--explain-fully cannot be combined with --no-minimise or --engine z3": (
-            o.explain_fully and (is_z3 or not o.minimise)
-        ),
-        "--counterexamples cannot be combined with --first": o.counterexamples > 1 and o.first,
-        "--depth needs --engine z3": "depth" in given and not is_z3,
-        f"--engine z3 cannot be combined with {flags}": flags and is_z3,
-        "--rounds and --fault-rounds need --strategy lineage": (
-            ("rounds" in given or "fault_rounds" in given) and not is_lineage
-        ),
-        "--strategy lineage cannot be combined with --engine": is_lineage and o.engine != "auto",
-        f"--strategy lineage cannot be combined with {flags}": flags and is_lineage,
-        f"--fault-rounds cannot exceed the number of rounds ({o.rounds})": o.fault_rounds
-        > o.rounds,
-    }
-    for message, applies in conflicts.items():
-        if applies:
-            raise ValueError(message)
+    search_flags = ", ".join(flag for flag in is_set if is_set[flag])
+    c_flags = ", ".join(
+        flag for flag in ("--checkpoint", "--store", "--search", "--cluster") if is_set[flag]
+    )
+    is_tuned = is_set["--store"] or is_set["--search"]
+    engine = options.engine
+
+    if engine == "symbolic" and c_flags:
+        yield f"--engine symbolic cannot be combined with {c_flags}"
+    if options.workers and not options.cluster:
+        yield "--workers needs --cluster; use --threads on one machine"
+
+    if options.checkpoint:
+        if options.cluster:
+            yield "--cluster cannot be combined with --checkpoint"
+        if engine == "python":
+            yield "--checkpoint cannot be combined with --engine python"
+        if is_tuned:
+            yield "--checkpoint cannot be combined with --store fingerprint or --search depth"
+    elif options.resume:
+        yield "--resume needs --checkpoint DIR"
+
+    if engine == "python" and is_tuned:
+        yield "--store and --search cannot be combined with --engine python"
+    if options.explain_fully and (engine == "z3" or not options.minimise):
+        yield "--explain-fully cannot be combined with --no-minimise or --engine z3"
+    if options.counterexamples > 1 and options.first:
+        yield "--counterexamples cannot be combined with --first"
+    if engine != "z3" and "depth" in given:
+        yield "--depth needs --engine z3"
+    if engine == "z3" and search_flags:
+        yield f"--engine z3 cannot be combined with {search_flags}"
+
+    if options.strategy == "lineage":
+        if engine != "auto":
+            yield "--strategy lineage cannot be combined with --engine"
+        if search_flags:
+            yield f"--strategy lineage cannot be combined with {search_flags}"
+    elif "rounds" in given or "fault_rounds" in given:
+        yield "--rounds and --fault-rounds need --strategy lineage"
+    if options.fault_rounds > options.rounds:
+        yield f"--fault-rounds cannot exceed the number of rounds ({options.rounds})"
 
 
 __getattr__ = forward(__name__, "dsmc.checker.options", "validate")

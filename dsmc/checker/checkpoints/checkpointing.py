@@ -68,7 +68,8 @@ _OLD_SYSTEM = (
     "this version compiles the spec differently; the saved work was used as it was compiled"
 )
 #: A note with one of these says that saved work is done again.
-_RESTARTED, _OTHER_VERSION = "the search started again", "from another version of dsmc"
+_RESTARTED = "the search started again"
+_OTHER_VERSION = "from another version of dsmc"
 #: By whether this version wrote the proof.
 _UNUSED = {
     True: "a finished proof in the checkpoint was not used: it is for another spec or other options",
@@ -92,10 +93,10 @@ class Engine(Protocol):
 
 
 def restore_library(job: Job, system: System, options: Options) -> Job:
-    """Return a job with the library text of its checkpoint, where that gives another system and no
-    correction applies. Its components are specialised only if those of the checkpoint were.
+    """Return the job as its checkpoint compiled it, so that the saved states keep their meaning.
 
-    Raises `Mistakes` for a damaged checkpoint.
+    The saved library text is used if it gives another system and no correction applies. Components
+    are specialised only if those of the checkpoint were. Raises `Mistakes` for a damaged checkpoint.
     """
     if not uses_library(job, system):
         return job
@@ -109,7 +110,9 @@ def restore_library(job: Job, system: System, options: Options) -> Job:
         system = compile_job(job, options.properties)
     if library is None or library.texts == list_texts(job):
         return job
-    if any(one.is_in_system for one in list_corrections(job, system, library.corrections)):
+
+    corrections = list_corrections(job, system, library.corrections)
+    if any(correction.is_in_system for correction in corrections):
         return job
     restored = replace_library(job, library.texts)
     with suppress(Mistakes):  # a spec that needs the present library is not the saved one
@@ -131,8 +134,11 @@ def open_folder(
     """
     root = Path(options.checkpoint)
     make_folder(root)
-    path, inputs = _choose_folder(root, job), identify_inputs(job, options)
-    inputs = hash_text(inputs + hash_system(system)) if is_derived else inputs
+    path = _choose_folder(root, job)
+    inputs = identify_inputs(job, options)
+    if is_derived:
+        inputs = hash_text(inputs + hash_system(system))
+
     try:
         lock = filelock.FileLock(_locate_beside(path, "lock")).acquire(blocking=False)
     except filelock.Timeout:
@@ -151,12 +157,17 @@ def open_folder(
 
 def _choose_folder(root: Path, job: Job) -> Path:
     """Return the folder that the spec used before, or else the first free one of `name`, `name-2`, …"""
-    name, spec = "-".join(filter(None, (job.path.stem, job.name))), job.path.resolve()
-    used = sorted(root.glob(f"{glob.escape(name)}-[0-9]*"))
-    numbered = [path for path in used if path.name.removeprefix(f"{name}-").isdecimal()]
-    own = (path for path in (root / name, *numbered) if _read_owner(path) == spec)
-    paths = chain(own, (root / one for one in number_names(name)))
-    return next(p for p in paths if _read_owner(p) in (spec, None) and not _is_foreign(p))
+    name = "-".join(filter(None, (job.path.stem, job.name)))
+    spec = job.path.resolve()
+
+    def is_available(path: Path) -> bool:
+        return _read_owner(path) in (spec, None) and not _is_foreign(path)
+
+    similar = sorted(root.glob(f"{glob.escape(name)}-[0-9]*"))
+    numbered = [path for path in similar if path.name.removeprefix(f"{name}-").isdecimal()]
+    used_before = (path for path in (root / name, *numbered) if _read_owner(path) == spec)
+    candidates = (root / candidate for candidate in number_names(name))
+    return next(filter(is_available, chain(used_before, candidates)))
 
 
 def _read_owner(folder: Path) -> Path | None:
@@ -186,7 +197,8 @@ class CheckFolder:
     """Saves and resumes the searches and hunts of one check."""
 
     def __init__(self, path: Path, inputs: str, job: Job, system: System, options: Options) -> None:
-        self.path, self._resume, self._system = path, options.resume, system
+        self.path = path
+        self._resume = options.resume
         self._hash = functools.cache(hash_system)
         self._work = work = SavedWork(path, with_results=options.resume)
         if work.searches and not options.resume:
@@ -194,28 +206,34 @@ class CheckFolder:
             raise make_error(
                 "D711", message, "resume it with `--resume`, or choose another directory"
             )
+
         allowed = options.reductions
         self._label = Provenance(inputs, hash_reductions(allowed), corrections=list_names())
         self._begins_unreduced = bool(allowed.after or options.to_the_end or not allowed.any)
-        self._has_recalled, self._is_new = False, not (work.searches or work.results)
+        self._has_recalled = False
+        self._is_new = not (work.searches or work.results)
+
         #: The saved searches that this check may be unable to continue: their transitions, by reductions.
         self._outdated: dict[str, int] = {}
         #: The reductions of this check's searches, once it has come to those.
         self._applied: set[str] = set() if allowed.any else {""}
         for folder, manifest in work.searches.items():
             self._examine(folder, manifest)
-        is_pointless = work.is_unreduced and allowed.any and not options.to_the_end
-        self._notes = [_NO_REDUCTIONS] * is_pointless
+        self._notes: list[str] = []
+        if work.is_unreduced and allowed.any and not options.to_the_end:
+            self._notes.append(_NO_REDUCTIONS)
+
         #: The finished proofs, and another version's results with a run, that have not been recalled.
-        self._unused = {path for path, one in work.results.items() if one.proved}
+        self._unused = {path for path, result in work.results.items() if result.proved}
         self._unused_runs = {
-            p for p, one in work.results.items() if one.has_run and not one.is_ours
+            path for path, result in work.results.items() if result.has_run and not result.is_ours
         }
+
         #: The corrections that apply to this spec, and the texts of those that saved work lacks.
         self._corrections = list_corrections(job, system) if options.resume else []
         self._errors = work.explain_discards(self._corrections, system)
-        generation, is_corrected = work.choose_generation(system), bool(self._errors)
-        self._label = replace(self._label, generation=generation, is_corrected=is_corrected)
+        generation = work.choose_generation(system)
+        self._label = replace(self._label, generation=generation, is_corrected=bool(self._errors))
 
     def choose_reductions(self, allowed: Reductions, *, is_variant: bool) -> Reductions:
         """Return the settings under which the saved searches continue."""
@@ -223,18 +241,19 @@ class CheckFolder:
         return NO_REDUCTIONS if is_plain else allowed.revert(Generation(self._label.generation))
 
     def _examine(self, folder: Path, saved: Manifest) -> None:
-        whose = saved.identity
-        if not whose.get("check"):
+        """Reject a saved search of another check, and note one that may have to start again."""
+        identity = saved.identity
+        if not identity.get("check"):
             return
-        if not saved.is_released and whose["check"] != self._label.check:
+        if not saved.is_released and identity["check"] != self._label.check:
             advice = "resume with the original spec, constants, faults, `--property` and `--all`"
             raise report_mismatch(self.path, "belongs to another model or other properties", advice)
         is_first = folder == self.path or folder.name.startswith("migrated-")
         # Its `Checkpointer` reports on the first search.
         is_first &= self._begins_unreduced or self._work.is_unreduced
-        is_current = not saved.is_released and whose["allowed"] == self._label.allowed
+        is_current = not saved.is_released and identity["allowed"] == self._label.allowed
         if saved.extent.transitions and not (is_first or is_current):
-            self._outdated[whose["reductions"]] = saved.extent.transitions
+            self._outdated[identity["reductions"]] = saved.extent.transitions
 
     def search(
         self,
@@ -261,24 +280,28 @@ class CheckFolder:
         labels = inherited.label_properties(machine.system)
         self._label = replace(self._label, attempts=(*self._label.attempts, entry.stem[:16]))
         label = self._describe(machine, query, attempt, labels)
-        label = replace(label, task=hash_task(label, query, attempt, labels)) if search else label
+        if search:
+            label = replace(label, task=hash_task(label, query, attempt, labels))
         if attempt.reason is not Reason.INITIAL:
             self._applied.add(label.reductions)
+
         asked = () if attempt.after else attempt.properties | {query.question.error}
         if recalled := self._recall(entry, machine, query, request, attempt.part, asked):
-            found, passed = recalled
+            outcome, saved_milestones = recalled
             self._outdated.pop(label.reductions, None)
-            s = found.statistics
-            if "partial_order" in s.applied:  # a release described it in other words
+            if "partial_order" in outcome.statistics.applied:
+                # A release described this reduction in other words.
                 self._outdated = {
-                    k: n for k, n in self._outdated.items() if "partial order" not in k
+                    reductions: transitions
+                    for reductions, transitions in self._outdated.items()
+                    if "partial order" not in reductions
                 }
-            with suppress(Abandoned):  # it has finished already
-                watch(SliceProgress(s.states, s.transitions, s.depth, 0, 0.0, milestones=passed))
-            return found
+            _replay_progress(outcome, saved_milestones, watch)
+            return outcome
+
         milestones: list[Progress] = []
 
-        def record(now: Progress) -> None:
+        def record_progress(now: Progress) -> None:
             milestones.extend(list_milestones(now))
             watch(now)
 
@@ -288,28 +311,42 @@ class CheckFolder:
             return search(replace(plain, reason=Reason.SHORTEST_TRACE))
 
         for path, older in self._inherit(label, labels, functools.partial(run, attempt, watch)):
-            if taken := inherited.complete(older, query, attempt, search_rest):
+            if completed := inherited.complete(older, query, attempt, search_rest):
                 self._unused.discard(path)
                 self._unused_runs.discard(path)
                 self._notes.append(_OLD_SYSTEM)
                 self._has_recalled |= path in self._work.results
-                found = taken
+                outcome = completed
                 break
         else:
-            found = run(replace(attempt, config=replace(attempt.config, provenance=label)), record)
-            if not (found.statistics.earlier or label.is_first):
+            outcome = run(
+                replace(attempt, config=replace(attempt.config, provenance=label)), record_progress
+            )
+            if not (outcome.statistics.earlier or label.is_first):
                 self._note_losses(label)
-        self._notes += [note for note in found.notes if note != NO_TRACE]
-        if earlier := found.statistics.earlier:  # perhaps from the folder of a renamed model
-            self._is_new = False
-            # Its writer may have described the same reductions in other words.
-            self._outdated = {name: n for name, n in self._outdated.items() if n != earlier}
-            self._outdated.pop(label.reductions, None)
-            if found.graph_note and not attempt.budget.states:
-                self._notes.append(_LIVENESS)
-        if not (found.statistics.stopped or any(map(cause_of, found.list_stops()))):
-            self._record(entry, machine, found, milestones, label, labels)
-        return found
+
+        self._note_resumption(outcome, label, attempt)
+        was_stopped = outcome.statistics.stopped or any(map(cause_of, outcome.list_stops()))
+        if not was_stopped:
+            self._record(entry, machine, outcome, milestones, label, labels)
+        return outcome
+
+    def _note_resumption(self, outcome: Outcome, label: Provenance, attempt: Attempt) -> None:
+        """Keep the notes of a search. If it continued saved states, these were not outdated."""
+        self._notes += [note for note in outcome.notes if note != NO_TRACE]
+        resumed_transitions = outcome.statistics.earlier
+        if not resumed_transitions:
+            return
+
+        self._is_new = False  # the states may come from the folder of a renamed model
+        # Their writer may have described the same reductions in other words, so match by size too.
+        self._outdated = {
+            reductions: transitions
+            for reductions, transitions in self._outdated.items()
+            if reductions != label.reductions and transitions != resumed_transitions
+        }
+        if outcome.graph_note and not attempt.budget.states:
+            self._notes.append(_LIVENESS)
 
     def _inherit(
         self,
@@ -326,22 +363,24 @@ class CheckFolder:
                 continue
             is_same = result.task == label.task and not result.is_ours
             if is_same and self._is_valid(result.corrections, result.switches):
-                found = read_outcome(path, work.read(path))[0]
-                yield path, inherited.renumber(found, result.labels, labels)
+                outcome, _ = read_outcome(path, work.read(path))
+                yield path, inherited.renumber(outcome, result.labels, labels)
+
+        # Of the unfinished searches, only the most advanced one continues.
         searches = sorted(work.searches.items(), key=lambda pair: -pair[1].extent.transitions)
         for path, manifest in searches:
-            whose = manifest.identity
-            is_same = (whose.get("task"), whose.get("encoding")) == (label.task, ENCODING)
-            if not is_same or whose["writer"] == hash_package():
+            identity = manifest.identity
+            is_same = (identity.get("task"), identity.get("encoding")) == (label.task, ENCODING)
+            if not is_same or identity["writer"] == hash_package():
                 continue
             saved = inherited.load_search(path, manifest, label, labels)
-            if saved and self._is_valid(whose["corrections"].split(), saved.claims["switches"]):
+            if saved and self._is_valid(identity["corrections"].split(), saved.claims["switches"]):
                 yield path, resume(saved)
                 return
 
     def _is_repeated(self, label: Provenance) -> bool:
         """Return whether the writer of a saved search made the same attempt on the same system."""
-        saved = (one.identity.get("attempts", "") for one in self._work.searches.values())
+        saved = (search.identity.get("attempts", "") for search in self._work.searches.values())
         return any(label.attempts[-1] in attempts for attempts in saved)
 
     def _note_losses(self, label: Provenance) -> None:
@@ -349,17 +388,23 @@ class CheckFolder:
         if self._is_repeated(label) and not label.required:
             return
         for saved in self._work.searches.values():
-            whose = saved.identity
-            if whose.get("task") == label.task and whose["writer"] != hash_package():
-                self._outdated[whose["reductions"]] = saved.extent.transitions
+            identity = saved.identity
+            if identity.get("task") == label.task and identity["writer"] != hash_package():
+                self._outdated[identity["reductions"]] = saved.extent.transitions
 
     def _is_valid(self, known: Collection[str], switches: Collection[str]) -> bool:
         """Return whether the writer of some work had every correction that concerns it."""
-        return all(one.name in known for one in select_for(self._corrections, switches))
+        return all(
+            correction.name in known for correction in select_for(self._corrections, switches)
+        )
 
     def _list_required(self, switches: Collection[str]) -> tuple[str, ...]:
         """Return the corrections without which work is invalid although its system is the same."""
-        return tuple(c.name for c in select_for(self._corrections, switches) if not c.is_in_system)
+        return tuple(
+            correction.name
+            for correction in select_for(self._corrections, switches)
+            if not correction.is_in_system
+        )
 
     def hunt(
         self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Outcome]
@@ -368,16 +413,20 @@ class CheckFolder:
         request = replace(hunt, part=None)
         entry = self._locate(machine, query, request, hunt.part)
         if recalled := self._recall(entry, machine, query, request, hunt.part):
-            return recalled[0]
-        found = run(hunt)
-        if found.statistics.cause in _HUNT_ENDS:
-            self._record(entry, machine, found, (), self._label, ())
-        return found
+            outcome, _ = recalled
+            return outcome
+        outcome = run(hunt)
+        if outcome.statistics.cause in _HUNT_ENDS:
+            self._record(entry, machine, outcome, (), self._label, ())
+        return outcome
 
     def add_notes(self, report: Report) -> Report:
         """Say what was resumed, and how to continue."""
-        notes = ["resumed with the results of the phases that had finished"] * self._has_recalled
+        notes = []
+        if self._has_recalled:
+            notes.append("resumed with the results of the phases that had finished")
         notes += self._notes
+
         stops = (report.statistics.stopped, *(result.note for result in report.results))
         is_resumable = any(cause_of(stop) in RESUMABLE for stop in stops)
         if self._applied or not is_resumable:  # else it stopped before it could compare them
@@ -385,12 +434,14 @@ class CheckFolder:
             notes += (_UNUSED[self._work.results[path].is_ours] for path in sorted(self._unused))
             if self._unused_runs and self._errors:
                 notes.append(_UNUSED_RUN)
+
         is_discarded = any(_RESTARTED in note or _OTHER_VERSION in note for note in notes)
         if is_discarded and (corrections := "; ".join(dict.fromkeys(self._errors))):
             notes.append(f"corrected since then, and possibly relevant to this spec: {corrections}")
         has_old_reductions = self._label.generation <= Generation.RELEASE_CF67BFBE
         if is_resumable and has_old_reductions and self._applied - {""}:
             notes.append(_OLD_REDUCTIONS)
+
         if self._resume and self._is_new:
             notes.append("there was no checkpoint")
         if is_resumable and self._work.has_progress():
@@ -414,7 +465,10 @@ class CheckFolder:
     def _describe(
         self, machine: PythonMachine, query: Query, attempt: Attempt, labels: Sequence[str]
     ) -> Provenance:
-        budget, limit, released = attempt.budget.states, query.limits.states, self._work.released
+        """Return the provenance that is saved with the states and the result of an attempt."""
+        budget = attempt.budget.states
+        limit = query.limits.states
+        released = self._work.released
         return replace(
             self._label,
             reductions=describe([attempt.part]) if attempt.part else "",
@@ -441,17 +495,24 @@ class CheckFolder:
         part: Reduced | None,
         asked: Collection[int] = (),
     ) -> tuple[Outcome, tuple[Progress, ...]] | None:
-        work, released = self._work, self._work.released
+        """Return a valid saved result with its milestones, from `entry` or a file of a release."""
+        work = self._work
+        released = work.released
         systems = (machine.system, part.system) if part else (machine.system,)
         older = released.locate(machine.system, query, request, part) if released else ()
-        for path in filter(work.results.__contains__, chain([entry], older)):
+        for path in chain([entry], older):
+            if path not in work.results:
+                continue
             result = work.results[path]
             searched = part.system if part else machine.system
             if searched.observers and result.rests_on_unchecked_states:
                 continue
-            errors = released.list_errors(result, *systems) if released and path != entry else []
-            self._errors += errors
-            if not errors and {*self._list_required(result.switches)} <= {*result.corrections}:
+            if released and path != entry:
+                errors = released.list_errors(result, *systems)
+                self._errors += errors
+                if errors:
+                    continue
+            if {*self._list_required(result.switches)} <= {*result.corrections}:
                 self._has_recalled = True
                 self._unused.discard(path)
                 self._unused_runs.discard(path)
@@ -463,14 +524,24 @@ class CheckFolder:
         self,
         entry: Path,
         machine: PythonMachine,
-        found: Outcome,
+        outcome: Outcome,
         milestones: Sequence[Progress],
         label: Provenance,
         labels: Sequence[str],
     ) -> None:
-        if found.doubts:
+        if outcome.doubts:
             return
         try:
-            write_entry(entry, machine, found, milestones, label, labels)
+            write_entry(entry, machine, outcome, milestones, label, labels)
         except OSError as error:
             self._notes.append(f"a result could not be saved: {error.strerror or error}: {entry}")
+
+
+def _replay_progress(outcome: Outcome, milestones: tuple[Progress, ...], watch: Watcher) -> None:
+    """Show a finished search to its supervisors, as if it had just run."""
+    totals = outcome.statistics
+    progress = SliceProgress(
+        totals.states, totals.transitions, totals.depth, 0, 0.0, milestones=milestones
+    )
+    with suppress(Abandoned):  # it has finished already
+        watch(progress)

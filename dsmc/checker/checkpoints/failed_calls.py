@@ -21,6 +21,6 @@ def may_miscount_calls(_: Job, system: System) -> bool:
         return bool(find_called(bodies, functions))
 
     witnesses = (prop.expr for prop in system.properties if isinstance(prop, Reachable))
-    return any(map(nests_calls, (*witnesses, system.within))) and any(
-        nests_calls(e) and not total(e, functions) for e in list_conditions(system)
-    )
+    if not any(map(nests_calls, (*witnesses, system.within))):
+        return False
+    return any(nests_calls(e) and not total(e, functions) for e in list_conditions(system))

@@ -8,7 +8,7 @@ system, so the present one is searched for it again.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -60,17 +60,26 @@ def list_asked(query: Query, attempt: Attempt) -> frozenset[int]:
 
 def describe_claims(query: Query, attempt: Attempt, labels: Sequence[str]) -> str:
     """Return, as JSON, what a complete search of the attempt's system would show."""
-    part, numbers = attempt.part, tuple(range(len(labels)))
-    proves, alarms, hints = frozenset(numbers), frozenset[int](), None
+    part = attempt.part
+    numbers = tuple(range(len(labels)))
+    proves = frozenset(numbers)
+    alarms = frozenset[int]()
+    hints = None
     if part:
         claims = part.number_claims(query.facts.names)
-        numbers, proves, alarms = claims.numbers, claims.proves, claims.stop_at
+        numbers = claims.numbers
+        proves = claims.proves
+        alarms = claims.stop_at
         hints = [part.hints.hides_changes, sorted(part.hints.relaxed), sorted(part.hints.facts)]
+
+    def list_labels(properties: Iterable[int]) -> list[str]:
+        return [labels[number] for number in properties]
+
     return json.dumps(
         {
-            "properties": [labels[n] for n in numbers],
-            "proves": sorted(labels[n] for n in proves),
-            "alarms": sorted(labels[n] for n in alarms),
+            "properties": list_labels(numbers),
+            "proves": sorted(list_labels(proves)),
+            "alarms": sorted(list_labels(alarms)),
             "switches": list_part_switches(part),
             "hints": hints,
         }
@@ -96,36 +105,58 @@ class SavedSearch(Frozen):
     labels: tuple[str, ...]
 
     def resume(self, query: Query, attempt: Attempt, limits: Limits, watch: Watcher) -> Outcome:
-        """Continue it. The outcome has no real runs, and must pass through `complete`."""
-        machine, numbers, is_reduced = self.machine, self.numbers, self.claims["hints"] is not None
-        every = frozenset(range(len(numbers)))
-        alarms = frozenset(n for n in every if self.labels[numbers[n]] in self.claims["alarms"])
-        is_exhaustive = attempt.liveness or (query.question.exhaustive and not is_reduced)
-        goal = query.question.make_goal(attempt.properties, exhaustive=is_exhaustive).restrict(
-            numbers
-        )
-        goal = replace(goal, stop_at_any=goal.stop_at_any | alarms, untraced=every)
-        if attempt.liveness and is_reduced:
-            goal = Goal(goal.properties | {machine.error}, untraced=every, exhaustive=True)
+        """Continue the search. The outcome has no real runs, and must pass through `complete`."""
+        goal = self._make_goal(query, attempt)
         config = replace(attempt.config, checkpoint=str(self.folder), provenance=self.provenance)
-        with open_space(machine, goal, config, limits, self.hints.symmetric) as space:
-            found = explore(space, goal, limits, lambda now: watch(self._renumber(now)))
-            ledger, note = record_search(found), ""
+        graph_note = ""
+        with open_space(self.machine, goal, config, limits, self.hints.symmetric) as space:
+            result = explore(space, goal, limits, lambda now: watch(self._renumber(now)))
+            ledger = record_search(result)
             if attempt.liveness:
-                hints = self.hints if is_reduced else None
-                found, checked = check_temporal(
-                    space, found, limits, fair=query.question.fair, hints=hints
+                hints = self.hints if self._is_reduced else None
+                result, checked = check_temporal(
+                    space, result, limits, fair=query.question.fair, hints=hints
                 )
-                ledger, note = ledger + record_temporal(checked.found, shortest=False), checked.note
+                ledger += record_temporal(checked.found, shortest=False)
+                graph_note = checked.note
+
+        if self._find_claimed("alarms") & result.hit:
+            ledger = ledger.retract()
+        else:
+            ledger = ledger.retract(ledger.proved - self._find_claimed("proves"))
+
         switches = tuple(self.claims["switches"])
-        unproved = {n for n in every if self.labels[numbers[n]] not in self.claims["proves"]}
-        ledger = ledger.retract(every if alarms & found.hit else unproved)
-        entries = {
-            numbers[n]: replace(entry, reductions=switches) if isinstance(entry, Proved) else entry
-            for n, entry in ledger.entries.items()
-        }
-        statistics = replace(found.statistics, applied=switches)
-        return replace(summarise(found, Ledger(entries), note), statistics=statistics)
+        entries = {}
+        for number, entry in ledger.entries.items():
+            if isinstance(entry, Proved):
+                entry = replace(entry, reductions=switches)
+            entries[self.numbers[number]] = entry
+        statistics = replace(result.statistics, applied=switches)
+        return replace(summarise(result, Ledger(entries), graph_note), statistics=statistics)
+
+    @property
+    def _is_reduced(self) -> bool:
+        return self.claims["hints"] is not None
+
+    def _find_claimed(self, claim: str) -> frozenset[int]:
+        """Return the properties of the saved system that `describe_claims` listed under a key."""
+        return frozenset(
+            saved
+            for saved, present in enumerate(self.numbers)
+            if self.labels[present] in self.claims[claim]
+        )
+
+    def _make_goal(self, query: Query, attempt: Attempt) -> Goal:
+        """Return the attempt's goal, in the property numbers of the saved system and without traces."""
+        all_properties = frozenset(range(len(self.numbers)))
+        is_exhaustive = attempt.liveness or (query.question.exhaustive and not self._is_reduced)
+        goal = query.question.make_goal(attempt.properties, exhaustive=is_exhaustive)
+        goal = goal.restrict(self.numbers)
+        if attempt.liveness and self._is_reduced:
+            properties = goal.properties | {self.machine.error}
+            return Goal(properties, untraced=all_properties, exhaustive=True)
+        alarms = self._find_claimed("alarms")
+        return replace(goal, stop_at_any=goal.stop_at_any | alarms, untraced=all_properties)
 
     def _renumber(self, now: Progress) -> Progress:
         if isinstance(now, SliceProgress):
@@ -137,7 +168,7 @@ def load_search(
     folder: Path, manifest: Manifest, label: Provenance, labels: tuple[str, ...]
 ) -> SavedSearch | None:
     """Return a saved search, unless this version cannot read its system. Raises `Mistakes`."""
-    stored, whose = read_system(folder, manifest), manifest.identity
+    stored = read_system(folder, manifest)
     claims = stored["claims"]
     try:
         system, symmetric, stubborn = load_system(stored["records"])
@@ -149,9 +180,9 @@ def load_search(
     provenance = replace(
         label,
         is_first=True,  # it stays in its folder
-        writer=whose["writer"],
-        reductions=whose["reductions"],
-        attempts=tuple(whose["attempts"].split()),
+        writer=manifest.identity["writer"],
+        reductions=manifest.identity["reductions"],
+        attempts=tuple(manifest.identity["attempts"].split()),
         claims=json.dumps(claims),
     )
     machine = StubbornMachine(stubborn) if stubborn else PythonMachine(system)
@@ -172,25 +203,31 @@ def complete(
 
     Return None if the present system must be searched for everything.
     """
-    ledger, s = found.ledger, found.statistics
+    ledger = found.ledger
+    statistics = found.statistics
     probes = query.question.probes | query.question.temporal_probes
     hit = frozenset(ledger.runs)
-    is_paused = s.cause in (*RESUMABLE, Cause.ABANDONED)
+    is_paused = statistics.cause in (*RESUMABLE, Cause.ABANDONED)
     if query.question.error in hit or found.pump or not (ledger.proved or is_paused):
         return None
-    missing = (hit if is_paused else list_asked(query, attempt) - ledger.proved) - probes
+
+    missing = hit if is_paused else list_asked(query, attempt) - ledger.proved
+    missing -= probes
     if missing & query.question.temporal or (missing and attempt.liveness and attempt.part):
         return None
+
     kept = Ledger(dict.fromkeys(hit & probes, RunFound(NOT_TOLD)))
     kept += ledger.select(ledger.proved | ledger.open.keys())
-    # The levels of a reduced system need not be the lengths of runs.
-    s = replace(s, complete_depth=0) if s.applied else s
-    found = replace(found, ledger=kept, statistics=s)
+    if statistics.applied:
+        # The levels of a reduced system need not be the lengths of runs.
+        statistics = replace(statistics, complete_depth=0)
+    found = replace(found, ledger=kept, statistics=statistics)
     if not missing:
         return found
+
     rest = search(missing)
     found = found.add(rest.ledger.select(missing | rest.ledger.runs.keys())).doubt(*rest.doubts)
     if stopped := rest.statistics.stopped:
         found = found.add(record_stop(missing - found.ledger.decided, stopped))
-        found = replace(found, statistics=replace(s, complete=False, stopped=stopped))
+        found = replace(found, statistics=replace(statistics, complete=False, stopped=stopped))
     return found

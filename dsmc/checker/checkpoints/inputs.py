@@ -22,9 +22,11 @@ _TOKEN = re.compile(r'#.*|("[^"\n]*"|\w+|\S|\n)')
 
 def identify_inputs(job: Job, options: Options) -> str:
     """Return a hash of the user's sources, of what the model and the flags set, and of the selection."""
+    sources = ["".join(_cut_models(parsed)) for parsed in list_own_files(job)]
+    constants = [(name.text, _quote(value)) for name, value in job.instance.constants]
     given = {
-        "sources": [normalise("".join(_cut_models(parsed))) for parsed in list_own_files(job)],
-        "constants": sorted((name.text, _quote(value)) for name, value in job.instance.constants),
+        "sources": [normalise(source) for source in sources],
+        "constants": sorted(constants),
         "settings": [_quote(node) for node in list_settings(job)],
         "properties": sorted(set(options.properties)),
         "all": options.to_the_end,
@@ -56,7 +58,8 @@ def _quote(node: Node) -> str:
 
 def _cut_models(parsed: Parsed) -> Iterator[str]:
     """Yield the parts of a file around its models and its name."""
-    text, position = parsed.source.text, 0
+    text = parsed.source.text
+    position = 0
     for item in parsed.file.items:
         if isinstance(item, ast.Model | ast.SpecName):
             yield text[position : item.span.start]

@@ -84,16 +84,17 @@ def summarise_entry(path: Path, data: JsonObject) -> Summary:
     """Describe the data of a result. Raises `Mistakes` if it is damaged."""
     try:
         check_format(data["format"], path.parent.parent)
-        ledger, (writer, task) = data["findings"]["ledger"], load_names(data["writer"])
+        ledger = data["findings"]["ledger"]
+        writer, task = load_names(data["writer"])
         return Summary(
-            Generation(data["generation"]),
-            writer,
-            frozenset(number for number, kind, *_ in ledger if kind == Proved.__name__),
-            any(kind == RunFound.__name__ for _, kind, *_ in ledger),
-            tuple(data["findings"]["statistics"]["applied"]),
-            _list_corrections(data),
-            task,
-            load_names(data["properties"]),
+            generation=Generation(data["generation"]),
+            writer=writer,
+            proved=frozenset(number for number, kind, *_ in ledger if kind == Proved.__name__),
+            has_run=any(kind == RunFound.__name__ for _, kind, *_ in ledger),
+            switches=tuple(data["findings"]["statistics"]["applied"]),
+            corrections=_list_corrections(data),
+            task=task,
+            labels=load_names(data["properties"]),
         )
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None
@@ -118,22 +119,22 @@ def read_outcome(path: Path, data: JsonObject) -> tuple[Outcome, tuple[Progress,
         milestones = load_milestones(data["milestones"])
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None
-    s = findings.outcome.statistics
-    s = replace(s, seconds=0.0, preparation=0.0, earlier=s.transitions)
-    return replace(findings.outcome, statistics=s), milestones
+    statistics = findings.outcome.statistics
+    statistics = replace(statistics, seconds=0.0, preparation=0.0, earlier=statistics.transitions)
+    return replace(findings.outcome, statistics=statistics), milestones
 
 
 def read_entry(
     path: Path, data: JsonObject, machine: PythonMachine
 ) -> tuple[Outcome, tuple[Progress, ...]]:
     """Like `read_outcome`, with runs that the machine of the same system can replay."""
-    found, milestones = read_outcome(path, data)
+    outcome, milestones = read_outcome(path, data)
     try:
         numbers = Renumbering.from_data(machine, data["observers"])
         numbers.adopt(machine)
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None
-    return found.map_runs(partial(numbers.translate, machine)), milestones
+    return outcome.map_runs(partial(numbers.translate, machine)), milestones
 
 
 def _list_no_steps(_: object) -> list[Any]:

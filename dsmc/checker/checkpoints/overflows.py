@@ -24,19 +24,24 @@ def may_overflow_in_c(_: Job, system: System) -> bool:
             is_arithmetic and all(map(is_made_of_literals, x.children(e)))
         )
 
-    return find_large_integer(system) is not None or any(
-        isinstance(e, x.Apply)
-        and isinstance(e.type, t.Int)
-        and max(-e.type.low, e.type.high) >= 1 << 31
-        and is_made_of_literals(e)
-        for e in list_expressions(system)
-    )
+    if find_large_integer(system) is not None:
+        return True
+    for e in list_expressions(system):
+        if isinstance(e, x.Apply) and isinstance(e.type, t.Int):
+            exceeds_32_bits = max(-e.type.low, e.type.high) >= 1 << 31
+            if exceeds_32_bits and is_made_of_literals(e):
+                return True
+    return False
 
 
 def may_narrow_wrongly(_: Job, system: System) -> bool:
     """C skipped the values of a choice beyond a bound, whose computation could overflow."""
-    names = {one.name for a in system.actions for one in list_choices(a.params, a.body)}
-    names.update(one.name for one in list_choices((), system.init))
+    names = {
+        choice.name
+        for action in system.actions
+        for choice in list_choices(action.params, action.body)
+    }
+    names.update(choice.name for choice in list_choices((), system.init))
     products = (e for e in list_expressions(system) if isinstance(e, x.Apply) and e.op is Op.MUL)
     factors = names & {name for e in products for name in x.free_names(e)}
     return any(has_overflowing_bound(e, name) for name in factors for e in list_expressions(system))

@@ -35,13 +35,19 @@ def hash_request(
     """Return the key of a request for one system, and for its reduced form if it has one."""
     claims = None
     if part:
-        of = part.number_claims(query.facts.names)
-        hints = part.hints
-        reduced = hash_system(part.system, hints.symmetric, hints.stubborn)
-        claims = [reduced, of.switches, of.numbers, sorted(of.proves), sorted(of.shortest)]
+        claimed = part.number_claims(query.facts.names)
+        reduced = hash_system(part.system, part.hints.symmetric, part.hints.stubborn)
+        claims = [
+            reduced,
+            claimed.switches,
+            claimed.numbers,
+            sorted(claimed.proves),
+            sorted(claimed.shortest),
+        ]
     sets = [
-        sorted(one)
-        for one in (request.properties, query.question.stop_at_any, query.question.probes)
+        sorted(request.properties),
+        sorted(query.question.stop_at_any),
+        sorted(query.question.probes),
     ]
     work = request.work if isinstance(request, Hunt) else _describe(request)
     asked = [
@@ -63,8 +69,8 @@ def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequenc
     if attempt.reason is Reason.SHORTEST_TRACE or len(set(labels)) < len(labels):
         return ""
     sets = [
-        sorted(labels[n] for n in one)
-        for one in (list_asked(query, attempt), query.question.probes)
+        sorted(labels[n] for n in properties)
+        for properties in (list_asked(query, attempt), query.question.probes)
     ]
     asked = [
         attempt.reason.name,

@@ -34,7 +34,7 @@ class Library(NamedTuple):
 
 def list_texts(job: Job) -> dict[str, str]:
     """Return the library files of a job."""
-    return {one.source.name: one.source.text for one in job.all_files if is_prelude(one.source)}
+    return {file.source.name: file.source.text for file in job.all_files if is_prelude(file.source)}
 
 
 def uses_library(job: Job, system: System) -> bool:
@@ -70,18 +70,20 @@ def read_library(folder: Path, inputs: str) -> Library | None:
 def replace_library(job: Job, texts: Mapping[str, str]) -> Job:
     """Return a job with other texts for its library files."""
     parsed = {name: parse(Source(name, texts[name])) for name in list_texts(job) if name in texts}
-    done: dict[int, tuple[Parsed, ...]] = {}
+    replaced: dict[int, tuple[Parsed, ...]] = {}  # several files may refine the same spec
 
-    def change(files: tuple[Parsed, ...]) -> tuple[Parsed, ...]:
-        if id(files) not in done:
-            done[id(files)] = tuple(
-                parsed.get(one.source.name)
-                or replace(one, refined=tuple((path, change(of)) for path, of in one.refined))
-                for one in files
-            )
-        return done[id(files)]
+    def replace_file(file: Parsed) -> Parsed:
+        if file.source.name in parsed:
+            return parsed[file.source.name]
+        refined = tuple((path, replace_files(files)) for path, files in file.refined)
+        return replace(file, refined=refined)
 
-    return replace(job, files=change(job.files))
+    def replace_files(files: tuple[Parsed, ...]) -> tuple[Parsed, ...]:
+        if id(files) not in replaced:
+            replaced[id(files)] = tuple(map(replace_file, files))
+        return replaced[id(files)]
+
+    return replace(job, files=replace_files(job.files))
 
 
 def _locate(folder: Path, inputs: str) -> Path:

@@ -29,7 +29,9 @@ class SavedWork:
     def __init__(self, path: Path, *, with_results: bool = True) -> None:
         self._path = path
         self.searches = {
-            one: saved for one in self._list_folders() if (saved := read_manifest(one))
+            folder: manifest
+            for folder in self._list_folders()
+            if (manifest := read_manifest(folder))
         }
         files = sorted(path.glob("results/*.json")) if with_results else ()
         self._entries = {file: read_sealed(file) or {} for file in files}
@@ -39,14 +41,17 @@ class SavedWork:
             for file, data in self._entries.items()
             if file not in older
         }
+
         self.released: ReleasedWork | None = None
-        if (manifests := [one for one in self.searches.values() if one.is_released]) or older:
+        manifests = [manifest for manifest in self.searches.values() if manifest.is_released]
+        if manifests or older:
             from dsmc.released.checkpoints.work import ReleasedWork
 
             self.released = ReleasedWork(manifests, older)
             self.results |= self.released.results
-        #: Whether it is the one unreduced search of a checkpoint in format 1 or 2.
+
         first = self.searches.get(path)
+        #: Whether it is the one unreduced search of a checkpoint in format 1 or 2.
         self.is_unreduced = first is not None and not first.identity.get("allowed")
 
     def _list_folders(self) -> list[Path]:
@@ -75,36 +80,44 @@ class SavedWork:
 
     def _list_common_corrections(self) -> set[str]:
         """Return the corrections that the writers of all this work had."""
-        of_states = (one.identity.get("corrections", "").split() for one in self.searches.values())
-        of_results = (one.corrections for one in self.results.values())
+        of_states = (
+            search.identity.get("corrections", "").split() for search in self.searches.values()
+        )
+        of_results = (result.corrections for result in self.results.values())
         return set(list_names()).intersection(*of_states, *of_results)
 
     def explain_discards(self, corrections: Sequence[Correction], system: System) -> list[str]:
         """Return the texts of the corrections that may invalidate some of the work on a system."""
         known = self._list_common_corrections()
-        corrections = [one for one in corrections if one.name not in known]
-        switches = {
-            switch for one in self.results.values() if one.proved for switch in one.switches
-        }
-        has_reduced = any(one.identity.get("reductions") for one in self.searches.values())
-        texts = [
-            c.text for c in (corrections if has_reduced else select_for(corrections, switches))
-        ]
+        missing = [correction for correction in corrections if correction.name not in known]
+        proofs = (result for result in self.results.values() if result.proved)
+        switches = {switch for proof in proofs for switch in proof.switches}
+        if not any(search.identity.get("reductions") for search in self.searches.values()):
+            missing = list(select_for(missing, switches))
+
+        texts = [correction.text for correction in missing]
         if any(result.rests_on_unchecked_states for result in self.results.values()):
             texts.append(FAILED_OBSERVER.text)
-        return (self.released.list_corrections(system, switches) if self.released else []) + texts
+        if self.released:
+            return self.released.list_corrections(system, switches) + texts
+        return texts
 
     def choose_generation(self, system: System) -> Generation:
         """Return the reductions to rebuild. States matter more than results, and the latest work most."""
-        released, present = self.released, [m for m in self.searches.values() if not m.is_released]
-        of_states = {
-            Generation(int(m.identity["generation"]) or Generation.CURRENT) for m in present
-        }
-        of_states |= released.generations if released else set()
-        results = {path: one for path, one in self.results.items() if one.proved} or self.results
-        of_results = {
-            one.generation
-            for path, one in results.items()
-            if not (released and path in released.results and released.list_errors(one, system))
-        }
-        return max(of_states or of_results, default=Generation.CURRENT)
+        released = self.released
+        generations = set(released.generations) if released else set()
+        for manifest in self.searches.values():
+            if not manifest.is_released:
+                number = int(manifest.identity["generation"])
+                generations.add(Generation(number or Generation.CURRENT))
+        if generations:
+            return max(generations)
+
+        proofs = {path: result for path, result in self.results.items() if result.proved}
+        for path, result in (proofs or self.results).items():
+            is_invalid = (
+                released and path in released.results and released.list_errors(result, system)
+            )
+            if not is_invalid:
+                generations.add(result.generation)
+        return max(generations, default=Generation.CURRENT)

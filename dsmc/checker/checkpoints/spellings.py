@@ -28,37 +28,43 @@ def compares_in_alternatives(job: Job, _: System) -> bool:
     """Return whether the alternatives of a message pattern compare a value that can change."""
     program = unchosen(job)
     statements = list(_list_statements(program))
-    mutable = {one.name for one in statements if isinstance(one, s.SetLocal)}
+    mutable = {statement.name for statement in statements if isinstance(statement, s.SetLocal)}
     patterns = [handler.pattern for code in program.codes for handler in code.handlers]
-    arms = (arm for one in statements if isinstance(one, s.Receive) for arm in one.arms)
+    arms = (
+        arm
+        for statement in statements
+        if isinstance(statement, s.Receive)
+        for arm in statement.arms
+    )
     patterns += [arm.pattern for arm in arms if arm.pattern]
-    return any(reads_state(e) or x.free_names(e) & mutable for one in patterns for e in one.tests)
+    tests = (test for pattern in patterns for test in pattern.tests)
+    return any(reads_state(test) or x.free_names(test) & mutable for test in tests)
 
 
 def has_idle_member(job: Job, _: System) -> bool:
     """Return whether a role belongs to the group of a history only by code that cannot run."""
     program = note_recorders(unchosen(job))
-    members = {one for one in program.recorders if one.method in _OF_MEMBERS}
-    for code in procs(program).codes if members else ():
-        reached = (
-            one for block in list_blocks(code) for one in list_reached(simplify_block(block))
-        )
-        members -= {
-            Recorder(e.history, e.method, code.role) for e in reached if isinstance(e, s.Event)
-        }
-    return bool(members)
+    idle = {recorder for recorder in program.recorders if recorder.method in _OF_MEMBERS}
+    if not idle:
+        return False
+    for code in procs(program).codes:
+        for block in list_blocks(code):
+            for statement in list_reached(simplify_block(block)):
+                if isinstance(statement, s.Event):
+                    idle.discard(Recorder(statement.history, statement.method, code.role))
+    return bool(idle)
 
 
 def has_nested_log(job: Job, _: System) -> bool:
     """Return whether a node that can crash has a sequence inside a buffered variable."""
     program = unchosen(job)
     stopping = {fault.role for fault in program.faults if fault.name in STOPPING}
-    buffered = (
-        v for v in program.variables if v.storage is Storage.BUFFERED and v.owner in stopping
-    )
-    return any(
-        has_log(of) and not isinstance(of, t.Seq) for of in (t.parts(v.type)[1] for v in buffered)
-    )
+    for variable in program.variables:
+        if variable.storage is Storage.BUFFERED and variable.owner in stopping:
+            type_per_node = t.parts(variable.type)[1]
+            if has_log(type_per_node) and not isinstance(type_per_node, t.Seq):
+                return True
+    return False
 
 
 def may_stall_server(job: Job, system: System) -> bool:
@@ -76,10 +82,13 @@ def repeats_atomic_events(job: Job, system: System) -> bool:
     program = unchosen(job)
     if not (program.histories and any(isinstance(p, NoDeadlock) for p in system.properties)):
         return False
-    loops = (one for one in _list_statements(procs(program)) if isinstance(one, s.Loop | s.While))
-    kinds = (set(map(type, s.walk(loop.body))) for loop in loops)
     traffic = {s.Send, s.Broadcast, s.Receive}
-    return any({s.Atomic, s.Event} <= some and traffic.isdisjoint(some) for some in kinds)
+    for statement in _list_statements(procs(program)):
+        if isinstance(statement, s.Loop | s.While):
+            kinds = set(map(type, s.walk(statement.body)))
+            if {s.Atomic, s.Event} <= kinds and traffic.isdisjoint(kinds):
+                return True
+    return False
 
 
 def _list_statements(program: Program) -> Iterator[s.Statement]:

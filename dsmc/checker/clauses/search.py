@@ -14,12 +14,11 @@ from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import ClauseResult, Result
-from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.verdicts import add_details, find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, catch_stop, cause_of
+from dsmc.engine.stop import FIRST_FOUND, Cause, catch_stop, cause_of
 from dsmc.frontend.clauses import state_clause
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations.clauses import Clause
@@ -33,21 +32,17 @@ def add_clauses(
     report: Report, options: Options, watch: Watcher | None, cache: Cache | None
 ) -> Report:
     """Return a report in which each guarantee has the results of its clauses."""
-    runner = Runner(options.limits, watch)
-    if report.interrupted:
-        runner.notice(INTERRUPTED)
-    check = Check(report.job, options, runner, cache, statistics=report.statistics)
-
-    found: dict[Promise, Result] = {}
+    check = Check.follow_up(report, options, watch, cache)
+    searched: dict[Promise, Result] = {}
     for wholes in _group_violated(report, options):
-        found |= _search_clauses(check, report.system, wholes)
+        searched |= _search_clauses(check, report.system, wholes)
     results = tuple(
-        _complete_result(options, report.system, whole, found) for whole in report.results
+        _complete_result(options, report.system, whole, searched) for whole in report.results
     )
     results = tuple(_link_to_rows(report, result) for result in results)
     report = add_details(report, results)
     report = replace(report, surprises=drop_derived(report.job, results, report.surprises))
-    return replace(runner.add_log(report), interrupted=runner.interrupted)
+    return replace(check.runner.add_log(report), interrupted=check.runner.interrupted)
 
 
 def _link_to_rows(report: Report, result: Result) -> Result:
@@ -98,7 +93,7 @@ def _group_violated(report: Report, options: Options) -> list[list[Result]]:
 
 
 def _complete_result(
-    options: Options, system: System, whole: Result, found: dict[Promise, Result]
+    options: Options, system: System, whole: Result, searched: dict[Promise, Result]
 ) -> Result:
     inferred = judge_clauses(system, whole)
     if not inferred:
@@ -110,7 +105,7 @@ def _complete_result(
     assert observer is not None
     undecided = _state_undecided(system, whole)
     clauses = tuple(
-        ClauseResult(clause, found[undecided[clause]] if clause in undecided else result)
+        ClauseResult(clause, searched[undecided[clause]] if clause in undecided else result)
         for clause, result in inferred
     )
     if all(result.verdict is Verdict.HOLDS for _, result in clauses):

@@ -32,25 +32,26 @@ def list_committed(action: y.Action, faults: Sequence[Fault]) -> list[Fault]:
     if origin.fault == MUTATE:
         labels = {origin.receives or origin.text}
     roles = (origin.role, *origin.hosts)
-    found = [
-        fault
-        for fault in faults
-        if fault.name == origin.fault
-        and fault.message in kinds
-        and (not labels or not fault.label or fault.label in labels)
-        and (fault.role is None or fault.name in OMISSIONS or fault.role.name in roles)
-    ]
-    return [fault for fault in found if fault.span == origin.span] or found
+
+    def matches(fault: Fault) -> bool:
+        if fault.name != origin.fault or fault.message not in kinds:
+            return False
+        if labels and fault.label and fault.label not in labels:
+            return False
+        return fault.role is None or fault.name in OMISSIONS or fault.role.name in roles
+
+    candidates = list(filter(matches, faults))
+    return [fault for fault in candidates if fault.span == origin.span] or candidates
 
 
 def list_marked(statement: s.Statement, faults: Sequence[Fault]) -> list[Fault]:
     """Return the faults that a mark records: those of a labelled statement, or of the initial state."""
     marked = (statement.kind, statement.text) if isinstance(statement, s.Mark) else None
     if marked == (BYZANTINE, FROM_START):
-        found = [fault for fault in faults if fault.span == statement.span]
+        candidates = [fault for fault in faults if fault.span == statement.span]
         # Two imports of one file share their spans.
         types = {part.type for e in s.all_exprs((statement,)) for part in x.walk(e)}
-        return [fault for fault in found if fault.role in types] or found
+        return [fault for fault in candidates if fault.role in types] or candidates
     return [fault for fault in faults if fault.label and (fault.name, fault.label) == marked]
 
 
@@ -65,17 +66,22 @@ def instrument_faults(
     first = len(kept)
     assertions = [y.Assertion(own(f"fault {n}"), first + n) for n in range(len(chosen))]
 
-    def report(faults: list[Fault]) -> s.Block:
-        pairs = zip(chosen, assertions, strict=True)
-        return tuple(s.Assert(x.FALSE, a.number) for f, a in pairs if any(f is g for g in faults))
+    by_number = dict(enumerate(chosen, first))
 
-    def rewrite(block: s.Block) -> s.Block:
-        return rewrite_block(block, lambda st: (st, *report(list_marked(st, chosen))))
+    def build_failures(committed: list[Fault]) -> s.Block:
+        return tuple(
+            s.Assert(x.FALSE, number)
+            for number, fault in by_number.items()
+            if any(fault is other for other in committed)
+        )
 
-    actions = tuple(
-        replace(a, body=(*report(list_committed(a, declared)), *rewrite(a.body)))
-        for a in system.actions
-    )
-    properties = (*kept, *assertions)
-    system = replace(system, init=rewrite(system.init), actions=actions, properties=properties)
-    return system, {a.number: fault for a, fault in zip(assertions, chosen, strict=True)}
+    def instrument(statement: s.Statement) -> s.Block:
+        return (statement, *build_failures(list_marked(statement, chosen)))
+
+    actions = []
+    for action in system.actions:
+        failures = build_failures(list_committed(action, declared))
+        actions.append(replace(action, body=(*failures, *rewrite_block(action.body, instrument))))
+    init = rewrite_block(system.init, instrument)
+    system = replace(system, init=init, actions=tuple(actions), properties=(*kept, *assertions))
+    return system, by_number

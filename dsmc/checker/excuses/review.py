@@ -14,11 +14,10 @@ from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import schedule
 from dsmc.checker.results import Excuse, Result, Vacuous
-from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import add_details
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import INTERRUPTED, catch_stop
+from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import find_parts, list_properties, write_guarantee
 from dsmc.frontend.lower.topology import find_topology
@@ -44,19 +43,15 @@ def add_excuses(
     report: Report, options: Options, watch: Watcher | None, cache: Cache | None
 ) -> Report:
     """Return a report whose results say what they excuse, without the warnings that were refuted."""
-    runner = Runner(options.limits, watch)
-    if report.interrupted:
-        runner.notice(INTERRUPTED)
-    check = Check(report.job, options, runner, cache, statistics=report.statistics)
-
+    check = Check.follow_up(report, options, watch, cache)
     review = _Review(check, report)
     system = report.system
     if system.observers or Purpose.PROGRESS.select(system.variables):
         review.check_guarantees()
     review.adopt_warnings()
     report = add_details(report, tuple(map(review.complete, report.results)))
-    report = replace(report, warnings=tuple(review.warnings), interrupted=runner.interrupted)
-    return runner.add_log(report)
+    report = replace(report, warnings=tuple(review.warnings), interrupted=check.runner.interrupted)
+    return check.runner.add_log(report)
 
 
 class _Review:

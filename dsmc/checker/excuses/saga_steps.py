@@ -47,7 +47,9 @@ def write_declaration(promise: SagaWithSteps) -> str:
 
 def _sample_steps(job: Job, promise: Promise) -> set[int]:
     system = derive(job, properties=[promise.property], guarantees=[promise]).system
-    observer = next(found for found in system.observers if promise.property in found.properties)
+    observer = next(
+        observer for observer in system.observers if promise.property in observer.properties
+    )
     numbering = numbered(observer)
     machine = PythonMachine(system)
 

@@ -16,9 +16,11 @@ from dsmc.checker.nested.purposes import (
     Traits,
     choose_options,
 )
-from dsmc.checker.options import Options
+from dsmc.checker.options import Options, Report
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Statistics
+from dsmc.engine.progress import Watcher
+from dsmc.engine.stop import INTERRUPTED
 from dsmc.frontend.project import Job
 
 T_co = TypeVar("T_co", covariant=True)
@@ -38,6 +40,16 @@ class Check(Frozen):
     #: Those of its reported search, once the verdicts are known.
     statistics: Statistics | None = None
 
+    @classmethod
+    def follow_up(
+        cls, report: Report, options: Options, watch: Watcher | None, cache: Cache | None
+    ) -> Check:
+        """Return the check that adds detail to a report. After Ctrl-C, it starts no search."""
+        runner = Runner(options.limits, watch)
+        if report.interrupted:
+            runner.notice(INTERRUPTED)
+        return cls(report.job, options, runner, cache, statistics=report.statistics)
+
 
 class NestedVariant(Protocol[T_co]):
     """What a nested check decides: a program, a step of the search plan, or probes in a system."""
@@ -55,29 +67,28 @@ def run_nested(parent: Check, variant: NestedVariant[T_co], purpose: Purpose) ->
 
     Ctrl-C stops the parent too. An optional check then raises, and any other returns what it has found.
     """
-    policy, traits = POLICIES[purpose], variant.traits
+    policy = POLICIES[purpose]
+    traits = variant.traits
     options = choose_options(Request(parent.options, parent.statistics, traits), purpose)
     runner = parent.runner
     if policy.log is not Log.SHARED:
         limits = options.limits if policy.log is Log.OWN else runner.restrict(options.limits)
-        options, runner = replace(options, limits=limits), Runner(limits, runner.watch)
-    check = Check(
-        traits.job or parent.job,
-        options,
-        runner,
-        parent.cache if policy.uses_cache else None,
-        parent.optional or policy.is_optional,
-        parent.known if policy.announces and not traits.only_proves else None,
-    )
+        options = replace(options, limits=limits)
+        runner = Runner(limits, runner.watch)
+
+    cache = parent.cache if policy.uses_cache else None
+    known = parent.known if policy.announces and not traits.only_proves else None
+    is_optional = parent.optional or policy.is_optional
+    check = Check(traits.job or parent.job, options, runner, cache, is_optional, known)
     try:
-        found = variant.decide(check, policy)
+        result = variant.decide(check, policy)
     finally:
         parent.runner.notice(runner.stopped)
         if policy.log is Log.COPIED:
             _copy_log(runner, parent.runner, policy.label)
     if policy.is_optional:
         parent.runner.raise_if_stopped()
-    return found
+    return result
 
 
 def _copy_log(nested: Runner, parent: Runner, label: str) -> None:

@@ -25,7 +25,8 @@ class Probes(NamedTuple):
 
     def decide(self, check: Check, policy: Policy) -> Outcome:
         """See `NestedVariant`."""
-        options, machine = check.options, self.machine
+        options = check.options
+        machine = self.machine
         if machine.system.tries_all == options.narrow:
             machine = machine.for_system(replace(machine.system, tries_all=not options.narrow))
         untraced = () if self.lifts_runs else range(len(machine.system.properties))

@@ -13,8 +13,10 @@ from dsmc.frontend.project import Job
 from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions
 
 #: The budgets in states. Warnings get the lower one for liveness and with the Python engine.
-FAULT_STATES, REVIEW_STATES = 3_000_000, 1_000_000
-WARNING_STATES, SLOW_WARNING_STATES = 200_000, 10_000
+FAULT_STATES = 3_000_000
+REVIEW_STATES = 1_000_000
+WARNING_STATES = 200_000
+SLOW_WARNING_STATES = 10_000
 
 
 class Purpose(enum.Enum):
@@ -143,7 +145,8 @@ def _keep_simple(reductions: Reductions) -> Reductions:
 
 
 def _reduce_planned(request: Request) -> Reductions:
-    reductions, traits = request.options.reductions, request.traits
+    reductions = request.options.reductions
+    traits = request.traits
     if traits.caps_copies:  # the others assume that a receipt removes its message
         reductions = _keep_simple(reductions)
     if traits.bounds_channels:

@@ -22,23 +22,30 @@ from dsmc.engine.outcome import Verdict
 def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
     """Yield each property that the report does not call vacuous, but that is or may be."""
     target = subject(check.job, report.system)
-    probed, names = target.probed, [prop.name for prop in report.system.properties]
-    held = {
-        names.index(r.name): r
-        for r in report.results
-        if r.verdict is Verdict.HOLDS and not (r.vacuity and r.vacuity.whole)
-    }
+    probed = target.probed
+    names = [prop.name for prop in report.system.properties]
+    held = {}
+    for result in report.results:
+        is_vacuous = result.vacuity and result.vacuity.whole
+        if result.verdict is Verdict.HOLDS and not is_vacuous:
+            held[names.index(result.name)] = result
+
     claims = (claim for number in held for claim in probed.asked.get(number, ()))
-    probes = probed.probes.intersection(one.probe for claim in claims for one in claim)
+    probes = probed.probes.intersection(
+        antecedent.probe for claim in claims for antecedent in claim
+    )
     if not probes:
         return
-    found = run_nested(check, Probes(target.machine, probes, lifts_runs=True), Purpose.ANTECEDENTS)
-    unreached = probes.difference(found.ledger.runs)
+
+    outcome = run_nested(
+        check, Probes(target.machine, probes, lifts_runs=True), Purpose.ANTECEDENTS
+    )
+    unreached = probes.difference(outcome.ledger.runs)
     for number, result in held.items():
-        vacuity = probed.vacuity(number, found.ledger.proved.__contains__)
+        vacuity = probed.vacuity(number, outcome.ledger.proved.__contains__)
         doubt = probed.vacuity(number, unreached.__contains__)
         if vacuity and vacuity.whole:
             yield from vacuous(add_vacuity([result], {result.name: vacuity}))
         elif doubt and doubt.whole:
-            reason = f"no run showed that before the search stopped: {found.statistics.stopped}"
+            reason = f"no run showed that before the search stopped: {outcome.statistics.stopped}"
             yield Surprise(f"{result.name} holds non-vacuously", reason, unknown=True)

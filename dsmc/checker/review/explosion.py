@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from contextlib import suppress
 from itertools import islice
 
@@ -25,7 +25,8 @@ LEAST_STATES = 10_000
 #: It still gets advice if its attempts took this long, unless the user has asked for so few states.
 _LEAST_SECONDS = 5.0
 #: The sample ends at this many states or calls of an action.
-_SAMPLE_STATES, _SAMPLE_CALLS = 1_500, 30_000
+_SAMPLE_STATES = 1_500
+_SAMPLE_CALLS = 30_000
 #: How many parts of the state are reported.
 _LISTED = 5
 
@@ -39,17 +40,23 @@ def explain_explosion(report: Report, options: Options = Options()) -> Explosion
     is_slow = seconds >= _LEAST_SECONDS and report.statistics.cause is not Cause.STATE_LIMIT
     if not (report.is_limited and report.is_compiled and (is_large or is_slow)):
         return None
-    faults = {one.fault: round(one.factor, 1) for one in reversed(report.growth) if one.fault}
-    found = Explosion(0, (), 0, tuple(reversed(faults.items())), list_next_steps(report, options))
+    faults = {
+        growth.fault: round(growth.factor, 1) for growth in reversed(report.growth) if growth.fault
+    }
+    explosion = Explosion(
+        0, (), 0, tuple(reversed(faults.items())), list_next_steps(report, options)
+    )
     searches = [
-        (a.statistics.states, a.too_large) for a in report.attempts if a.statistics and a.too_large
+        (entry.statistics.states, entry.too_large)
+        for entry in report.attempts
+        if entry.statistics and entry.too_large
     ]
-    _, system = max(searches, key=lambda one: one[0], default=(0, report.system))
+    _, system = max(searches, key=lambda search: search[0], default=(0, report.system))
     with suppress(LimitReached, MemoryError):
         sampler = _Sampler(system, omits_wide=is_symbolic(report))
         sample = sampler.walk()
-        found = replace(found, sample=len(sample), values=sampler.count_values(sample))
-    return found
+        explosion = replace(explosion, sample=len(sample), values=sampler.count_values(sample))
+    return explosion
 
 
 class _Sampler:
@@ -63,13 +70,15 @@ class _Sampler:
         return set(islice(walks, min(_SAMPLE_STATES, _SAMPLE_CALLS // (count or 1))))
 
     def count_values(self, sample: set[State]) -> tuple[tuple[str, int], ...]:
+        """Return the parts of the state that take the most values, each with the number of these."""
         groups = defaultdict(list)
         for variable in self._machine.system.variables:
             if not (self._omits_wide and has_wide_integer(variable.type)):
                 groups[label_variable(variable)].append(variable.name)
         states = list(map(self._machine.decode, sample))
-        counts = [
-            (label, len({tuple(state[name] for name in names) for state in states}))
-            for label, names in groups.items()
-        ]
-        return tuple(sorted((c for c in counts if c[1] > 1), key=lambda c: -c[1])[:_LISTED])
+        counts = Counter[str]()
+        for label, names in groups.items():
+            values = {tuple(state[name] for name in names) for state in states}
+            if len(values) > 1:
+                counts[label] = len(values)
+        return tuple(counts.most_common(_LISTED))

@@ -25,12 +25,14 @@ def label_traces(result: Result, flags: str) -> Result:
     """Name an instance in the traces of a result."""
     label = f"in the smaller instance with {flags}"
 
-    def name(trace: Trace) -> Trace:
-        model, headline = f"{trace.model} {label}".lstrip(), f"{trace.headline}, {label}"
+    def add_label(trace: Trace | None) -> Trace | None:
+        if trace is None:
+            return None
+        model = f"{trace.model} {label}".lstrip()
+        headline = f"{trace.headline}, {label}"
         return replace(trace, model=model, headline=headline, is_in_smaller_instance=True)
 
-    trace, faultless = (one and name(one) for one in (result.trace, result.faultless))
-    return replace(result, trace=trace, faultless=faultless)
+    return replace(result, trace=add_label(result.trace), faultless=add_label(result.faultless))
 
 
 def hide_time_limit(found: SmallerInstance) -> SmallerInstance:
@@ -55,7 +57,9 @@ def retract_artefacts(
     expected = (e for e in requested.expectations if isinstance(e, ExpectProperty))
     excused = {e.name for e in expected if e.outcome == Verdict.VIOLATED.value}
     notes: dict[str, str] = {}
-    for result in (r for r in found.results if r.verdict is Verdict.VIOLATED):
+    for result in found.results:
+        if result.verdict is not Verdict.VIOLATED:
+            continue
         if isinstance(result.prop, NoError) and not has_error(result.trace):
             notes[result.name] = _OWN_ERROR
         elif isinstance(result.prop, Reachable | Fires) and result.name not in excused:
@@ -72,8 +76,8 @@ def omit_decided(found: SmallerInstance, decided: Container[str]) -> SmallerInst
     return _with_results(found, (r for r in found.results if r.name not in decided))
 
 
-def _with_results(found: SmallerInstance, results: Iterable[Result]) -> SmallerInstance:
-    return SmallerInstance(found.flags, found.job, tuple(results), found.statistics)
+def _with_results(instance: SmallerInstance, results: Iterable[Result]) -> SmallerInstance:
+    return SmallerInstance(instance.flags, instance.job, tuple(results), instance.statistics)
 
 
 def select_instances(
@@ -89,8 +93,11 @@ def select_instances(
 
 def list_largest(instances: Mapping[Point, SmallerInstance]) -> list[Point]:
     """Return the decided instances that lie within no other."""
-    decided = [point for point, one in instances.items() if one.is_decided]
-    largest = (p for p in decided if not any(p != q and is_within(p, q) for q in decided))
+    decided = [point for point, instance in instances.items() if instance.is_decided]
+    largest = []
+    for point in decided:
+        if not any(point != other and is_within(point, other) for other in decided):
+            largest.append(point)
     return sorted(largest, key=sum, reverse=True)
 
 

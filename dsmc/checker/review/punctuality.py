@@ -51,13 +51,14 @@ def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
         missed = _search(check, _list_missed_by_walks(check.job, list(threads)))
         if check.cache and not missed:
             check.cache.answers.put(key, _ALL_REACHED)
-    return [
-        _warn_unreached(threads[one.name])
-        if one.verdict is Verdict.VIOLATED
-        else _warn_undecided(threads[one.name], one.note)
-        for one in missed
-        if one.verdict is Verdict.VIOLATED or is_relied_on
-    ]
+
+    warnings = []
+    for witness in missed:
+        if witness.verdict is Verdict.VIOLATED:
+            warnings.append(_warn_unreached(threads[witness.name]))
+        elif is_relied_on:
+            warnings.append(_warn_undecided(threads[witness.name], witness.note))
+    return warnings
 
 
 def list_unexamined_waits(job: Job, reason: str) -> list[Diagnostic]:
@@ -68,8 +69,8 @@ def list_unexamined_waits(job: Job, reason: str) -> list[Diagnostic]:
 def relies_on_all_runs(results: Sequence[Result]) -> bool:
     """Return whether one of the verdicts could change if there were more runs."""
     return any(
-        one.verdict is (Verdict.VIOLATED if is_witness(one.prop) else Verdict.HOLDS)
-        for one in results
+        result.verdict is (Verdict.VIOLATED if is_witness(result.prop) else Verdict.HOLDS)
+        for result in results
     )
 
 
@@ -81,7 +82,11 @@ def _find_inferred(job: Job) -> Mapping[str, PunctualThread]:
     """Return the threads that are punctual without a declaration, by the names of their witnesses."""
     with suppress(Mistakes):
         threads = list_punctual_threads(unchosen(job))
-        return {_name_witness(one.role, one.position): one for one in threads if one.is_inferred}
+        return {
+            _name_witness(thread.role, thread.position): thread
+            for thread in threads
+            if thread.is_inferred
+        }
     return {}
 
 
@@ -109,7 +114,9 @@ def _search(check: Check, names: Sequence[str]) -> list[Result]:
         return []
     variant = ProgramVariant.compile(_add_witnesses(check.job, names))
     results = run_nested(check, variant, Purpose.WAITS).results
-    return [one for one in results if one.name in names and one.verdict is not Verdict.HOLDS]
+    return [
+        result for result in results if result.name in names and result.verdict is not Verdict.HOLDS
+    ]
 
 
 def _name(thread: PunctualThread) -> str:

@@ -16,12 +16,16 @@ _WALK_LENGTH = 100
 
 def walk_by_action(machine: PythonMachine, actions: Iterable[int]) -> Iterator[State]:
     """Yield the states of runs with the actions of these numbers. Each enabled one is equally likely."""
-    every, random = machine.apart(), SplitMix(0)
-    allowed = [every[number] for number in actions]
+    compiled = machine.apart()
+    allowed = [compiled[number] for number in actions]
+    random = SplitMix(0)
 
     def choose_action(state: State) -> list[State]:
-        runs = allowed if is_within(machine, state) else ()
-        steps = [to for run in runs if (to := some_of(lambda out: run(state, out, [])))]  # noqa: B023
-        return random.choice(steps) if steps else []
+        """Return the successors by one random enabled action."""
+        if not is_within(machine, state):
+            return []
+        by_action = (some_of(lambda out: run(state, out, [])) for run in allowed)  # noqa: B023
+        enabled = [successors for successors in by_action if successors]
+        return random.choice(enabled) if enabled else []
 
     return repeat_walks(some_of(machine.initial), choose_action, random, _WALK_LENGTH)

@@ -43,9 +43,9 @@ def find_warnings(
     """
     results = tuple(results)
     with overtime(SHORT_OVERTIME):
-        found = _generate(job, results, variants=variants)
+        warnings = _generate(job, results, variants=variants)
         waits = examine_waits(Check(job, Options(), Runner(Limits())), is_relied_on=True)
-        return _sort((*waits, *found, *examine_rest(job, results).warnings))
+        return _sort((*waits, *warnings, *examine_rest(job, results).warnings))
 
 
 def _generate(
@@ -56,10 +56,11 @@ def _generate(
     on_undecided: Callable[[str], None] = lambda _: None,
     lowered: System | None = None,
 ) -> Iterator[Diagnostic]:
-    """The cheap ones come first. The `check` is given if the results are of the job's own program.
+    """Yield the warnings about a job and its results, the cheap ones first.
 
-    `on_undecided` receives a note on each warning that was neither confirmed nor refuted. `lowered` is the
-    system of the job with all its properties, if that is at hand.
+    The `check` is given if the results are of the job's own program. `on_undecided` receives a note on each
+    warning that was neither confirmed nor refuted. `lowered` is the system of the job with all its
+    properties, if that is at hand.
     """
     from dsmc.checker.review.hazards.examination import (
         examine_lassos,
@@ -119,10 +120,13 @@ def _advise(
                 yield from advise_on_counter(program, trace, trace.execution.system)
 
 
-def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
+def _sort(warnings: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
     """Return them in source order. Of those that differ only in their example, the first stays."""
-    first = {(one.code, one.span, one.message): one for one in reversed(list(found))}
-    return tuple(sorted(first.values(), key=lambda one: one.order))
+    first = {
+        (warning.code, warning.span, warning.message): warning
+        for warning in reversed(list(warnings))
+    }
+    return tuple(sorted(first.values(), key=lambda warning: warning.order))
 
 
 def _recover_configuration(report: Report, limits: Limits) -> Configuration:
@@ -143,11 +147,15 @@ def _find_lowered(report: Report, options: Options) -> System | None:
 @phase("looking for warnings")
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
-    configuration, waits, found = None, None, list(report.warnings)
     is_relied_on = relies_on_all_runs(report.results)
     runner = Runner(Limits())  # the time and memory limits are enforced below
     check = Check(report.job, options, runner, cache, statistics=report.statistics)
     lowered = _find_lowered(report, options)
+
+    # A limit may end the block at any point. Whatever it has found by then is reported.
+    configuration = None
+    waits = None
+    warnings = list(report.warnings)
     with catch_stop() as caught:
         if not report.interrupted:
             with use_allowance(), enforce_limits(options.limits):
@@ -155,7 +163,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
                     waits = examine_waits(check, is_relied_on=is_relied_on)
                     undecided: list[str] = []
-                    found.extend(
+                    warnings.extend(
                         _generate(
                             report.job,
                             report.results,
@@ -169,8 +177,9 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                     rest = examine_rest(
                         report.job, report.results, report.system, fair=options.fair, cache=cache
                     )
-                    found += rest.warnings
+                    warnings += rest.warnings
                     report = replace(report, notes=(*report.notes, *rest.notes))
+
     if caught.reason:
         notes = (*report.notes, f"not checked for warnings ({caught.reason})")
         report = replace(report, notes=notes, interrupted=caught.is_interrupt)
@@ -180,6 +189,6 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
             waits = list_unexamined_waits(report.job, caught.reason or INTERRUPTED)
     return replace(
         runner.add_log(report),
-        warnings=_sort((*found, *(waits or ()), *runner.warnings)),
+        warnings=_sort((*warnings, *(waits or ()), *runner.warnings)),
         configuration=replace(configuration, fair=options.fair),
     )

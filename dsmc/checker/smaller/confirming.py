@@ -36,15 +36,20 @@ class ConfirmedRuns:
     """The runs of the requested instance that came from smaller ones."""
 
     def __init__(self, job: Job, options: Options, known: KnownResults) -> None:
-        self._job, self._options, self._known = job, options, known
+        self._job = job
+        self._options = options
+        self._known = known
         #: The evidence for each property by name, and the property's number in it.
         self._found: dict[str, tuple[Evidence, int]] = {}
         self._find_run = functools.cache(self._replay_found)
-        self._scaling_work, self._scaled = _SCALING_WORK, set[str]()
+        self._scaling_work = _SCALING_WORK
+        self._scaled: set[str] = set()
 
     def add(self, found: SmallerInstance) -> None:
         """Decide the properties whose traces replay, unless a model expects the shortest trace."""
-        traces = {r.name: r.trace for r in found.results if r.name not in self._found}
+        traces = {
+            result.name: result.trace for result in found.results if result.name not in self._found
+        }
         if not (any(traces.values()) and self._can_replay()):
             return
         machine = self._target.machine
@@ -54,16 +59,23 @@ class ConfirmedRuns:
             if trace is None or isinstance(prop, y.NoError | y.Scenario):
                 continue
             if run := retrace(machine, number, trace) or self._scale_up(number, trace):
-                self._known.add(judge_unexplained(self._job, machine, number, run))
-                if self._options.minimise and not is_witness(prop):
-                    run = minimal(machine, number, run).run
-                findings = Findings(skip_search().add(record_runs({number: run})))
-                evidence = Evidence(self._target, findings, self._options)
-                (result,) = build_results(evidence.conclude([number]), evidence)
-                if result.trace is not None:
-                    self._found[prop.name] = evidence, number
-                    earlier = self._known.decided.get(prop.name, result)
-                    self._known.add(result if earlier.is_unexplained else earlier)
+                self._confirm(number, run)
+
+    def _confirm(self, number: int, run: Run) -> None:
+        """Announce the verdict that a run gives at once, and again when the run is explained."""
+        machine = self._target.machine
+        prop = machine.system.properties[number]
+        self._known.add(judge_unexplained(self._job, machine, number, run))
+
+        if self._options.minimise and not is_witness(prop):
+            run = minimal(machine, number, run).run
+        findings = Findings(skip_search().add(record_runs({number: run})))
+        evidence = Evidence(self._target, findings, self._options)
+        (result,) = build_results(evidence.conclude([number]), evidence)
+        if result.trace is not None:
+            self._found[prop.name] = evidence, number
+            earlier = self._known.decided.get(prop.name, result)
+            self._known.add(result if earlier.is_unexplained else earlier)
 
     def _scale_up(self, number: int, trace: Trace) -> Run | None:
         if trace.name in self._known.decided or trace.headline in self._scaled:
@@ -71,7 +83,8 @@ class ConfirmedRuns:
         self._scaled.add(trace.headline)  # it names the property and the instance
         before = measure_work()
         run = scale_up(self._target.machine, number, trace, self._scaling_work)
-        self._scaling_work -= 0 if run else (measure_work() - before) / 2
+        if not run:
+            self._scaling_work -= (measure_work() - before) / 2
         return run
 
     def has_error(self, trace: Trace | None) -> bool:
@@ -92,10 +105,9 @@ class ConfirmedRuns:
     def enter(self, ledger: Ledger, system: y.System) -> Ledger:
         """Return the ledger of the requested instance with the runs that no search has taken over."""
         entries: dict[int, Entry] = {}
-        for evidence, n in self._found.values():
-            entries |= (
-                evidence.conclude([n]).transfer(Relation.REFINEMENT, evidence, system).entries
-            )
+        for evidence, number in self._found.values():
+            confirmed = evidence.conclude([number])
+            entries |= confirmed.transfer(Relation.REFINEMENT, evidence, system).entries
         return Ledger({**ledger.entries, **entries, **ledger.select(ledger.with_run).entries})
 
     def _can_replay(self) -> bool:

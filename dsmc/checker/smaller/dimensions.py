@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from itertools import starmap
 from typing import NamedTuple
 
 from dsmc.base.frozen import Node
@@ -40,8 +39,8 @@ class Dimension(NamedTuple):
 def list_dimensions(job: Job) -> list[Dimension]:
     """Return what can be lowered. Constants come first, because they tend to matter most."""
     clauses = list_fault_clauses(job)
-    found = (*_list_constants(job, clauses), *_list_budgets(clauses))
-    return [dimension for dimension in found if len(dimension.values) > 1]
+    dimensions = (*_list_constants(job, clauses), *_list_budgets(clauses))
+    return [dimension for dimension in dimensions if len(dimension.values) > 1]
 
 
 def _list_budgets(clauses: list[ast.FaultClause]) -> Iterator[Dimension]:
@@ -57,28 +56,43 @@ def _list_budgets(clauses: list[ast.FaultClause]) -> Iterator[Dimension]:
 
 def _list_constants(job: Job, clauses: list[ast.FaultClause]) -> Iterator[Dimension]:
     """Yield the integer constants within their declared types. Computed ones follow the others."""
-    items, numbers = list_items(job.files, job.instance), Numbers(job.files, job.instance)
+    items = list_items(job.files, job.instance)
+    numbers = Numbers(job.files, job.instance)
     written = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
     written |= {name.text: value for name, value in job.instance.constants if name.text in written}
+
     nodes: list[Node] = [*items, *clauses, *job.instance.explore]
-    sizes, budgets, thresholds = find_sizes(nodes), list_names(clauses), find_thresholds(nodes)
-    timed, durations = find_durations([*nodes, *filter(None, [job.instance.network])]), {}
+    sizes = find_sizes(nodes)
+    budgets = list_names(clauses)
+    thresholds = find_thresholds(nodes)
+    timed = find_durations([*nodes, *filter(None, [job.instance.network])])
+
+    durations = {}
     for name, definition in written.items():
         value = numbers.value(name) if name in sizes else None
-        if value is not None and definition and not _is_computed(definition):
-            # Most specs do nothing without a client or an operation. Components count faults.
-            least, of = 0 if name in budgets or "." in name else 1, numbers.type(name)
-            least = max(least, of.low) if isinstance(of, t.Int) else least
-            if name not in timed:
-                yield Dimension(name, _count_up(least, value), is_threshold=name in thresholds)
-            elif value > 0:
-                durations[name] = _count_up(max(least, 1), value)
-    if len(durations) > 1:
-        name, values = min(durations.items(), key=lambda one: one[1][-1])
-        lengths = tuple((other, each[-1]) for other, each in durations.items())
-        yield Dimension(f"{name} with the other durations", (0, *values), durations=lengths)
-    else:
-        yield from starmap(Dimension, durations.items())
+        if value is None or not definition or _is_computed(definition):
+            continue
+        # Most specs do nothing without a client or an operation. Components count faults.
+        least = 0 if name in budgets or "." in name else 1
+        declared = numbers.type(name)
+        if isinstance(declared, t.Int):
+            least = max(least, declared.low)
+        if name not in timed:
+            yield Dimension(name, _count_up(least, value), is_threshold=name in thresholds)
+        elif value > 0:
+            durations[name] = _count_up(max(least, 1), value)
+    if durations:
+        yield _join_durations(durations)
+
+
+def _join_durations(durations: dict[str, tuple[int, ...]]) -> Dimension:
+    """Return one dimension for all durations, which takes the values of the shortest."""
+    requested = {name: values[-1] for name, values in durations.items()}
+    shortest = min(requested, key=lambda name: requested[name])
+    if len(durations) == 1:
+        return Dimension(shortest, durations[shortest])
+    name = f"{shortest} with the other durations"
+    return Dimension(name, (0, *durations[shortest]), durations=tuple(requested.items()))
 
 
 def _is_computed(definition: ast.Expr) -> bool:
@@ -97,14 +111,14 @@ def lower_values(
     If it `resizes`, the large roles whose sizes no constant sets get three nodes.
     """
     constants = {d.name: str(value) for d, value in lowered if not (d.fault or d.durations)}
-    for one, value in lowered:
-        for name, length in one.durations:
-            constants[name] = str(max(1, round(length * (value or 0) / (one.values[-1] or 1))))
+    for dimension, value in lowered:
+        for name, length in dimension.durations:
+            scaled = length * (value or 0) / (dimension.values[-1] or 1)
+            constants[name] = str(max(1, round(scaled)))
     if resizes:
         constants |= {role.name.text: str(FEW_NODES) for role in list_fixed_roles(job)}
-    return write_overrides(
-        job, constants, {one.clause: value for one, value in lowered if one.fault}
-    )
+    budgets = {dimension.clause: value for dimension, value in lowered if dimension.fault}
+    return write_overrides(job, constants, budgets)
 
 
 def _count_up(least: int, value: int) -> tuple[int, ...]:

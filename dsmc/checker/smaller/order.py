@@ -40,18 +40,31 @@ def plan_trials(
     point = bottom = _find_bottom(least, top, is_valid)
     if bottom == top:
         return
-    for n, position in kept.items():
-        point = next(filter(is_valid, (move(point, n, i) for i in range(position, -1, -1))), point)
+    for dimension, highest in kept.items():
+        candidates = (move(point, dimension, position) for position in range(highest, -1, -1))
+        point = next(filter(is_valid, candidates), point)
+
+    # Begin with the kept positions. If that is too large, insist on the smallest instance.
     work = FIRST_WORK
-    size = None if point in (bottom, top) else (yield point, work)
+    size = None
+    if point not in (bottom, top):
+        size = yield point, work
     if not (size and size.is_finished):
         point = bottom
-        while (size := (yield point, work)) and size.needs_work:
+        size = yield point, work
+        while size and size.needs_work:
             work *= 2
+            size = yield point, work
+
+    # Leave an instance that is too small to measure anything.
     for _ in range(_CLIMBS):
         above = tuple(min(position + 1, most) for position, most in zip(point, top, strict=True))
-        if size and size.is_degenerate and above != top and (larger := (yield above, work)):
-            point, size = (above, larger) if larger.is_finished else (point, size)
+        if size and size.is_degenerate and above != top:
+            larger = yield above, work
+            if larger and larger.is_finished:
+                point = above
+                size = larger
+
     factors = [_UNMEASURED] * len(top)
     if size is not None:
         if not size.is_finished:
@@ -67,11 +80,16 @@ def move(point: Point, dimension: int, position: int) -> Point:
 
 def _find_bottom(least: Point, point: Point, is_valid: Callable[[Point], bool]) -> Point:
     """Lower each value as far as the spec accepts. An assumption may relate it to a later one."""
-    before, point = None, least if is_valid(least) else point
+    if is_valid(least):
+        return least
+    before = None
     while before != point:
         before = point
-        for n in range(len(point)):
-            lower = (move(point, n, i) for i in range(least[n], point[n]))
+        for dimension in range(len(point)):
+            lower = (
+                move(point, dimension, position)
+                for position in range(least[dimension], point[dimension])
+            )
             point = next(filter(is_valid, lower), point)
     return point
 
@@ -84,26 +102,45 @@ def _raise_each(
     Each constant is raised alone, which keeps that quick. Faults matter only where nodes interact, so
     they are added one by one to the constant that gave the most states.
     """
-    factors, kept, kept_factor = [_UNMEASURED] * len(top), (point, size), 0.0
-    for n in range(len(top)):
-        point, size = kept if n in faults else (point, size)
-        above = move(point, n, point[n] + 1)
-        if point[n] < top[n] and above != top and (larger := (yield above, work)):
-            if (factor := compare_sizes(size, larger)) and factor.is_exact:
-                factors[n] = max(1.0, factor.value)
-            if larger.is_cheap and (n in faults or factors[n] > kept_factor):
-                kept, kept_factor = (above, larger), factors[n]
-    return kept[0], factors
+    factors = [_UNMEASURED] * len(top)
+    best_point = point
+    best_size = size
+    best_factor = 0.0
+    for dimension, highest in enumerate(top):
+        is_fault = dimension in faults
+        if is_fault:
+            point = best_point
+            size = best_size
+        above = move(point, dimension, point[dimension] + 1)
+        if point[dimension] >= highest or above == top:
+            continue
+        larger = yield above, work
+        if larger is None:
+            continue
+
+        factor = compare_sizes(size, larger)
+        if factor and factor.is_exact:
+            factors[dimension] = max(1.0, factor.value)
+        if larger.is_cheap and (is_fault or factors[dimension] > best_factor):
+            best_point = above
+            best_size = larger
+            best_factor = factors[dimension]
+    return best_point, factors
 
 
 def _list_chain(point: Point, top: Point, factors: Sequence[float]) -> list[Point]:
     """Return the instances in between, raising the values so that each multiplies the states equally."""
-    steps = sorted(
-        ((position - point[n]) * math.log(factor), position, n)
-        for n, factor in enumerate(factors)
-        for position in range(point[n] + 1, top[n] + 1)
-    )
-    return [point := move(point, n, position) for _, position, n in steps[:-1]]
+    steps = []
+    for dimension, factor in enumerate(factors):
+        for position in range(point[dimension] + 1, top[dimension] + 1):
+            log_growth = (position - point[dimension]) * math.log(factor)
+            steps.append((log_growth, position, dimension))
+
+    chain = []
+    for _, position, dimension in sorted(steps):
+        point = move(point, dimension, position)
+        chain.append(point)
+    return chain[:-1]  # the last is the requested instance
 
 
 def _bisect(chain: list[Point], work: float) -> Plan[None]:
@@ -112,11 +149,11 @@ def _bisect(chain: list[Point], work: float) -> Plan[None]:
     while chain:
         stride = math.ceil(min(stride, len(chain) / 2))
         size = yield chain[stride - 1], work
-        if size is None:
+        if size is None:  # the spec rejects these values
             del chain[stride - 1]
-        elif size.is_finished:
+        elif size.is_finished:  # the smaller ones would add nothing
             del chain[:stride]
-        elif not size.needs_work:
+        elif not size.needs_work:  # more work helps neither this one nor the larger ones
             del chain[stride - 1 :]
         elif stride > 1:
             stride //= 2

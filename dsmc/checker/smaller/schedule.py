@@ -30,9 +30,11 @@ if TYPE_CHECKING:
     from dsmc.checker.smaller.trials import Trials
 
 #: A check that stopped with fewer states and within fewer seconds was only a quick look.
-_LEAST_STATES, _LEAST_SECONDS = 1_000, 5.0
+_LEAST_STATES = 1_000
+_LEAST_SECONDS = 5.0
 #: The time for instances if none is left: these seconds, or this share of the limit.
-_LATE_SECONDS, _LATE_SHARE = 1.5, 0.08
+_LATE_SECONDS = 1.5
+_LATE_SHARE = 0.08
 #: No run of a smaller instance decides these.
 _UNCONFIRMED = (y.NoError, *y.APART)
 
@@ -48,8 +50,11 @@ class Schedule:
         known: KnownResults,
         announce: Callable[[SmallerInstance], None],
     ) -> None:
-        self._job, self._options, self._runner = job, options, runner
-        self._known, self._announce = known, announce
+        self._job = job
+        self._options = options
+        self._runner = runner
+        self._known = known
+        self._announce = announce
         self._trials: Trials | None = None
         #: The work that the instances were given. That of three nodes is extra.
         self._allowance = self._extra = 0.0
@@ -84,12 +89,14 @@ class Schedule:
         trials = self._load()
         before = trials.spent
         self._runner.notice(trials.try_three_nodes(work, seconds_left))
-        self._extra, self._untried = trials.spent - before, []
+        self._extra = trials.spent - before
+        self._untried = []
 
     def _proceed(self, pause: Pause, turn: Turn) -> Gain:
-        """What a turn leaves unused is saved for a larger instance."""
+        """Check instances for one turn. The work that it leaves unused is saved for a larger instance."""
         trials = self._load()
-        self._allowance, before = self._allowance + turn.work, trials.spent
+        before = trials.spent
+        self._allowance += turn.work
         allowance = self._allowance + self._extra
         stop = trials.proceed(allowance, self._runner.seconds_left, is_faultless=pause.is_faultless)
         self._runner.notice(stop)
@@ -115,19 +122,30 @@ class Schedule:
 
         They get half of the time that is left, or a little beyond it, and cannot cost the report.
         """
-        runner, limits, left = self._runner, self._options.limits, self._runner.seconds_left()
+        runner = self._runner
+        limits = self._options.limits
+        left = runner.seconds_left()
         is_long = (limits.seconds or 0) >= _LEAST_SECONDS and left == 0
         if self._has_ended or not (is_long or states >= _LEAST_STATES):
             return
         self._has_ended = True
-        late = max(_LATE_SECONDS, 0 if runner.interrupted else _LATE_SHARE * (limits.seconds or 0))
-        is_late = runner.interrupted or (left is not None and left < late)
-        seconds = late if is_late else left and max(late, left / 2)
+
+        grace = _LATE_SECONDS
+        if limits.seconds and not runner.interrupted:
+            grace = max(grace, _LATE_SHARE * limits.seconds)
+        is_late = runner.interrupted or (left is not None and left < grace)
+        seconds: float | None = None
+        if is_late:
+            seconds = grace
+        elif left is not None:
+            seconds = max(grace, left / 2)
+
         with catch_stop(runner.notice), use_allowance(), enforce(seconds, limits.memory):
             for result in list_decided():
                 self._known.add(result)
             trials = self._load()
-            trials.has_own_time, seconds_left = True, TimeLeft(seconds)
+            trials.has_own_time = True
+            seconds_left = TimeLeft(seconds)
             if self._untried and not is_late:
                 self._check_three_nodes(self._last_work, seconds_left)
                 runner.raise_if_stopped()

@@ -31,18 +31,26 @@ class Factor(NamedTuple):
 
 def compare_sizes(small: Size, large: Size) -> Factor | None:
     """Compare a complete search of the small instance with one of the large by the same method."""
-    searches = _list_searches(large)
-    factors = (
-        Factor(large.is_finished and other.complete, other.states / one.states)
-        for method, one in _list_searches(small).items()
-        if small.is_finished and one.complete and one.states and (other := searches.get(method))
-    )
+    if not small.is_finished:
+        return None
+    large_searches = _list_searches(large)
+    factors = []
+    for method, smaller in _list_searches(small).items():
+        larger = large_searches.get(method)
+        if larger and smaller.complete and smaller.states:
+            is_exact = large.is_finished and larger.complete
+            factors.append(Factor(is_exact, larger.states / smaller.states))
     return max(factors, default=None)
 
 
 def _list_searches(size: Size) -> dict[tuple[str, str], Statistics]:
     """Return the largest search of each variant, without reductions and at each stage of them."""
-    deciding = (e for e in size.attempts if not e.variant.startswith(LABELS))
-    searches = [(e.variant, e.reason, e.statistics) for e in deciding if e.statistics]
-    searches.sort(key=lambda search: search[2].states)
-    return {(variant, reason if s.applied else ""): s for variant, reason, s in searches}
+    largest: dict[tuple[str, str], Statistics] = {}
+    for entry in size.attempts:
+        search = entry.statistics
+        if search is None or entry.variant.startswith(LABELS):
+            continue
+        method = (entry.variant, entry.reason if search.applied else "")
+        if method not in largest or search.states >= largest[method].states:
+            largest[method] = search
+    return largest

@@ -69,13 +69,15 @@ class Trial:
         self._parent = Check(job, options, self._runner, statistics=precedent.statistics)
         #: How this instance was decided, once it is.
         self.precedent: Precedent | None = None
-        self._searched, self._most, self._metered = 0.0, 0.0, measure_work()
+        self._search_work = 0.0
+        self._budget = 0.0
+        self._meter_at_start = measure_work()
 
     @property
     def work(self) -> float:
         """The work so far."""
         overhead = estimate_overhead(self._variant.system, self._runner.log)
-        return self._searched + overhead + measure_work() - self._metered
+        return self._search_work + overhead + measure_work() - self._meter_at_start
 
     @phase("checking a smaller instance")
     @new_workspace()  # the solver's answers to the requested check must not depend on this one
@@ -85,36 +87,46 @@ class Trial:
         """Check the instance until its work runs out. Ctrl-C raises `KeyboardInterrupt`."""
 
         def pass_on(result: Result) -> None:
-            results, uncounted = (label_traces(result, self._flags),), skip_search().statistics
-            found = SmallerInstance(self._flags, self._variant.job, results, uncounted)
-            if found.violations and not isinstance(result.prop, NoError):
-                on_violation(found)
+            results = (label_traces(result, self._flags),)
+            uncounted = skip_search().statistics
+            instance = SmallerInstance(self._flags, self._variant.job, results, uncounted)
+            if instance.violations and not isinstance(result.prop, NoError):
+                on_violation(instance)
 
-        self._most, began = work, time.perf_counter()
+        self._budget = work
+        began = time.perf_counter()
         parent = replace(self._parent, known=KnownResults(pass_on, lambda _: None))
         report = run_nested(parent, self, Purpose.SMALLER)
         self._parent.runner.raise_if_stopped()
+
         stopped = self._runner.stopped or report.statistics.stopped
-        s = report.statistics
-        if not s.states:  # the check ended after a shortcut, before its own search
+        statistics = report.statistics
+        if not statistics.states:  # the check ended after a shortcut, before its own search
             searches = (entry.statistics for entry in self._runner.log if entry.statistics)
-            s = max(searches, key=lambda search: search.states, default=s)
-        s = replace(s, seconds=time.perf_counter() - began, stopped=stopped)
+            statistics = max(searches, key=lambda search: search.states, default=statistics)
+        statistics = replace(statistics, seconds=time.perf_counter() - began, stopped=stopped)
+
         results = tuple(label_traces(result, self._flags) for result in report.results)
         causes = {cause_of(result.note) for result in results} - {None, Cause.FIRST_FOUND}
-        is_cheap = not causes and self._searched <= _CHEAP * work
-        size = Size(self._runner.log, not causes, bool(causes & _TEMPORARY), is_cheap)
+        is_cheap = not causes and self._search_work <= _CHEAP * work
+        size = Size(
+            self._runner.log,
+            is_finished=not causes,
+            needs_work=bool(causes & _TEMPORARY),
+            is_cheap=is_cheap,
+        )
         self.precedent = None if causes else Precedent(report.statistics, report.shortcut)
-        return SmallerInstance(self._flags, report.job, results, s), size
+        return SmallerInstance(self._flags, report.job, results, statistics), size
 
     def decide(self, check: Check, policy: Policy) -> Report:
         """See `NestedVariant`."""
-        self._runner, check.runner.on_work = check.runner, self._count_work
+        self._runner = check.runner
+        self._runner.on_work = self._count_work
         return self._variant.decide(check, policy)
 
     def _count_work(self, work: float) -> None:
-        self._searched += work
-        if self.work > self._most:
+        self._search_work += work
+        if self.work > self._budget:
             self._runner.abandon()
 
     def _show(self, now: Progress) -> None:

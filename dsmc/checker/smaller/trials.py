@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import math
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import cast
 
@@ -35,7 +35,8 @@ from dsmc.smt.workspace import bind_workspace
 #: it may take. One that takes all of that shows that the requested check is far from its end.
 _COVERED = 0.2
 #: Below these, a lower bound on a growth factor says too little, and an exact factor is no growth.
-_LEAST_BOUND, _LEAST_FACTOR = 2.0, 1.1
+_LEAST_BOUND = 2.0
+_LEAST_FACTOR = 1.1
 #: `seek` skips an instance with more choices in one step, because replaying its runs is no counted work.
 _WIDEST_SOUGHT = 1 << 10
 _MEMORY_STOPS = (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
@@ -52,7 +53,10 @@ class Trials:
         watch: Watcher | None,
         announce: Callable[[SmallerInstance], None],
     ) -> None:
-        self._job, self._options, self._watch, self._announce = job, options, watch, announce
+        self._job = job
+        self._options = options
+        self._watch = watch
+        self._announce = announce
         self._known = known
         self.confirmed = ConfirmedRuns(job, options, known)
         self._sizes: dict[Point, Size | None] = {}
@@ -64,7 +68,7 @@ class Trials:
         self._log: list[LogEntry] = []
         self._is_valid = functools.cache(self._typecheck)
         #: The work of all instances and of the last, and the allowance at which the next is due.
-        self.spent = self._last = self._due = 0.0
+        self.spent = self._last_work = self._due_at = 0.0
         #: After a lack of memory, no instance runs beside the paused search below this allowance.
         self._retry_at = 0.0
         #: The properties for which `seek` needs runs.
@@ -81,7 +85,7 @@ class Trials:
             for point in self._three_nodes:
                 if self._tried.get(point, 0) < work and seconds_left() != 0:
                     self._check(point, work, seconds_left())
-                    work = 0 if self._violated else work - self._last
+                    work = 0 if self._violated else work - self._last_work
         return caught.reason
 
     def proceed(
@@ -99,8 +103,10 @@ class Trials:
         """
 
         def is_due() -> bool:
-            is_needed = needs_one and not any(one.is_decided for one in self._instances.values())
-            is_wanted = is_needed or self._due <= allowance
+            is_needed = needs_one and not any(
+                instance.is_decided for instance in self._instances.values()
+            )
+            is_wanted = is_needed or self._due_at <= allowance
             return is_wanted and seconds_left() != 0 and not self._has_found_enough()
 
         lacks_memory = allowance < self._retry_at and not self.has_own_time
@@ -109,17 +115,17 @@ class Trials:
         try:
             with catch_stop() as caught:
                 plan = self._plan(is_hurried=needs_one)
-                trial = next(plan)
+                point, work = next(plan)
                 while True:
-                    if self._tried.get(trial[0], 0) >= trial[1]:
-                        trial = plan.send(self._sizes[trial[0]])
-                        continue
-                    self._due = self.spent + min(self._last, _COVERED * trial[1])
-                    if not is_due() or (is_faultless and self._lowers_only_faults(trial[0])):
+                    # The plan starts anew in each turn, and is given the sizes that are known.
+                    while self._tried.get(point, 0) >= work:
+                        point, work = plan.send(self._sizes[point])
+                    self._due_at = self.spent + min(self._last_work, _COVERED * work)
+                    if not is_due() or (is_faultless and self._lowers_only_faults(point)):
                         break
-                    self._check(*trial, seconds_left())
+                    self._check(point, work, seconds_left())
         except StopIteration:
-            self._due = math.inf
+            self._due_at = math.inf
         if cause_of(caught.reason) not in (None, Cause.INTERRUPTED, Cause.TIME_LIMIT):
             self._retry_at = 2 * allowance
         return caught.reason
@@ -132,16 +138,24 @@ class Trials:
         return self.proceed(self.spent + allowance, seconds_left)
 
     def _plan(self, *, is_hurried: bool) -> Plan[None]:
-        """In a hurry, three nodes might take all the time, and leave no instance to report."""
-        kept = {n: self._top[n] for n, one in enumerate(self._dimensions) if one.is_threshold}
+        """Yield the instances with three nodes, and then those of `plan_trials`."""
+        kept = {
+            n: self._top[n]
+            for n, dimension in enumerate(self._dimensions)
+            if dimension.is_threshold
+        }
         for point in self._three_nodes:
-            is_skipped = is_hurried or (point in self._tried)
-            size = self._sizes.get(point) if is_skipped else (yield point, FIRST_WORK)
+            # In a hurry, three nodes might take all the time, and leave no instance to report.
+            if is_hurried or point in self._tried:
+                size = self._sizes.get(point)
+            else:
+                size = yield point, FIRST_WORK
             if size and size.is_finished:
                 kept |= {n: low for n, low in enumerate(point[:-1]) if low < self._top[n]}
-        faults = [n for n, one in enumerate(self._dimensions) if one.fault]
+        faults = [n for n, dimension in enumerate(self._dimensions) if dimension.fault]
         # Only the search for runs may distort the ratios of durations.
-        least = (1 if one.durations and not self._sought else 0 for one in self._dimensions)
+        least_duration = 0 if self._sought else 1
+        least = (least_duration if dimension.durations else 0 for dimension in self._dimensions)
         yield from plan_trials((*least, 1), self._top, self._is_valid, kept, faults)
 
     @cached_property
@@ -151,12 +165,16 @@ class Trials:
         sizes, quorums = plan_resizing(
             self._job, {d.name: cast("Sequence[int]", d.values) for d in constants}
         )
-        last = 0 if list_fixed_roles(self._job) else 1
-        points = (
-            (*(d.values.index(values.get(d.name, d.values[-1])) for d in self._dimensions), last)
-            for values in (sizes, sizes | quorums)
-        )
+        points = (self._locate_resized(sizes), self._locate_resized(sizes | quorums))
         return [point for point in dict.fromkeys(points) if point != self._top]
+
+    def _locate_resized(self, constants: Mapping[str, int]) -> Point:
+        """Return the instance with these constants, and with three nodes in each large fixed role."""
+        positions = []
+        for dimension in self._dimensions:
+            value = constants.get(dimension.name, dimension.values[-1])
+            positions.append(dimension.values.index(value))
+        return (*positions, 0 if list_fixed_roles(self._job) else 1)
 
     def _lowers_only_faults(self, point: Point) -> bool:
         for n, dimension in enumerate(self._dimensions):
@@ -177,21 +195,24 @@ class Trials:
         names = {r.name for r in unknown if cause_of(r.note) is not Cause.FIRST_FOUND}
         if not names:
             return report
-        measured = sorted(self._compare_neighbours(requested), key=lambda one: -one.factor)
-        largest = {one.name: one for one in reversed(measured)}
-        growth = (g for g in measured if largest[g.name] is g and g.factor >= _LEAST_FACTOR)
+
+        largest: dict[str, Growth] = {}
+        for growth in sorted(self._compare_neighbours(requested), key=lambda step: -step.factor):
+            largest.setdefault(growth.name, growth)
+        significant = tuple(growth for growth in largest.values() if growth.factor >= _LEAST_FACTOR)
         rest = (d for d in self._dimensions if not (d.name in largest or d.is_threshold or d.fault))
+
         decided = {r.name for r in report.results if r.verdict is not Verdict.UNKNOWN}
         shown = review.select_instances(self._instances, names)
         # What holds in the others says little if three nodes were left undecided.
-        for point in self._three_nodes[:1] if shown else ():
-            three = self._instances.get(point)
+        if shown and self._three_nodes:
+            three = self._instances.get(self._three_nodes[0])
             if three and three.statistics.stopped and not three.is_decided and three not in shown:
                 shown.append(three)
         return replace(
             report,
-            smaller=tuple(review.omit_decided(one, decided) for one in shown),
-            growth=tuple(growth),
+            smaller=tuple(review.omit_decided(instance, decided) for instance in shown),
+            growth=significant,
             unmeasured=tuple(dimension.name for dimension in rest),
         )
 
@@ -204,61 +225,81 @@ class Trials:
         """The requested instance. A last position of 0 would resize the roles that no constant sets."""
         return (*(len(dimension.values) - 1 for dimension in self._dimensions), 1)
 
-    def _write(self, point: Point) -> Overrides:
+    def _write_overrides(self, point: Point) -> Overrides:
         positions = zip(self._dimensions, point, self._top, strict=False)
         lowered = [(d, d.values[n]) for d, n, top in positions if n < top]
         return lower_values(self._job, lowered, resizes=point[-1] == 0)
 
     def _typecheck(self, point: Point) -> bool:
         with suppress(Mistakes):
-            job = apply_overrides(self._job, self._write(point))
+            job = apply_overrides(self._job, self._write_overrides(point))
             return check_spec(job.files, job.instance).program is not None
         return False
 
     def _check(self, point: Point, work: float, seconds: float | None) -> None:
         """Check an instance, and record its size. Raises the stop if time or memory runs out."""
         options = replace(self._options, limits=self._options.limits.with_left(seconds))
-        below = [one for p, one in self._precedents.items() if review.is_within(p, point)]
+        below = [
+            precedent
+            for other, precedent in self._precedents.items()
+            if review.is_within(other, point)
+        ]
         precedent = below[-1] if below else Precedent()
         try:
-            trial = Trial(self._job, self._write(point), options, self._watch, precedent)
+            trial = Trial(self._job, self._write_overrides(point), options, self._watch, precedent)
             if self._sought and trial.width > _WIDEST_SOUGHT:
-                self._sizes[point], self._tried[point] = Size(()), math.inf
+                self._record_size(point, Size(()), work)
                 return
-            found, size = trial.run(work, bind_workspace(self._pass_on))
+            instance, size = trial.run(work, bind_workspace(self._pass_on))
         except Mistakes:
-            self._sizes[point], self._tried[point] = None, math.inf
+            self._record_size(point, None, work)
             return
         if trial.precedent:
             self._precedents[point] = trial.precedent
-        self._last = trial.work
-        self.spent += self._last
-        is_late = any(cause_of(result.note) is Cause.TIME_LIMIT for result in found.results)
-        memory_stops = [r.note for r in found.results if cause_of(r.note) in _MEMORY_STOPS]
-        found = review.hide_time_limit(found) if self.has_own_time else found
-        if retracted := review.retract_artefacts(found, self._job, self.confirmed.has_error):
-            found, size = retracted, size._replace(attempts=(), is_degenerate=True)
-        s = found.statistics
-        entry = LogEntry("smaller", found.flags, "smaller instance", s.seconds, s, work=self._last)
-        carried = tuple(r.name for r in found.results if r.name in self.confirmed)
+        self._last_work = trial.work
+        self.spent += self._last_work
+
+        is_late = any(cause_of(result.note) is Cause.TIME_LIMIT for result in instance.results)
+        memory_stops = [r.note for r in instance.results if cause_of(r.note) in _MEMORY_STOPS]
+        if self.has_own_time:
+            instance = review.hide_time_limit(instance)
+        if retracted := review.retract_artefacts(instance, self._job, self.confirmed.has_error):
+            instance = retracted
+            size = size._replace(attempts=(), is_degenerate=True)
+
+        totals = instance.statistics
+        entry = LogEntry(
+            "smaller",
+            instance.flags,
+            "smaller instance",
+            totals.seconds,
+            totals,
+            work=self._last_work,
+        )
+        carried = tuple(r.name for r in instance.results if r.name in self.confirmed)
         self._log.append(replace(entry, decided=carried))
-        self._instances[point] = found
-        self._pass_on(found, is_largest=point in review.list_largest(self._instances))
+        self._instances[point] = instance
+        self._pass_on(instance, is_largest=point in review.list_largest(self._instances))
+
         if is_late:
             raise Stopped(time_limit(options.limits.all_seconds))
-        self._sizes[point], self._tried[point] = size, work if size.needs_work else math.inf
+        self._record_size(point, size, work)
         if memory_stops:
             raise_stop(memory_stops[0])
 
+    def _record_size(self, point: Point, size: Size | None, work: float) -> None:
+        self._sizes[point] = size
+        self._tried[point] = work if size and size.needs_work else math.inf
+
     @meter_apart()
-    def _pass_on(self, found: SmallerInstance, *, is_largest: bool = False) -> None:
+    def _pass_on(self, instance: SmallerInstance, *, is_largest: bool = False) -> None:
         """Announce an instance if it says more than those before, and carry its runs over."""
-        shown = review.omit_decided(found, self._known.decided)
+        shown = review.omit_decided(instance, self._known.decided)
         violated = {result.name for result in shown.violations}
         if violated - self._violated or (is_largest and shown.results):
             self._announce(shown)
         self._violated |= violated
-        self.confirmed.add(found)
+        self.confirmed.add(instance)
         self.spent += measure_work()
 
     def _compare_neighbours(self, requested: Size) -> Iterator[Growth]:

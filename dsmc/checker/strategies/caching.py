@@ -7,13 +7,9 @@ from dsmc.checker.nested import Check
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.memory import Memory
 from dsmc.checker.subject import Subject
-from dsmc.checker.verdicts import (
-    Evidence,
-)
+from dsmc.checker.verdicts import Evidence
 from dsmc.engine.outcome import Run
-from dsmc.engine.stop import (
-    Cause,
-)
+from dsmc.engine.stop import Cause
 
 
 def _is_final(runner: Runner, cut_short: str) -> bool:

@@ -77,8 +77,8 @@ def _analyse_faults(
     """Add to a variant's evidence which faults its runs need. Return why that was cut short, if it was."""
     target = done.target
     evidence = done.checked.evidence
-    found = evidence.findings
-    unexplained = violations(found, target.system).keys() - found.needs
+    findings = evidence.findings
+    unexplained = violations(findings, target.system).keys() - findings.needs
     if not (done.variant.analyses_faults and check.options.minimise and unexplained):
         return ""
 
@@ -88,9 +88,9 @@ def _analyse_faults(
         return check_faults(check, target.system, fewer)
 
     def analyse() -> Findings:
-        return explain(found, target.machine, effort, check.job, ask, check.options.fair)
+        return explain(findings, target.machine, effort, check.job, ask, check.options.fair)
 
-    explained, cut_short = _try_to_explain(check, "fault analysis", found, analyse)
+    explained, cut_short = _try_to_explain(check, "fault analysis", findings, analyse)
     finish_replay(check, lambda: evidence.revise(explained))
     done.cache.store(evidence.findings, check.runner, cut_short)
     done.cache.remember_traces(evidence)
@@ -98,19 +98,19 @@ def _analyse_faults(
 
 
 def _try_to_explain(
-    check: Check, name: str, found: Findings, improve: Callable[[], Findings]
+    check: Check, name: str, findings: Findings, improve: Callable[[], Findings]
 ) -> tuple[Findings, str]:
     """Return the findings as a function improves them, or else unchanged and with the reason."""
     runner = check.runner
     if runner.stopped:
-        return found, f"{name} stopped: {runner.stopped}"
+        return findings, f"{name} stopped: {runner.stopped}"
     with (
         catch_stop(runner.notice) as caught,
         phase("simplifying a trace"),
         overtime(SHORT_OVERTIME),
     ):
         return improve(), ""
-    return found, f"{name} stopped: {caught.reason}"
+    return findings, f"{name} stopped: {caught.reason}"
 
 
 def _count_states(runner: Runner) -> int:

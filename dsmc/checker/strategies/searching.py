@@ -121,18 +121,18 @@ def _check_variant(check: Check, step: PlanStep) -> CheckedVariant:
         system = replace(system, tries_all=not options.narrow, ignores_piles=variant.ignores_piles)
         target = subject(check.job, system)
         cache = VariantCache(check, target)
-        found = None if variant.hunt else cache.recall()
+        findings = None if variant.hunt else cache.recall()
 
     announcer = None
     if known := check.known:
         announcer = Announcer(
             target, options, known, runner.notice, variant.carries_over, variant.is_side_check
         )
-    if found:
+    if findings:
         if announcer:
-            announcer.announce_verdicts(found.outcome.ledger.runs)
+            announcer.announce_verdicts(findings.outcome.ledger.runs)
         try:
-            checked = replace(_validate(check, target, found), is_cached=True)
+            checked = replace(_validate(check, target, findings), is_cached=True)
             return CheckedVariant(variant, checked, target, cache)
         except ReplayError:  # the entry is damaged: search instead
             pass
@@ -152,16 +152,16 @@ def _check_variant(check: Check, step: PlanStep) -> CheckedVariant:
     searched = side.finish(searched)
 
     with phase("checking laws and scenarios"):
-        found = Apart(target.machine, options.limits.states, runner.seconds_left).check(searched)
-    runner.notice(*found.outcome.list_stops())
+        findings = Apart(target.machine, options.limits.states, runner.seconds_left).check(searched)
+    runner.notice(*findings.outcome.list_stops())
     # This cannot wait until the plan has ended, because a minimised run may be free of a doubt.
-    found, cut_short = minimise_counterexamples(check, target, found)
+    findings, cut_short = minimise_counterexamples(check, target, findings)
     if cut_short and announcer:
-        found = announcer.adopt_minimised(found)
+        findings = announcer.adopt_minimised(findings)
 
     cache.is_partial = side.stop is not None or bool(list_unwanted(target.system, variant))
-    cache.store(found, runner, cut_short)
-    checked = side.add_to(_validate(check, target, found, cut_short))
+    cache.store(findings, runner, cut_short)
+    checked = side.add_to(_validate(check, target, findings, cut_short))
     cache.remember_traces(checked.evidence)
     if announcer:
         checked = replace(checked, announced=announcer.announced)
@@ -201,16 +201,16 @@ def _search(
         names = ", ".join(target.system.properties[number].name for number in previous)
         steps = max(run.length for run in previous.values())
         note = f"{names} still violated in {steps} steps: looking for fewer"
-    found = check.runner.decide(target.machine, query, variant.label, note, announcer, tasks)
-    if found.statistics.complete:
-        refuse_no_start(found.statistics.initial, found.ledger.runs)
-    return found
+    outcome = check.runner.decide(target.machine, query, variant.label, note, announcer, tasks)
+    if outcome.statistics.complete:
+        refuse_no_start(outcome.statistics.initial, outcome.ledger.runs)
+    return outcome
 
 
-def _validate(check: Check, target: Subject, found: Findings, note: str = "") -> Checked:
+def _validate(check: Check, target: Subject, findings: Findings, note: str = "") -> Checked:
     """Replay the runs of a variant for the plan. Raises `ReplayError` if they are not its own."""
-    evidence = Evidence(target, found, check.options)
-    pump = found.outcome.pump
+    evidence = Evidence(target, findings, check.options)
+    pump = findings.outcome.pump
 
     def replay() -> Checked:
         grows = growth.describe(target.machine, pump) if pump else ""
@@ -218,8 +218,8 @@ def _validate(check: Check, target: Subject, found: Findings, note: str = "") ->
             grows,
             evidence.statistics.engine.note,
             evidence.statistics.reductions,
-            *found.outcome.notes,
-            found.outcome.graph_note,
+            *findings.outcome.notes,
+            findings.outcome.graph_note,
             note,
         )
         return Checked(

@@ -43,7 +43,10 @@ class SideChecks:
         query: Query,
         decide: Callable[[Variant], Decision],
     ) -> None:
-        self._variant, self._system, self._query, self._decide = variant, system, query, decide
+        self._variant = variant
+        self._system = system
+        self._query = query
+        self._decide = decide
         #: The system that was searched last, once there is one.
         self._part: Reduced | None = None
         #: The groups of properties that need no further turn.
@@ -62,7 +65,8 @@ class SideChecks:
 
     def finish(self, found: Outcome) -> Outcome:
         """Say why the search was abandoned. After a limit on its size, check every group without a budget."""
-        query, cause = self._query, found.statistics.cause
+        query = self._query
+        cause = found.statistics.cause
         undecided = query.question.required_safety - found.ledger.decided
         while cause in (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT):
             groups = self._list_groups(undecided)
@@ -74,14 +78,26 @@ class SideChecks:
             self.stop = find_stop(query, waiting, self._make_gain().transferred)
         if self.stop is None:
             return found
-        cut = (n for n, e in found.ledger.open.items() if cause_of(e.note) is Cause.ABANDONED)
+        cut = (
+            number
+            for number, entry in found.ledger.open.items()
+            if cause_of(entry.note) is Cause.ABANDONED
+        )
         return found.with_stop(self.stop).add(record_stop(cut, self.stop))
 
     def add_to(self, checked: Checked) -> Checked:
         """Add the evidence of the side checks. A run of the original replaces one that may be spurious."""
         entries = self._ledger.entries.items()
-        real = {n: e for n, e in entries if isinstance(e, Transferred) and e.source in self._real}
-        errors = {n: e for n, e in entries if isinstance(checked.ledger.entries[n], Skipped)}
+        real = {
+            number: entry
+            for number, entry in entries
+            if isinstance(entry, Transferred) and entry.source in self._real
+        }
+        errors = {
+            number: entry
+            for number, entry in entries
+            if isinstance(checked.ledger.entries[number], Skipped)
+        }
         ledger = Ledger({**checked.ledger.fill(self._ledger).entries, **errors, **real})
         notes = self._notes if ledger != checked.ledger else ()
         return replace(
@@ -117,6 +133,7 @@ class SideChecks:
         return [Kind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(pause) else []
 
     def _hunt(self, pause: Pause, turn: Turn) -> Gain:
+        """Spend a turn on random runs of the original program, or on searching an under-approximation."""
         assert self._variant.hunted
         original, under = self._variant.hunted
         if (turn.number + 1) % _TURNS:
@@ -153,12 +170,15 @@ class SideChecks:
         names = ", ".join(p.name for p in self._system.properties if p.name in group)
         side = replace(self._variant.select(group), deadline=deadline, label=f"{names} alone")
         other = self._decide(side)
-        s = other.reported.evidence.statistics
-        if not (s.cause is Cause.ABANDONED and deadline.is_smaller and work < math.inf):
+        statistics = other.reported.evidence.statistics
+        deserves_more_work = (
+            statistics.cause is Cause.ABANDONED and deadline.is_smaller and work < math.inf
+        )
+        if not deserves_more_work:
             self._finished.add(group)
         if self._adopt(self._qualify_error_proof(other, group), Relation.REFINEMENT).entries:
             self._notes.append(
-                f"{names}: checked without the other properties, {s.states:,} states"
+                f"{names}: checked without the other properties, {statistics.states:,} states"
             )
         return other
 
@@ -167,7 +187,8 @@ class SideChecks:
 
         A range error can arise in the observer of a property outside the group.
         """
-        ledger, probed = other.ledger, other.evidence.probed
+        ledger = other.ledger
+        probed = other.evidence.probed
         (error,) = (n for n, p in enumerate(probed.system.properties) if isinstance(p, y.NoError))
         if ledger.judge(probed, error) is not Verdict.HOLDS:
             return other
@@ -182,9 +203,11 @@ def list_groups(
     """Return the sets of undecided properties of a system that may be easier to check than all of them."""
     kept = searched.system
     blocking = list_names(p for p in kept.properties if isinstance(p, (*y.AT_REST, y.Transition)))
+    # Selecting one property of an observer selects its other one too.
     halves = [frozenset(observer.properties) for observer in system.observers]
     blocking = blocking.union(*(both for both in halves if both & blocking))
     observed = frozenset(name for observer in kept.observers for name in observer.properties)
+
     temporal = list_names(p for p in system.properties if isinstance(p, y.Temporal))
     shared = list_names(p for p in system.properties if isinstance(p, _SHARED))
     safety = undecided - temporal - shared
@@ -203,7 +226,8 @@ class _Comparison(Deadline):
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
         if attempt.reason is Reason.STATIC_REDUCTIONS and (part := attempt.part):
-            own, other = part.system, self._paused.system
+            own = part.system
+            other = self._paused.system
             self.is_smaller = (
                 len(own.actions) < len(other.actions)
                 or len(own.observers) < len(other.observers)

@@ -56,8 +56,12 @@ def may_cut_off(lattice: Lattice, prop: y.Property, point: Point, implied: Point
 
 def _may_omit_loss(prop: y.Property) -> bool:
     """Return whether a trace may lack a loss: that of a copy, which a scenario's line can strike."""
-    lines = prop.steps if isinstance(prop, y.Scenario) else ()
-    return any(isinstance(st, y.Take) and (st.sort, st.name) == ("fault", "lose") for st in lines)
+    if not isinstance(prop, y.Scenario):
+        return False
+    return any(
+        isinstance(line, y.Take) and (line.sort, line.name) == ("fault", "lose")
+        for line in prop.steps
+    )
 
 
 def _count_used(lattice: Lattice, point: Point, trace: Trace) -> Point:

@@ -82,13 +82,19 @@ class Lattice(Frozen):
 
     def list_faults(self, point: Point) -> list[tuple[Fault, ...]]:
         """Return the faults of each axis, as the variant at this point has them."""
-        found, number = [], 0
+        by_axis: list[tuple[Fault, ...]] = []
+        line_number = 0
         for axis, level in zip(self.axes, point, strict=True):
-            number += bool(level)
-            shared = number if len(axis.faults) > 1 else 0
-            faults = (replace(f, limit=axis.limit(level), shared=shared) for f in axis.faults)
-            found.append(tuple(faults) if level else ())
-        return found
+            if not level:
+                by_axis.append(())
+                continue
+            line_number += 1
+            shared = line_number if len(axis.faults) > 1 else 0
+            limit = axis.limit(level)
+            by_axis.append(
+                tuple(replace(fault, limit=limit, shared=shared) for fault in axis.faults)
+            )
+        return by_axis
 
     def list_clauses(self, point: Point) -> list[ast.FaultClause]:
         """Return the fault lines for this point."""
@@ -142,16 +148,20 @@ def _sort(points: Iterable[Point]) -> tuple[Point, ...]:
 
 def build_lattice(largest: JobVariant) -> Lattice:
     """Return the lattice whose top is the variant's faults. Raises `Mistakes` if it is too large."""
-    program, system = largest.program, largest.system
-    axes, branching = [], set(_find_branching_faults(system))
+    program = largest.program
+    system = largest.system
+    branching = set(_find_branching_faults(system))
     observers = frozenset(p.name for p in program.properties if uses_enabled(of_property(p)))
     if uses_enabled([program.within]):
         observers = frozenset(prop.name for prop in system.properties)
+
+    axes = []
     for line in list_fault_lines(largest.job):
         is_branch = line.kind in branching
         observed_by = observers if is_branch else frozenset()
         adds_steps = any(_adds_steps(fault, program) for fault in line.faults)
         axes.append(Axis(line.clause, line.faults, is_branch, observed_by, adds_steps))
+
     if (size := math.prod(axis.top + 1 for axis in axes)) > MAX_POINTS:
         message = f"the fault budgets have {size:,} combinations; the limit is {MAX_POINTS:,}"
         help = "use smaller budgets or fewer faults"

@@ -34,20 +34,29 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
     names = tuple(pin.name for pin in list_pins(report.job) if pin.name in known)
     if not names:
         return report
-    options, began = replace(options, properties=names), time.perf_counter()
+
+    options = replace(options, properties=names)
+    began = time.perf_counter()
     with catch_stop() as caught:
         if report.interrupted:
             raise KeyboardInterrupt
         with enforce_limits(options.limits):
-            found = find_tolerance(report.job, options, check, watch, Purpose.EXPECTED_TOLERANCE)
-            found = compare_pins(found, names)
-        seconds, done = time.perf_counter() - began, f"{found.states:,} states"
-        entry = LogEntry("tolerance", "all fault budgets", "tolerance", seconds, prepared=done)
+            tolerance = find_tolerance(
+                report.job, options, check, watch, Purpose.EXPECTED_TOLERANCE
+            )
+            tolerance = compare_pins(tolerance, names)
+        seconds = time.perf_counter() - began
+        size = f"{tolerance.states:,} states"
+        entry = LogEntry("tolerance", "all fault budgets", "tolerance", seconds, prepared=size)
         report = replace(report, attempts=(*report.attempts, entry))
-        unmet, interrupted = found.surprises, found.interrupted
+        unmet = tolerance.surprises
+        interrupted = tolerance.interrupted
     if caught.reason:
-        stop, interrupted = caught.reason, caught.is_interrupt
-        unmet = tuple(Surprise(f"the tolerance of {n} is decided", stop, n, True) for n in names)
+        unmet = tuple(
+            Surprise(f"the tolerance of {name} is decided", caught.reason, name, unknown=True)
+            for name in names
+        )
+        interrupted = caught.is_interrupt
     return replace(report, surprises=(*report.surprises, *unmet), interrupted=interrupted)
 
 
@@ -73,15 +82,16 @@ def compare_pins_with(job: Job, results: Iterable[Result]) -> tuple[Surprise, ..
     if not pinned:
         return ()
     largest = derive(job)
-    lattice, profiles = build_lattice(largest), []
+    lattice = build_lattice(largest)
+    profiles = []
     for result in pinned:
         profile = Profile(lattice, result.prop)
         unknown = Evidence(Result(result.prop, Verdict.UNKNOWN, note="not checked"), None)
         profile.evidence = dict.fromkeys(lattice.points, unknown)
         profile.record(lattice.top, result)
         profiles.append(profile)
-    found = Tolerance(job, largest.system, lattice, tuple(profiles), 0, 0, interrupted=False)
-    return compare_pins(found, tuple(names)).surprises
+    tolerance = Tolerance(job, largest.system, lattice, tuple(profiles), 0, 0, interrupted=False)
+    return compare_pins(tolerance, tuple(names)).surprises
 
 
 def describe_pin(profile: Profile) -> str:
@@ -96,6 +106,7 @@ def _join_blocks(blocks: Iterable[str]) -> str:
 
 
 def _compare(job: Job, pin: ExpectTolerance, profile: Profile) -> Surprise | None:
+    """Return how a profile fails to meet a `tolerates` expectation, if it does."""
     if is_witness(profile.prop):
         message = f"`{pin.name}` asks for a witness, so it has no faults to tolerate"
         help = "expect it to be `reachable` or `possible`"
@@ -109,9 +120,12 @@ def _compare(job: Job, pin: ExpectTolerance, profile: Profile) -> Surprise | Non
     if not profile.unknown:
         is_met = set(pinned) == set(profile.largest)
         return None if is_met else Surprise(expected, describe_pin(profile), pin.name)
+
+    # Some budgets are undecided, but a decided one may contradict the expectation already.
     for point in (*profile.smallest, *profile.largest):
-        is_pinned = any(is_within(point, top) for top in pinned if top is not None)
-        if is_pinned == (point in profile.smallest):
+        should_hold = any(is_within(point, top) for top in pinned if top is not None)
+        holds = point not in profile.smallest
+        if holds != should_hold:
             word = profile.evidence[point].result.word
             return Surprise(expected, f"{word} with {lattice.describe(point)}", pin.name)
     point = profile.unknown[0]

@@ -31,7 +31,8 @@ class Profile:
     """The verdicts of one property. Its boundary may be read only after the last `record`."""
 
     def __init__(self, lattice: Lattice, prop: Property) -> None:
-        self.lattice, self.prop = lattice, prop
+        self.lattice = lattice
+        self.prop = prop
         self.evidence: dict[Point, Evidence] = {}
         #: The runs for larger budgets, at which a range error may keep a check from finding them.
         self._unconfirmed: dict[Point, Evidence] = {}

@@ -72,7 +72,8 @@ def find_tolerance(
         if is_parallel(options):
             options, memory = share_machine(options, executor.workers)
             limits = replace(options.limits, memory=options.limits.memory or memory)
-            options, watch = replace(options, limits=limits), None
+            options = replace(options, limits=limits)
+            watch = None
         search = _Search(job, options, partial(_check_point, check, watch, purpose), executor)
         with catch_stop() as caught, no_overtime():
             search.run()
@@ -100,25 +101,34 @@ class _Search:
         self, job: Job, options: Options, check: Callable[[_Task], _Answer], executor: Executor
     ) -> None:
         self._seconds_left = TimeLeft(options.limits.seconds)
-        self._job, self._options, self._check, self._executor = job, options, check, executor
+        self._job = job
+        self._options = options
+        self._check = check
+        self._executor = executor
+
         largest = derive(job, properties=options.properties or None)
         self._system = largest.system
         refuse_unknown_names(largest.program, self._system, options.properties)
         self._lattice = build_lattice(largest)
+
         implicit = (y.NoError, y.Assertion) if options.properties else (y.NoError,)
-        self._profiles = {
-            prop.name: Profile(self._lattice, prop)
+        wanted = [
+            prop
             for prop in self._system.properties
             if is_selected(prop, options.properties)
             or not isinstance(prop, implicit)
             or y.is_time_passes(prop)
-        } or {prop.name: Profile(self._lattice, prop) for prop in self._system.properties}
+        ]
+        self._profiles = {
+            prop.name: Profile(self._lattice, prop) for prop in wanted or self._system.properties
+        }
         self._retry: set[Point] = set()
         self._is_limited = False
         self._checks = self._states = 0
 
     def run(self) -> None:
-        """Points with the same number of faults are incomparable, so they can run in parallel."""
+        """Check the points from the top until one reaches a limit, and then the rest from the bottom."""
+        # Points with the same number of faults are incomparable, so they can run in parallel.
         ranks = [list(points) for _, points in groupby(self._lattice.points, sum)]
         for rank in reversed(ranks):
             self._check_all((point for point in rank if not self._is_limited), share=0.5)
@@ -155,20 +165,23 @@ class _Search:
             self._record(*started.popleft(), answer)
 
     def _list_open(self, point: Point, *, retries: bool) -> tuple[str, ...]:
-        again = retries and point in self._retry
-        return tuple(
-            name
-            for name, profile in self._profiles.items()
-            if (known := profile.evidence.get(point)) is None
-            or (again and known.result.verdict is Verdict.UNKNOWN)
-        )
+        """Return the properties that a check of a point has to decide."""
+        is_retried = retries and point in self._retry
+        names = []
+        for name, profile in self._profiles.items():
+            known = profile.evidence.get(point)
+            if known is None or (is_retried and known.result.verdict is Verdict.UNKNOWN):
+                names.append(name)
+        return tuple(names)
 
     def _allot_time(self, share: float) -> Options | None:
-        left = self._seconds_left()
-        limits = self._options.limits.with_left(
-            left and min(left, max(left * share, _LEAST_SECONDS))
-        )
-        return None if left == 0 else replace(self._options, limits=limits)
+        """Return the options with a share of the remaining time, or None if no time remains."""
+        seconds = self._seconds_left()
+        if seconds == 0:
+            return None
+        if seconds is not None:
+            seconds = min(seconds, max(seconds * share, _LEAST_SECONDS))
+        return replace(self._options, limits=self._options.limits.with_left(seconds))
 
     def _record(self, point: Point, names: tuple[str, ...], answer: _Answer | WorkerLost) -> None:
         if isinstance(answer, WorkerLost):

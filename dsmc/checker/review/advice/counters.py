@@ -28,6 +28,11 @@ class _Counter(Frozen):
     binders: tuple[str, ...]
     values: Sequence[t.Value]
 
+    @property
+    def only_grows(self) -> bool:
+        """Whether the run raises it, and never lowers it."""
+        return self.values[0] < self.values[-1] and list(self.values) == sorted(self.values)
+
 
 def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Iterator[Diagnostic]:
     """Warn if the run ends because an integer that no step lowers has reached the end of its range."""
@@ -40,24 +45,26 @@ def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Itera
     sums = [e for e in _walk(action.body) if isinstance(e, x.Apply) and e.op is Op.ADD]
     if wanted <= high or not sums:
         return
-    used = variables_in(sums) | s.assigned(action.body)
-    found = [
-        (counter, variable)
-        for variable in program.variables
-        if variable.name in used & trace.states[0].keys() and not _is_lowered(variable, system)
-        for counter in _find_counters(_start(variable, trace), variable.type, high, variable)
-        if counter.values[0] < counter.values[-1] and list(counter.values) == sorted(counter.values)
-    ]
-    if not found:
+
+    used = (variables_in(sums) | s.assigned(action.body)) & trace.states[0].keys()
+    growing: list[tuple[_Counter, y.Variable]] = []
+    for variable in program.variables:
+        if variable.name in used and not _is_lowered(variable, system):
+            counters = _find_counters(_read_values(variable, trace), variable.type, high, variable)
+            growing += [(counter, variable) for counter in counters if counter.only_grows]
+    if not growing:
         return
-    counter, variable = max(found, key=lambda pair: pair[0].values[-1])
-    increments = [e.value for one in sums for e in one.args if isinstance(e, x.Lit)]
+    counter, variable = max(growing, key=lambda pair: pair[0].values[-1])
+
+    increments = [
+        term.value for addition in sums for term in addition.args if isinstance(term, x.Lit)
+    ]
     if not increments and has_wide_integer(variable.type):  # the sum of some amounts, not a counter
         return
-    limit = high + 1 - max((wanted - counter.values[-1], *(n for n in increments if n <= high)))
-    bound = (
-        "".join(f"forall {binder}: " for binder in counter.binders) + f"{counter.path} < {limit}"
-    )
+    failed_increment = wanted - counter.values[-1]
+    largest_increment = max((failed_increment, *(n for n in increments if n <= high)))
+    quantifiers = "".join(f"forall {binder}: " for binder in counter.binders)
+    bound = f"{quantifiers}{counter.path} < {high + 1 - largest_increment}"
     yield Diagnostic(
         "D826",
         f"`{counter.path.removeprefix('node.')}` only grows in this run, until {wanted} exceeds its range",
@@ -81,7 +88,7 @@ def _is_lowered(variable: y.Variable, system: y.System) -> bool:
     return any(isinstance(e, x.Apply) and e.op is Op.SUB for e in _walk(writes))
 
 
-def _start(variable: y.Variable, trace: Trace) -> _Counter:
+def _read_values(variable: y.Variable, trace: Trace) -> _Counter:
     return _Counter(variable.short_name, (), [state[variable.name] for state in trace.states])
 
 
@@ -99,7 +106,8 @@ def _find_counters(
                 yield from _find_counters(part, inner, high)
         case t.Map(key, inner) if not t.is_partial(of):
             name = f"key{len(whole.binders) or ''}"
-            path, binders = f"{whole.path}[{name}]", (*whole.binders, f"{name} in {t.show(key)}")
+            path = f"{whole.path}[{name}]"
+            binders = (*whole.binders, f"{name} in {t.show(key)}")
             if variable and (role := variable.owner):
                 is_alone = role.size == 1
                 path = f"{role.name}.1.{whole.path}" if is_alone else f"node.{whole.path}"

@@ -40,16 +40,17 @@ def advise_on_idle(written: Program, trace: Trace, system: y.System) -> Iterator
     addressed = {m.receiver for m in trace.messages if m.fate == "in flight"}
     idle: dict[str, _Wait] = {}
     for role, lane, spans in _list_blocked(trace, system):
-        own = (w for w in waits if w.role == role and any(_contains(w.span, at) for at in spans))
-        if lane in addressed or (wait := next(own, None)) is None:
+        wait = _find_wait_at(waits, role, spans)
+        if wait is None or lane in addressed:
             return
         idle[trace.lanes[lane].name] = wait
     if not idle:
         return
+
     edits = [
-        f"write `{w.label}:` before the wait on line {w.span.line}"
-        for w in waits
-        if not w.is_labelled
+        f"write `{wait.label}:` before the wait on line {wait.span.line}"
+        for wait in waits
+        if not wait.is_labelled
     ]
     clauses = [
         _write_clause(code, waits, system, edits) for code in program.codes if code.processes
@@ -58,17 +59,29 @@ def advise_on_idle(written: Program, trace: Trace, system: y.System) -> Iterator
     help = f"if that is a valid end, {join([*dict.fromkeys(edits), f'add `final {{ {final} }}`'])}"
     if any(process.count > 1 for code in program.codes for process in code.processes):
         help += "; `at` is true as soon as one thread is there"
+    verb = "waits" if len(idle) == 1 else "wait"
     yield Diagnostic(
         "D824",
-        f"in this deadlock, {join(list(idle))} only wait{'s' * (len(idle) == 1)} for more work",
+        f"in this deadlock, {join(list(idle))} only {verb} for more work",
         next(iter(idle.values())).span,
         "a process that waits forever is deadlocked unless `final` allows it",
         help,
     )
 
 
+def _find_wait_at(waits: list[_Wait], role: t.Role, spans: list[Span]) -> _Wait | None:
+    """Return the first wait of a role that contains one of some places."""
+    for wait in waits:
+        if wait.role == role and any(_contains(wait.span, span) for span in spans):
+            return wait
+    return None
+
+
 def _find_waits(code: RoleCode) -> Iterator[_Wait]:
-    """Omit a wait in a procedure with several calls: its label would also allow the other calls."""
+    """Yield the wait at the head of each endless loop of a role.
+
+    A wait in a procedure with several calls is omitted: its label would also allow the other calls.
+    """
     bodies = [list(s.walk(process.body)) for process in code.processes]
     statements = [st for body in bodies for st in body]
     labels = Counter(st.label for st in statements if isinstance(st, s.Labelled))
@@ -76,14 +89,16 @@ def _find_waits(code: RoleCode) -> Iterator[_Wait]:
     for number, body in enumerate(bodies):
         for loop in filter(_is_endless, body):
             for statement, label in _find_head(loop.body):
-                if (labels[label] if label else places[statement.span]) == 1:
+                copies = labels[label] if label else places[statement.span]
+                if copies == 1:
                     name = label or _choose_name("idle", labels)
                     labels[name] = 1
                     yield _Wait(code.role, number, statement.span, name, bool(label))
 
 
 def _choose_name(stem: str, taken: Container[str]) -> str:
-    return next(name for n in count() if (name := f"{stem}{n or ''}") not in taken)
+    names = (f"{stem}{number or ''}" for number in count())
+    return next(name for name in names if name not in taken)
 
 
 def _is_endless(loop: s.Statement) -> TypeGuard[s.Loop | s.While]:
@@ -92,11 +107,11 @@ def _is_endless(loop: s.Statement) -> TypeGuard[s.Loop | s.While]:
         return False
     inner = list(s.walk(loop.body))
     scopes = {st.name for st in inner if isinstance(st, s.Scoped)}
-    leaves = (
-        isinstance(st, s.Stop) or (isinstance(st, s.Leave) and st.name not in scopes)
-        for st in inner
-    )
-    return not any(leaves) and not _breaks(loop.body)
+    for statement in inner:
+        jumps_out = isinstance(statement, s.Leave) and statement.name not in scopes
+        if jumps_out or isinstance(statement, s.Stop):
+            return False
+    return not _breaks(loop.body)
 
 
 def _breaks(block: s.Block) -> bool:
@@ -119,18 +134,17 @@ def _list_blocked(trace: Trace, system: y.System) -> Iterator[tuple[t.Role, int,
     """Yield the role, the lane and the next statements of each thread that is up and unfinished."""
     state = trace.states[-1]
     for counter in y.Purpose.COUNTER.select(system.variables).values():
-        role, points = (
-            counter.owner,
-            next(u for u in t.inside(counter.type) if isinstance(u, t.Enum)),
-        )
+        role = counter.owner
         assert role is not None
-        up = state.get(up_of(role).name, (True,) * role.size)
-        for node, held in enumerate(state[counter.name]):
-            for point in held if isinstance(held, tuple) else (held,):
-                here = x.Lit(point, points)
-                if point and up[node]:
-                    steps = (a for a in system.actions if here in x.walk(a.guard))
-                    yield role, role.first + node, [a.origin.span for a in steps]
+        point_type = next(part for part in t.inside(counter.type) if isinstance(part, t.Enum))
+        is_up = state.get(up_of(role).name, (True,) * role.size)
+        for node, value in enumerate(state[counter.name]):
+            points = value if isinstance(value, tuple) else (value,)  # one for each thread
+            for point in points:
+                if point and is_up[node]:  # a finished thread is at point 0
+                    here = x.Lit(point, point_type)
+                    steps = (action for action in system.actions if here in x.walk(action.guard))
+                    yield role, role.first + node, [step.origin.span for step in steps]
 
 
 def _contains(outer: Span, inner: Span) -> bool:
@@ -139,18 +153,23 @@ def _contains(outer: Span, inner: Span) -> bool:
 
 def _write_clause(code: RoleCode, waits: list[_Wait], system: y.System, edits: list[str]) -> str:
     """Return the condition that a role's processes are idle or finished. Adds the `edits` it needs."""
-    role, is_alone = code.role, len(code.processes) == 1
+    role = code.role
+    is_alone = len(code.processes) == 1
     node = f"{role.name}.1" if role.size == 1 else "node"
-    parts, taken = [], {process.name for process in code.processes}
+    taken = {process.name for process in code.processes}
+
+    parts = []
     for number, process in enumerate(code.processes):
         ends = [f"{node}.at({w.label})" for w in waits if (w.role, w.process) == (role, number)]
-        if not (ends and _is_endless(process.body[-1])):
+        never_finishes = ends and _is_endless(process.body[-1])
+        if not never_finishes:
             name = process.name or _choose_name("main", taken)
             taken.add(name)
             ends.append(f"{node}.finished" if is_alone else f"{node}.finished({name})")
             if not (is_alone or process.name):
                 edits.append(f"name the process on line {process.span.line} `{name}`")
         parts.append(" or ".join(ends) if is_alone or len(ends) == 1 else f"({' or '.join(ends)})")
+
     clause = " and ".join(parts)
     if any(v.name == up_of(role).name for v in system.variables):
         clause = f"not {node}.up or {clause}"

@@ -149,9 +149,15 @@ def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
 
     reasons = explain_asymmetry(system)
     # A value that the library names may be an argument from the spec.
-    fixed = {r.type for r in reasons if is_in_library(r.span) and not r.text.endswith("is named")}
-    own = [r for r in reasons if r.type not in fixed and not is_in_library(r.span)]
-    for name, reason in {r.type.name: r for r in reversed(own)}.items():
+    fixed = {
+        reason.type
+        for reason in reasons
+        if is_in_library(reason.span) and not reason.text.endswith("is named")
+    }
+    own = [
+        reason for reason in reasons if reason.type not in fixed and not is_in_library(reason.span)
+    ]
+    for name, reason in {reason.type.name: reason for reason in reversed(own)}.items():
         line = f" (line {reason.span.line})" if reason.span.source.name else ""
         size = reason.type.size
         gain = (
@@ -176,10 +182,15 @@ def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | 
 def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
     """Rank the values by their factors. The unmeasured `constants` tend to matter more than faults."""
     wide = _list_wide_constants(report) if is_symbolic(report) else []
-    growth = [one for one in report.growth if one.factor >= _LEAST_GAIN and one.name not in wide]
-    lines = [f"lower {g.label}: {g.step} it multiplies the states by {g.text}" for g in growth]
+    growth = [
+        value for value in report.growth if value.factor >= _LEAST_GAIN and value.name not in wide
+    ]
+    lines = [
+        f"lower {value.label}: {value.step} it multiplies the states by {value.text}"
+        for value in growth
+    ]
     if unmeasured := [name for name in constants if name not in wide]:
-        place = next((n for n, one in enumerate(growth) if one.fault), len(growth))
+        place = next((n for n, value in enumerate(growth) if value.fault), len(growth))
         lines.insert(place, f"lower {' or '.join(unmeasured)}: the gain was not measured")
     return lines
 

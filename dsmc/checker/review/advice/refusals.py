@@ -30,10 +30,11 @@ def list_declined(report: Report) -> list[Declined]:
 def explain_refusals(report: Report) -> list[str]:
     """Return a note for each remedy that could help, with the first line that needs it."""
     partial = {SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES}
-    return [
-        f"not reduced{' fully' * (one.switch in partial)} by {SWITCHES[one.switch].title}: {one.describe()}"
-        for one in _rank_refusals(report)
-    ]
+    notes = []
+    for declined in _rank_refusals(report):
+        extent = "not reduced fully" if declined.switch in partial else "not reduced"
+        notes.append(f"{extent} by {SWITCHES[declined.switch].title}: {declined.describe()}")
+    return notes
 
 
 def advise_on_refusals(report: Report) -> Iterator[str]:
@@ -48,14 +49,18 @@ def _rank_refusals(report: Report) -> list[Declined]:
     """Return the first refusal for each remedy that could help."""
     declined = list_declined(report)
     if not report.is_limited:  # the symbolic engine has no other way to decide liveness
-        is_refused = any(cause_of(one.note) is Cause.UNSUPPORTED for one in report.results)
-        declined = [one for one in declined if is_refused and one.switch == "quiescence"]
-    first = {one.remedy: one for one in reversed(declined) if _could_matter(one, report)}
+        is_refused = any(cause_of(result.note) is Cause.UNSUPPORTED for result in report.results)
+        declined = [
+            refusal for refusal in declined if is_refused and refusal.switch == "quiescence"
+        ]
+    first = {
+        refusal.remedy: refusal for refusal in reversed(declined) if _could_matter(refusal, report)
+    }
     return [first[remedy] for remedy in Remedy if remedy in first]
 
 
 def _could_matter(declined: Declined, report: Report) -> bool:
-    unknown = {type(one.prop) for one in report.results if one.verdict is Verdict.UNKNOWN}
+    unknown = {type(result.prop) for result in report.results if result.verdict is Verdict.UNKNOWN}
     if declined.switch == "quiescence":
         return y.Temporal in unknown
     if declined.remedy is Remedy.NO_WAIT:
@@ -70,10 +75,13 @@ def _could_matter(declined: Declined, report: Report) -> bool:
 def list_declined_delays(report: Report) -> list[Declined]:
     """Return what needs single ticks in a spec with long durations, and in its model."""
     refusals = list(list_refusals(report.system))
-    for one in report.job.expectations if add_long_delays(report.system) else ():
-        has_length = isinstance(one, ExpectProperty) and one.steps is not None
-        if has_length or isinstance(one, ExpectCount):
-            refusals.append(Refusal("the model counts single ticks", one.span, Remedy.ONLY_VERDICT))
+    if add_long_delays(report.system):
+        for expectation in report.job.expectations:
+            has_length = isinstance(expectation, ExpectProperty) and expectation.steps is not None
+            if has_length or isinstance(expectation, ExpectCount):
+                refusals.append(
+                    Refusal("the model counts single ticks", expectation.span, Remedy.ONLY_VERDICT)
+                )
     return [
         Declined(_DELAY_STEP, reason, span.source.name, span.line, remedy)
         for reason, span, remedy in refusals
@@ -94,4 +102,4 @@ def explain_ticks(report: Report, options: Options) -> list[str]:
         for flag, is_set in flags.items()
         if is_set and add_long_delays(report.system)
     ]
-    return [f"long waits pass tick by tick: {one.describe()}" for one in declined]
+    return [f"long waits pass tick by tick: {refusal.describe()}" for refusal in declined]

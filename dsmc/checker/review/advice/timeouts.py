@@ -29,15 +29,21 @@ _BOUNDING = ("condition", "when", "where", "domain", "count", "threads", "after"
 
 def advise_on_timeouts(job: Job, system: System) -> Iterator[str]:
     """Yield advice for each `RemoteCall` whose requests can pile up because calls time out."""
-    declared = (one for one in unchosen(job).messages if one.span.source.name == _LIBRARY)
-    requests = [one for one in declared if one.kind.name == f"{one.instance}.Call"]
+    declared = (
+        message for message in unchosen(job).messages if message.span.source.name == _LIBRARY
+    )
+    requests = [message for message in declared if message.kind.name == f"{message.instance}.Call"]
     if not requests:
         return
     machine = build_machine(add_leaps(system))
     for request in requests:
         # With a server that is slow, and no fault, only a timeout ends a call.
         origins = enumerate(action.origin for action in system.actions)
-        allowed = [n for n, one in origins if one.kind.is_own and one.receives != request.kind.name]
+        allowed = [
+            number
+            for number, origin in origins
+            if origin.kind.is_own and origin.receives != request.kind.name
+        ]
         states = map(machine.decode, islice(walk_by_action(machine, allowed), _SAMPLE_STATES))
         if any(_count_abandoned(request, state) >= _LEAST_REQUESTS for state in states):
             yield (
@@ -51,14 +57,22 @@ def advise_on_timeouts(job: Job, system: System) -> Iterator[str]:
 def find_bounds(job: Job) -> set[str]:
     """Return the names that may bound the number of calls: those in conditions, domains and counts."""
     items = list_items(job.files, job.instance)
-    aliases = {one.name.text: one for one in items if isinstance(one, ast.Const | ast.TypeAlias_)}
-    parts = (getattr(n, field, None) for item in items for n in inside(item) for field in _BOUNDING)
-    nodes, found = [part for part in parts if isinstance(part, Node)], set[str]()
-    for node in nodes:
-        names = {one.text for one in inside(node) if isinstance(one, ast.Ident)} - found
-        found |= names
-        nodes += (aliases[name] for name in names & aliases.keys())
-    return found
+    aliases = {
+        item.name.text: item for item in items if isinstance(item, ast.Const | ast.TypeAlias_)
+    }
+    nodes = (node for item in items for node in inside(item))
+    parts = (getattr(node, field, None) for node in nodes for field in _BOUNDING)
+    pending = [part for part in parts if isinstance(part, Node)]
+
+    # A constant or type in a bound makes the names in its definition bounds too.
+    bounds: set[str] = set()
+    while pending:
+        names = {
+            node.text for node in inside(pending.pop()) if isinstance(node, ast.Ident)
+        } - bounds
+        bounds |= names
+        pending += (aliases[name] for name in names & aliases.keys())
+    return bounds
 
 
 def _count_abandoned(request: MessageDecl, state: Mapping[str, t.Value]) -> int:

@@ -45,15 +45,15 @@ def compile_facts(machine: PythonMachine, conditions: Sequence[x.Expr]) -> Facts
     if not wide:
         return facts
     probes = {n: _list_probes(str(n), e) for n, e in wide.items()}
-    actions = tuple(action for found in probes.values() for action in found)
+    actions = tuple(action for group in probes.values() for action in group)
     prober = machine.for_system(replace(machine.system, init=(), actions=actions))
 
     def find_facts(state: State) -> int:
-        found = facts(state)
-        for number, own in probes.items():
-            if any(step.target is not None for step in prober.steps_from(state, own)):
-                found = found & ~may_be(number, False) | may_be(number, True)
-        return found
+        bits = facts(state)
+        for number, group in probes.items():
+            if any(step.target is not None for step in prober.steps_from(state, group)):
+                bits = bits & ~may_be(number, False) | may_be(number, True)
+        return bits
 
     return find_facts
 
@@ -69,6 +69,8 @@ def _list_probes(name: str, e: x.Expr, params: tuple[Param, ...] = ()) -> list[A
         case x.Apply(Op.OR, (left, right)):
             return _list_probes(f"{name}l", left, params) + _list_probes(f"{name}r", right, params)
         case x.Fold(x.Quantifier.EXISTS, binders, body):
-            more = (Param(one.name, one.type, one.domain, one.where) for one in binders)
+            more = (
+                Param(binder.name, binder.type, binder.domain, binder.where) for binder in binders
+            )
             return _list_probes(name, body, (*params, *more))
     return [Action(name, params, (), e, (), Fairness.NONE, Origin(Kind.ACTION, name))]

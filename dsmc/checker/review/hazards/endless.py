@@ -68,10 +68,10 @@ def examine_rest(
     properties = list(dict.fromkeys(result.prop for result in results if _needs_review(result)))
     if not properties:
         return RestReview()
-    found = _recall_or_search(job, system or derive(job).system, fair, cache)
-    if found.repeated:
-        return RestReview(warnings=tuple(_describe(prop, found.repeated) for prop in properties))
-    if found.is_complete:
+    finding = _recall_or_search(job, system or derive(job).system, fair, cache)
+    if finding.repeated:
+        return RestReview(warnings=tuple(_describe(prop, finding.repeated) for prop in properties))
+    if finding.is_complete:
         return RestReview()
     names = ", ".join(prop.name for prop in properties)
     other = "endless fair run" if fair else "endless run"
@@ -96,10 +96,10 @@ def _recall_or_search(job: Job, system: y.System, fair: bool, cache: Cache | Non
     match cache.answers.get(key):
         case {"complete": bool(is_complete)}:
             return _Finding([], is_complete)
-    found = _search(job, system, fair)
-    if not found.repeated:  # titles quote the source, which the key omits
-        cache.answers.put(key, {"complete": found.is_complete})
-    return found
+    finding = _search(job, system, fair)
+    if not finding.repeated:  # titles quote the source, which the key omits
+        cache.answers.put(key, {"complete": finding.is_complete})
+    return finding
 
 
 def _search(job: Job, system: y.System, fair: bool) -> _Finding:

@@ -27,25 +27,29 @@ def list_doubtful(program: Program) -> list[Fault]:
     """Return the faults that do not obviously occur. The drift of clocks is no step of its own."""
     has_clocks = any(code.clocks for code in program.codes)
     immediate = list_faults(Trait.IMMEDIATE)
-    return [
-        fault
-        for fault in program.faults
-        if fault.limit != 0
-        and not (fault.name in immediate and fault.when == program.within == x.TRUE)
-        and not (fault.name == DRIFT and has_clocks)
-    ]
+
+    def occurs_obviously(fault: Fault) -> bool:
+        if fault.name == DRIFT and has_clocks:
+            return True
+        return fault.name in immediate and fault.when == program.within == x.TRUE
+
+    return [fault for fault in program.faults if fault.limit != 0 and not occurs_obviously(fault)]
 
 
 def find_impossible(
     program: Program, sample: Sample, faults: dict[int, Fault], searches: Searches
 ) -> Iterator[Diagnostic]:
     """Yield a warning for each fault whose assertion, given by number, is certainly never violated."""
-    if not faults or any(sample.violated >= faults.keys() for _ in sample):
+    if not faults:
         return
+    for _ in sample:  # iterating explores further states
+        if sample.violated >= faults.keys():
+            return
     machine = sample.ticking
     unseen = faults.keys() - sample.violated
     if machine.error in sample.violated:  # the fault may lie behind a step without a result
         return
+
     doubtful = set() if sample.complete else unseen & list_possible(machine.system)
     impossible = [faults[number] for number in unseen - doubtful]
     sought = {number: faults[number] for number in sorted(doubtful)}
@@ -57,6 +61,7 @@ def find_impossible(
             searches.note_undecided_fault(fault, "messages in flight grow without bound")
     else:
         impossible += never
+
     for fault in impossible:
         reason = _REASONS.get(FAULTS[fault.name].takes, "no reachable state enables it")
         yield Diagnostic(

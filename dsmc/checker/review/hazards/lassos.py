@@ -54,11 +54,14 @@ def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagno
     declared = [a for a in cycle.system.actions if a.name in deadlines]
     guards = [build_enabled(a) for a in (*declared, *punctual)]
     facts = compile_facts(machine, guards)
-    if all(
-        any(is_true(facts(state), number) for number in range(len(guards)))
-        or any(step.target not in (None, state) for step in machine.steps_from(state))
-        for state in cycle.states
-    ):
+
+    def awaits_tick(state: State) -> bool:
+        """Return whether something is due, or a tick would change the state."""
+        if any(is_true(facts(state), number) for number in range(len(guards))):
+            return True
+        return any(step.target not in (None, state) for step in machine.steps_from(state))
+
+    if all(map(awaits_tick, cycle.states)):
         holding = next((s.action for s in cycle.steps if s.action.name in deadlines), None)
         yield Diagnostic(
             "D815",
@@ -75,18 +78,23 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
     if not met:
         return
     kinds = {m.kind.name for m in program.messages if not (m.fair or m.lossy)}
-    handlers = {
-        action.name: (replace(action, body=(mark,)), kind)
-        for action in cycle.system.actions
-        for mark in action.body[:2]  # a synchronous receipt comes later in its sender's step
-        if (kind := told_kind(mark, "receive")) in kinds and action.fairness is not y.Fairness.NONE
-    }
-    machine = _restrict(cycle.system, [action for action, _ in handlers.values()])
+
+    # Each fair handler is cut down to its receipt, which shows the messages that it could take.
+    receipts: dict[str, y.Action] = {}
+    received_kinds: dict[str, str] = {}
+    for action in cycle.system.actions:
+        for mark in action.body[:2]:  # a synchronous receipt comes later in its sender's step
+            kind = told_kind(mark, "receive")
+            if kind in kinds and action.fairness is not y.Fairness.NONE:
+                receipts[action.name] = replace(action, body=(mark,))
+                received_kinds[action.name] = kind
+    machine = _restrict(cycle.system, list(receipts.values()))
+
     is_removed = functools.cache(lambda message: _is_removed(message, cycle))
     for step in (step for state in cycle.states for step in machine.steps_from(state)):
         message = _find_received(step)
         if message and step.owed in met and not is_removed(message):
-            kind = handlers[step.action.name][1]
+            kind = received_kinds[step.action.name]
             help = f"if every message must arrive, add `fair` to the declaration of `{kind}`"
             if program.message(kind).instance:
                 help = "the stream belongs to the same component: bound what makes it repeat"

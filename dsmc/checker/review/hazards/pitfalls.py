@@ -45,13 +45,13 @@ def _name_probe(number: int) -> str:
 
 def keep_witnessed(suspects: Sequence[Suspect], system: y.System, sample: Sample) -> list[Suspect]:
     """Drop the suspects whose situation no sampled state shows. `system` has their probes."""
-    built = ((n, _build_condition(n, one, system)) for n, one in enumerate(suspects))
+    built = ((n, _build_condition(n, suspect, system)) for n, suspect in enumerate(suspects))
     conditions = {number: e for number, e in built if e is not None}
     unseen = {number: bit for bit, number in enumerate(conditions)}
     if unseen:
         facts = compile_facts(sample.machine, list(conditions.values()))
-        for found in map(facts, islice(sample, _SITUATION_STATES)):
-            unseen = {n: bit for n, bit in unseen.items() if not _shows(suspects[n], found, bit)}
+        for bits in map(facts, islice(sample, _SITUATION_STATES)):
+            unseen = {n: bit for n, bit in unseen.items() if not _shows(suspects[n], bits, bit)}
             if not unseen:
                 break
     return [suspect for number, suspect in enumerate(suspects) if number not in unseen]
@@ -63,6 +63,7 @@ def _shows(suspect: Suspect, facts: int, bit: int) -> bool:
 
 
 def _build_condition(number: int, suspect: Suspect, system: y.System) -> x.Expr | None:
+    """Return the condition under which a state shows a suspect's situation, if it has one."""
     match suspect.situation:
         case Condition():
             probes = (p for p in system.properties if isinstance(p, y.Reachable))
@@ -92,7 +93,7 @@ def _list_receiving(system: y.System, span: Span) -> list[y.Action]:
 
 
 def _build_repeat(system: y.System, steps: list[y.Action]) -> x.Expr:
-    """The quorum refuses a message that it would take if it had collected nothing."""
+    """Return the condition that a quorum refuses a message which it would take if it were empty."""
     written = s.assigned(tuple(statement for step in steps for statement in step.body))
     from dsmc.reduce.protocol.quorums import may_be_collection
 
@@ -117,27 +118,28 @@ def confirm(
     """
     for suspect in suspects:
         differs = _compare(suspect, known, searches) if suspect.safe_form else True
-        if suspect.likely if differs is None else differs:
+        if differs or (differs is None and suspect.likely):
             yield suspect.warning
 
 
 def _compare(suspect: Suspect, known: Sequence[Result], searches: Searches) -> bool | None:
+    """Return whether the safe form violates a property that holds as written, or None if in doubt."""
     verdicts = {result.name: result.verdict for result in known}
     results = searches.recheck(suspect.safe_form, [r.prop for r in known]) if known else {}
     if not results:
         return None
     if suspect.skips_errors:
         results = {name: result for name, result in results.items() if result.note != CUT_OFF}
-    violated = [
-        name
-        for name, result in results.items()
-        if result.verdict is Verdict.VIOLATED
-        and (not suspect.needs_fault or (result.trace and any(s.fault for s in result.trace.steps)))
-    ]
-    if unknown := [r.prop for r in known if r.name in violated and r.verdict is Verdict.UNKNOWN]:
+
+    violated = [name for name, result in results.items() if result.verdict is Verdict.VIOLATED]
+    if suspect.needs_fault:
+        violated = [name for name in violated if _has_fault(results[name])]
+    unknown = [r.prop for r in known if r.name in violated and r.verdict is Verdict.UNKNOWN]
+    if unknown:
         verdicts |= {name: r.verdict for name, r in searches.recheck(None, unknown).items()}
     if any(verdicts[name] is Verdict.HOLDS for name in violated):
         return True
+
     same = [r.verdict in (Verdict.HOLDS, verdicts[name]) for name, r in results.items()]
     reasons = [result.note for result in results.values() if result.verdict is Verdict.UNKNOWN]
     if reasons and not suspect.likely:
@@ -146,3 +148,7 @@ def _compare(suspect: Suspect, known: Sequence[Result], searches: Searches) -> b
             f"it is unknown whether warning {warning.code} applies at {warning.span}: {reasons[0]}"
         )
     return False if all(same) and not reasons else None
+
+
+def _has_fault(result: Result) -> bool:
+    return result.trace is not None and any(step.fault for step in result.trace.steps)

@@ -23,8 +23,9 @@ from dsmc.reduce.delays.leaping import add_leaps
 
 #: A sample generates at most this many successors.
 SAMPLE_STEPS = 40_000
-#: The least that expanding one state is charged, and the longest random walk.
-_EXPANSION_STEPS, _WALK_LENGTH = 4, 1000
+#: The least that expanding one state is charged.
+_EXPANSION_STEPS = 4
+_WALK_LENGTH = 1000
 #: Trying this many values of parameters is charged as one step, even if they give no successor.
 _CHOICES_PER_STEP = 20
 #: The least that expanding one state is charged if the solver finds the values of its wide choices.
@@ -54,6 +55,13 @@ class RepeatedStep(NamedTuple):
     times: int
 
 
+class _Successors(NamedTuple):
+    """The successors of a state. Those by steps other than faults come first."""
+
+    states: list[State]
+    faultless_count: int
+
+
 class Sample:
     """Breadth-first search, which exhausts a small system, alternates with random walks, which get deep
     into a large one. States are explored only as far as some iteration asks for them. Both pass a long
@@ -78,7 +86,7 @@ class Sample:
             self._least_charge = max(_SAMPLED_EXPANSION_STEPS, tried // _CHOICES_PER_STEP)
         self._is_truncated = False
         self._parents: dict[State, State | None] = {}
-        self._successors: dict[State, tuple[list[State], int]] = {}
+        self._successors: dict[State, _Successors] = {}
         self._states: list[State] = []
         self._progress = self._explore()
 
@@ -91,12 +99,12 @@ class Sample:
 
     def list_successors(self, state: State) -> Sequence[State]:
         """Return the successors of a sampled state."""
-        return self._successors[state][0]
+        return self._successors[state].states
 
     def list_faultless(self, state: State) -> Sequence[State]:
         """Return the successors of a sampled state by steps other than faults."""
-        successors, faultless = self._successors[state]
-        return successors[:faultless]
+        successors = self._successors[state]
+        return successors.states[: successors.faultless_count]
 
     def list_steps_to(self, state: State) -> list[RepeatedStep]:
         """Return the steps of a run to a sampled state."""
@@ -116,13 +124,16 @@ class Sample:
         return steps
 
     def _explore(self) -> Iterator[bool]:
+        """Take one step of the search and one of the walks at a time, and yield True after each pair."""
         if self._least_charge > SAMPLE_STEPS:
             return
-        made = some_of(lambda out: self.violated.update(self.machine.initial(out)[1]))
-        self._is_truncated = len(made) >= LOOK
-        self._parents = dict.fromkeys(made)
-        queue, queued = deque(self._parents), set(made)
-        walks = self._walk(made)
+        initial = some_of(lambda out: self.violated.update(self.machine.initial(out)[1]))
+        self._is_truncated = len(initial) >= LOOK
+        self._parents = dict.fromkeys(initial)
+
+        queue = deque(self._parents)
+        queued = set(initial)
+        walks = self._walk(initial)
         while queue and self._steps_left > 0:
             new = [state for state in self._expand(queue.popleft()) if state not in queued]
             queued.update(new)
@@ -147,22 +158,29 @@ class Sample:
                 yield None
 
     def _expand(self, state: State) -> list[State]:
-        if state not in self._successors:
-            violated: list[int] = []
-            ends = [0, LOOK]
+        """Add a state to the sample, and return its successors."""
+        if state in self._successors:
+            return self._successors[state].states
 
-            def generate(out: list[Any]) -> None:
-                ends[:] = self.machine.expand(state, out, violated)
+        # The machine lists the successors by the system's own work first, and those by faults last.
+        end_of_work = 0
+        start_of_faults = LOOK
+        violated: list[int] = []
 
-            made = some_of(generate) if is_within(self.machine, state) else []
-            self.violated.update(violated)
-            self._is_truncated |= len(made) >= LOOK
-            self._steps_left -= max(len(made), self._least_charge)
-            if any(successor != state for successor in made[: ends[0]]):
-                self.busy.add(state)
-            faultless = dict.fromkeys(made[: ends[1]])
-            self._successors[state] = list(faultless | dict.fromkeys(made)), len(faultless)
-            self._states.append(state)
-            for successor in made:
-                self._parents.setdefault(successor, state)
-        return self._successors[state][0]
+        def generate(out: list[Any]) -> None:
+            nonlocal end_of_work, start_of_faults
+            end_of_work, start_of_faults = self.machine.expand(state, out, violated)
+
+        successors = some_of(generate) if is_within(self.machine, state) else []
+        self.violated.update(violated)
+        self._is_truncated |= len(successors) >= LOOK
+        self._steps_left -= max(len(successors), self._least_charge)
+        if any(successor != state for successor in successors[:end_of_work]):
+            self.busy.add(state)
+
+        distinct = list(dict.fromkeys(successors))
+        self._successors[state] = _Successors(distinct, len(set(successors[:start_of_faults])))
+        self._states.append(state)
+        for successor in distinct:
+            self._parents.setdefault(successor, state)
+        return distinct

@@ -26,7 +26,8 @@ class Searches:
     """The searches for the warnings of one check."""
 
     def __init__(self, parent: Check) -> None:
-        self._parent, self.job = parent, replace(parent.job, expectations=())
+        self._parent = parent
+        self.job = replace(parent.job, expectations=())
         request = Request(parent.options, parent.statistics, Traits(properties=()))
         #: The options on which the answers depend.
         self.options = choose_options(request, Purpose.IMPOSSIBLE_FAULTS)
@@ -44,16 +45,16 @@ class Searches:
         if not faults:
             return []
         probes = Probes(machine, frozenset(faults))
-        found = run_nested(self._parent, probes, Purpose.IMPOSSIBLE_FAULTS)
-        _pass_on_limit(found.statistics)
-        if found.statistics.cause is Cause.UNBOUNDED_CHANNEL:
+        outcome = run_nested(self._parent, probes, Purpose.IMPOSSIBLE_FAULTS)
+        _pass_on_limit(outcome.statistics)
+        if outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL:
             return None
-        if machine.error in found.ledger.runs:
+        if machine.error in outcome.ledger.runs:
             return []  # a fault may lie behind the range error, which the check reports
         for number, fault in faults.items():
-            if number not in found.ledger.decided:
-                self.note_undecided_fault(fault, found.statistics.stopped)
-        return [fault for number, fault in faults.items() if number in found.ledger.proved]
+            if number not in outcome.ledger.decided:
+                self.note_undecided_fault(fault, outcome.statistics.stopped)
+        return [fault for number, fault in faults.items() if number in outcome.ledger.proved]
 
     def note_undecided_fault(self, fault: Fault, reason: str) -> None:
         """Record that no run with a fault was found, although there may be one."""

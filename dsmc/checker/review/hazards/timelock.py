@@ -26,7 +26,8 @@ from dsmc.reduce.slice import slice_with_fairness
 
 #: The most successors that are generated in the hope that time is free again: for one group of
 #: deadlines, and from one state.
-_GROUP_STEPS, _CLOSURE_STEPS = 40_000, 10_000
+_GROUP_STEPS = 40_000
+_CLOSURE_STEPS = 10_000
 #: A warning lists this many of the last steps before the timelock.
 _STEPS_SHOWN = 5
 
@@ -45,9 +46,12 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
     groups = list(_group(sample, deadlines))
     locking: list[y.Action] = []
     for state in sample:
-        if locking := next(filter(None, (group.find_lock(state) for group in groups)), []):
+        locks = (group.find_lock(state) for group in groups)
+        locking = next(filter(None, locks), [])
+        if locking:
             yield _describe_lock(locking, sample.list_steps_to(state))
             break
+
     violated = (system.properties[number] for number in sample.violated)
     failed = {prop.span for prop in violated if not y.is_time_passes(prop)}
     for action in deadlines:
@@ -62,7 +66,10 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
 
 
 def _group(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
-    """A drifting clock waits only for its own node. One role's slice is smaller than that of all."""
+    """Yield the groups of deadlines that may stop a clock.
+
+    A drifting clock waits only for its own node. One role's slice is smaller than that of all.
+    """
     system = sample.machine.system
     ticks = list_ticks(system)
     drifting = {tick.origin.role for tick in ticks if tick.params}
@@ -89,7 +96,9 @@ class _Group:
         ticks: list[y.Action],
         at: x.Expr = x.TRUE,
     ) -> None:
-        self._sample, self._deadlines, self._ticks = sample, deadlines, ticks
+        self._sample = sample
+        self._deadlines = deadlines
+        self._ticks = ticks
         self._guards = [quantify(a.params, conj(at, inline_guard(a))) for a in deadlines]
         self._facts = compile_facts(sample.machine, self._guards)
         self._tried: set[State] = set()
@@ -105,7 +114,11 @@ class _Group:
         if start in self._tried:
             return []
         self._tried.add(start)
-        stack, seen, locking = [start], {start}, set(self._list_enabled(facts(start)))
+
+        # Search the slice for a state without an enabled deadline, in which time could pass.
+        stack = [start]
+        seen = {start}
+        locking = set(self._list_enabled(facts(start)))
         floor = self._steps_left - _CLOSURE_STEPS
         while stack:
             errors: list[int] = []
@@ -113,21 +126,28 @@ class _Group:
             self._steps_left -= len(successors) + 1
             if self._steps_left < floor or len(successors) >= LOOK or machine.error in errors:
                 return []
-            for successor in (s for s in reversed(successors) if s not in seen):
+            for successor in reversed(successors):
+                if successor in seen:
+                    continue
                 if not (enabled := self._list_enabled(facts(successor))):
                     return []
                 locking.update(enabled)
                 seen.add(successor)
                 stack.append(successor)
-        is_certain = all(map(machine.has_all_steps, seen))
-        return [self._deadlines[number] for number in sorted(locking) if is_certain]
+
+        if not all(map(machine.has_all_steps, seen)):
+            return []
+        return [self._deadlines[number] for number in sorted(locking)]
 
     def _list_enabled(self, facts: int) -> list[int]:
         return [number for number in range(len(self._guards)) if is_true(facts, number)]
 
     @cached_property
     def _slice(self) -> tuple[PythonMachine, Facts]:
-        """Deadlines come first, so that a depth-first search soon finds a state without one."""
+        """The machine of the steps that can affect the guards, and the function that evaluates these.
+
+        Deadlines come first, so that a depth-first search soon finds a state without one.
+        """
         system = self._sample.machine.system
         steps = [a for a in system.actions if a.origin.kind.is_own and a not in self._ticks]
         system = replace(
@@ -142,7 +162,7 @@ class _Group:
 
 
 def _describe_way(steps: list[RepeatedStep]) -> str:
-    shown = [f"`{title}`" + f" ({times} times)" * (times > 1) for title, times in steps]
+    shown = [f"`{title}` ({times} times)" if times > 1 else f"`{title}`" for title, times in steps]
     if len(shown) > _STEPS_SHOWN:
         shown[:-_STEPS_SHOWN] = ["…"]
     return f"after {', '.join(shown)}" if shown else "in an initial state"

@@ -73,7 +73,7 @@ class Deriver(Reasons):
 
     def _set(self, e: Expr, scope: Scope, value: frozenset[Value]) -> Id:
         """A set is what it is because it has its elements, and no others."""
-        elements = [self.why(e, scope, Has(one)) for one in sorted(value, key=repr)]
+        elements = [self.why(e, scope, Has(element)) for element in sorted(value, key=repr)]
         assert isinstance(e.type, t.Set)
         if len(value) == t.size(e.type.of) and value:
             return self.all(elements)
@@ -113,10 +113,10 @@ class Deriver(Reasons):
         match test:
             case Has(element):
                 others = self.all([self.unless_total(arg, scope) for arg in args])
-                found = [
+                matching = [
                     self.exact(arg, scope) for arg in args if self.value(arg, scope) == element
                 ]
-                return self.all([others, self.any(found)])
+                return self.all([others, self.any(matching)])
             case Lacks(element):
                 differs = NoneOf(frozenset({element}))
                 return self.all([self.why(arg, scope, differs) for arg in args])
