@@ -18,7 +18,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.expectations import describe_count, surprises_in
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options
 from dsmc.checker.results import Surprise
 from dsmc.checker.run.runner import Runner
@@ -149,7 +149,7 @@ def _compare_earlier(
     # The expectations stay, because a search gives exact counts only if the job asks for them.
     compiled = ProgramVariant.compile(variant)._replace(job=job)
     runner = Runner(options.limits)
-    report = run_nested(Check(job, options, runner), compiled, Purpose.EARLIER_COUNTS)
+    report = run_nested(Check(job, options, runner), compiled, CheckPurpose.EARLIER_COUNTS)
     if runner.interrupted:
         raise KeyboardInterrupt
     known = tuple(prop.name for prop in variant.system.properties)

@@ -8,7 +8,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker import nested
 from dsmc.checker.api import Options, check, check_variant, load
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.nested.purposes import Purpose, choose_options
+from dsmc.checker.nested.purposes import CheckPurpose, choose_options
 from dsmc.checker.results import Vacuous
 from dsmc.checker.tolerance.search import find_tolerance
 from dsmc.engine.outcome import Limits, Verdict
@@ -51,7 +51,7 @@ def job(spec):
 
 
 def test_every_purpose_is_tested():
-    assert set(Purpose) == TESTED
+    assert set(CheckPurpose) == TESTED
 
 
 #: The last action never runs, which only a search shows.
@@ -90,13 +90,13 @@ guarantee read_your_writes(reg)
 """
 
 
-@exhausts(Purpose.ORIGINAL)
+@exhausts(CheckPurpose.ORIGINAL)
 def test_the_verdict_is_unknown(exhaust, job):
     exhaust()
     assert check(job(COUNTER)).result("even").verdict is Verdict.UNKNOWN
 
 
-@exhausts(Purpose.PLANNED)
+@exhausts(CheckPurpose.PLANNED)
 def test_an_approximation_proves_nothing(exhaust, job):
     flood = job(COUNTER.replace("when n == 3", ""))
     assert check(flood).result("even").verdict is Verdict.HOLDS
@@ -104,24 +104,24 @@ def test_an_approximation_proves_nothing(exhaust, job):
     assert check(flood).result("even").verdict is Verdict.UNKNOWN
 
 
-@exhausts(Purpose.ANALYSIS)
+@exhausts(CheckPurpose.ANALYSIS)
 def test_a_design_gets_no_class_and_no_guarantee(exhaust, job):
     exhaust()
     table = cap(job(STORE), Options())
     assert (table.cap_class, table.keeps) == (None, [])
 
 
-@exhausts(Purpose.TOLERANCE)
+@exhausts(CheckPurpose.TOLERANCE)
 def test_no_fault_budget_is_tolerated_or_refuted(exhaust, job):
     exhaust()
-    found = find_tolerance(job(FORGETFUL), Options(), check_variant, None, Purpose.TOLERANCE)
+    found = find_tolerance(job(FORGETFUL), Options(), check_variant, None, CheckPurpose.TOLERANCE)
     profile = found.profiles[0]
     assert profile.unknown
     assert not profile.largest
     assert not profile.smallest
 
 
-@exhausts(Purpose.EXPECTED_TOLERANCE)
+@exhausts(CheckPurpose.EXPECTED_TOLERANCE)
 @pytest.mark.parametrize("claim", ["tolerates {}", "never holds"])
 def test_an_expected_tolerance_is_neither_met_nor_missed(exhaust, job, claim):
     exhaust()
@@ -129,7 +129,7 @@ def test_an_expected_tolerance_is_neither_met_nor_missed(exhaust, job, claim):
     assert [surprise.unknown for surprise in report.surprises] == [True]
 
 
-@exhausts(Purpose.EXPECTED_CLASS)
+@exhausts(CheckPurpose.EXPECTED_CLASS)
 @pytest.mark.parametrize("name", ["CP", "AP", "both", "neither"])
 def test_an_expected_class_is_neither_met_nor_missed(exhaust, job, name):
     exhaust()
@@ -137,7 +137,7 @@ def test_an_expected_class_is_neither_met_nor_missed(exhaust, job, name):
     assert [surprise.unknown for surprise in report.surprises] == [True]
 
 
-@exhausts(Purpose.SMALLER)
+@exhausts(CheckPurpose.SMALLER)
 def test_no_smaller_instance_is_decided(exhaust, job):
     large = job("""spec large
     const N = 8
@@ -150,14 +150,14 @@ def test_no_smaller_instance_is_decided(exhaust, job):
     assert not any(instance.is_decided for instance in check(large, options).smaller)
 
 
-@exhausts(Purpose.FAULTS)
+@exhausts(CheckPurpose.FAULTS)
 def test_a_fault_may_be_needed(exhaust, job):
     exhaust()
     (need,) = check(job(FORGETFUL)).result("once").trace.needs
     assert need.text.startswith("may need")
 
 
-@exhausts(Purpose.VACUITY)
+@exhausts(CheckPurpose.VACUITY)
 def test_a_guarantee_is_perhaps_vacuous(exhaust, job):
     assert check(job(STORE)).result("read_your_writes").vacuous is Vacuous.YES
     exhaust()
@@ -169,7 +169,7 @@ def test_a_guarantee_is_perhaps_vacuous(exhaust, job):
 
 
 @pytest.mark.slow
-@exhausts(Purpose.VACUITY)
+@exhausts(CheckPurpose.VACUITY)
 def test_cap_keeps_no_guarantee_that_may_be_vacuous(exhaust, job):
     exhaust()
     # A value that is forgotten breaks the stronger guarantees, which would hide this one.
@@ -183,7 +183,7 @@ def test_cap_keeps_no_guarantee_that_may_be_vacuous(exhaust, job):
     assert "read_your_writes" in [cell.guarantee for cell in cells if cell.vacuity_doubt]
 
 
-@exhausts(Purpose.ANTECEDENTS, Purpose.COVERED)
+@exhausts(CheckPurpose.ANTECEDENTS, CheckPurpose.COVERED)
 def test_strict_vacuity_and_coverage_are_neither_met_nor_missed(exhaust, job):
     exhaust()
     surprises = check(job(COUNTER), Options(strict=True)).surprises
@@ -192,7 +192,7 @@ def test_strict_vacuity_and_coverage_are_neither_met_nor_missed(exhaust, job):
     assert any("tell" in surprise.expected for surprise in surprises)
 
 
-@exhausts(Purpose.CLAUSES)
+@exhausts(CheckPurpose.CLAUSES)
 def test_the_other_clauses_of_a_violated_guarantee_are_unknown(exhaust, job):
     exhaust()
     result = check(job(SPLIT)).result("atomic_commit")
@@ -200,7 +200,7 @@ def test_the_other_clauses_of_a_violated_guarantee_are_unknown(exhaust, job):
     assert verdicts == ["unknown", "unknown", "unknown", "violated"]
 
 
-@exhausts(Purpose.READINGS)
+@exhausts(CheckPurpose.READINGS)
 def test_a_stricter_reading_is_cut_short_and_the_verdict_stays(exhaust, job):
     exhaust()
     report = check(job(UNDECIDED_VOTER))
@@ -210,7 +210,7 @@ def test_a_stricter_reading_is_cut_short_and_the_verdict_stays(exhaust, job):
     assert "`guarantee atomic_commit(k, ac5)` was cut short" in report_text(report)
 
 
-@exhausts(Purpose.HANDLERS)
+@exhausts(CheckPurpose.HANDLERS)
 def test_a_handler_is_not_certainly_unused(exhaust, job):
     options = Options(handler_coverage=True)
     assert check(job(COUNTER), options).unused_handlers.certain
@@ -218,7 +218,7 @@ def test_a_handler_is_not_certainly_unused(exhaust, job):
     assert not check(job(COUNTER), options).unused_handlers.certain
 
 
-@exhausts(Purpose.IMPOSSIBLE_FAULTS)
+@exhausts(CheckPurpose.IMPOSSIBLE_FAULTS)
 def test_a_fault_may_be_impossible_also_in_a_cached_check(exhaust, job, monkeypatch, tmp_path):
     monkeypatch.setattr("dsmc.checker.review.hazards.sample.SAMPLE_STEPS", 1)
     lossy = job(COUNTER + "faults { lose M at most 1 }")
@@ -231,7 +231,7 @@ def test_a_fault_may_be_impossible_also_in_a_cached_check(exhaust, job, monkeypa
         assert "it is unknown whether the fault `lose M" in report_text(report)
 
 
-@exhausts(Purpose.PITFALLS)
+@exhausts(CheckPurpose.PITFALLS)
 def test_a_pitfall_may_apply(exhaust, job):
     early = job("""spec early
     message M
@@ -245,7 +245,7 @@ def test_a_pitfall_may_apply(exhaust, job):
     assert "it is unknown whether warning D806 applies" in report_text(check(early))
 
 
-@exhausts(Purpose.WAITS)
+@exhausts(CheckPurpose.WAITS)
 def test_a_wait_may_be_unreachable(exhaust, job):
     exhaust()
     text = COUNTER.replace("on M", "process { await n == 8; if n == 3 { sleep 1 } }\non M")
@@ -253,7 +253,7 @@ def test_a_wait_may_be_unreachable(exhaust, job):
     assert codes & {"D845", "D846"} == {"D846"}
 
 
-@exhausts(Purpose.EARLIER_COUNTS)
+@exhausts(CheckPurpose.EARLIER_COUNTS)
 def test_a_count_may_be_that_of_an_earlier_release(exhaust, job):
     exhaust()
     counted = job("""spec counted
@@ -264,7 +264,7 @@ def test_a_count_may_be_that_of_an_earlier_release(exhaust, job):
     assert [surprise.unknown for surprise in check(counted).surprises] == [True]
 
 
-@exhausts(Purpose.KINDS)
+@exhausts(CheckPurpose.KINDS)
 def test_there_may_be_further_kinds_of_violation(exhaust, job):
     options = Options(counterexamples=2)
     assert check(job(FORGETFUL), options).result("once").has_more_kinds is False

@@ -5,7 +5,14 @@ import re
 import pytest
 
 from dsmc.checker.api import Options, check, load
-from dsmc.checker.nested.purposes import OPTIONS, POLICIES, Purpose, Request, Traits, choose_options
+from dsmc.checker.nested.purposes import (
+    OPTIONS,
+    POLICIES,
+    CheckPurpose,
+    Request,
+    Traits,
+    choose_options,
+)
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Engine, Limits, Statistics
 from dsmc.reduce.plan import NO_REDUCTIONS
@@ -44,10 +51,10 @@ def choose(purpose, statistics=None, **given):
 
 def test_every_option_and_every_purpose_has_a_row():
     assert set(OPTIONS) == set(Options._fields)
-    assert set(POLICIES) == set(Purpose)
+    assert set(POLICIES) == set(CheckPurpose)
 
 
-@pytest.mark.parametrize("purpose", Purpose)
+@pytest.mark.parametrize("purpose", CheckPurpose)
 def test_no_purpose_overrides_what_the_user_turned_off(purpose):
     given = {"narrow": False, "fair": False, "hunt": False, "minimise": False, "compiler": "cc"}
     options = choose(purpose, reductions=NO_REDUCTIONS, limits=Limits(7), **given)
@@ -55,12 +62,12 @@ def test_no_purpose_overrides_what_the_user_turned_off(purpose):
     assert (options.reductions.any, options.limits.states) == (False, 7)
 
 
-@pytest.mark.parametrize("purpose", Purpose)
+@pytest.mark.parametrize("purpose", CheckPurpose)
 def test_every_purpose_keeps_the_engine_unless_the_choice_is_open(purpose):
     in_c = Statistics(0, 0, 0, 0, 0, engine=Engine("c"))
     assert choose(purpose, in_c, engine="python").engine == "python"
     # A smaller instance gets the statistics of another instance, whose choices may be narrower.
-    assert choose(purpose, in_c).engine == ("auto" if purpose is Purpose.SMALLER else "c")
+    assert choose(purpose, in_c).engine == ("auto" if purpose is CheckPurpose.SMALLER else "c")
     assert choose(purpose).engine == choose(purpose, engine="z3").engine == "auto"
 
 

@@ -33,7 +33,7 @@ from dsmc.base.interpreter import raised_limits, reserve_stack
 from dsmc.base.limits import polled
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, apply_settings
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.instrumented import decide_instrumented
@@ -133,7 +133,7 @@ def _complete_sample(check: Check, sample: _Sample) -> str:
     number = len(sample.system.properties)  # that of the added assertion
     while True:
         probes = Probes(sample.update_machine(), frozenset({number}), lifts_runs=True)
-        outcome = run_nested(check, probes, Purpose.ANALYSIS)
+        outcome = run_nested(check, probes, CheckPurpose.ANALYSIS)
 
         if run := outcome.ledger.runs.get(number):
             sample.add_counterexample(run)

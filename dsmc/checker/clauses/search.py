@@ -11,7 +11,7 @@ from dsmc.checker.clauses.timeouts import suggest_atomicity
 from dsmc.checker.expectations import drop_derived
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import ClauseResult, Result
 from dsmc.checker.strategies.explicit import ProgramVariant
@@ -151,7 +151,7 @@ def _search_clauses(check: Check, system: System, wholes: list[Result]) -> dict[
         runner.raise_if_stopped()
         variant = derive(check.job, properties=(), guarantees=owners.keys())
         try:
-            report = run_nested(check, ProgramVariant.compile(variant), Purpose.CLAUSES)
+            report = run_nested(check, ProgramVariant.compile(variant), CheckPurpose.CLAUSES)
         except Mistakes as mistakes:  # the further observers may exceed a limit of the language
             return give_up(mistakes.diagnostics[0].message)
         return {promise: _read_result(report, whole, promise) for promise, whole in owners.items()}

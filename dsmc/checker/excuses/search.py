@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.review.hazards.endless import fails_forever
 from dsmc.checker.strategies.explicit import ProgramVariant
@@ -66,7 +66,7 @@ class ReadingSearch:
         if work_left <= 0:
             return Answer(doubt=_NO_BUDGET)
         compiled = ProgramVariant.compile(variant)._replace(deadline=Deadline(work_left))
-        report = run_nested(self._check, compiled, Purpose.READINGS)
+        report = run_nested(self._check, compiled, CheckPurpose.READINGS)
 
         doubt = ""
         for name in compiled.properties:

@@ -16,7 +16,7 @@ from dsmc.checker.kinds.model import Kind, name_handler
 from dsmc.checker.kinds.survey import Survey, classify_deadlock, classify_error
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.judge import judge_states
 from dsmc.engine.machine import State
@@ -165,7 +165,7 @@ class Finder:
         sought = frozenset({*split.kinds.values(), machine.error})
         supervisors = (Deadline(self._work),) if has_budget else ()
         probes = Probes(machine, sought, lifts_runs=True, supervisors=supervisors)
-        found = run_nested(self._check, probes, Purpose.KINDS)
+        found = run_nested(self._check, probes, CheckPurpose.KINDS)
         self._check.runner.raise_if_stopped()
 
         runs = found.ledger.runs

@@ -9,9 +9,9 @@ from dsmc.checker.cache.store import Cache
 from dsmc.checker.known import KnownResults
 from dsmc.checker.nested.purposes import (
     POLICIES,
+    CheckPurpose,
     Log,
     Policy,
-    Purpose,
     Request,
     Traits,
     choose_options,
@@ -62,7 +62,7 @@ class NestedVariant(Protocol[T_co]):
         """Decide it with the options and the runner of its check. Only `run_nested` calls this."""
 
 
-def run_nested(parent: Check, variant: NestedVariant[T_co], purpose: Purpose) -> T_co:
+def run_nested(parent: Check, variant: NestedVariant[T_co], purpose: CheckPurpose) -> T_co:
     """Decide a variant with the options, budget, cache and log of a purpose. Raises `Mistakes`.
 
     Ctrl-C stops the parent too. An optional check then raises, and any other returns what it has found.

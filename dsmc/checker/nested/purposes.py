@@ -19,7 +19,7 @@ WARNING_STATES = 200_000
 SLOW_WARNING_STATES = 10_000
 
 
-class Purpose(enum.Enum):
+class CheckPurpose(enum.Enum):
     """What a nested check is for."""
 
     ORIGINAL = "the search plan checks the program itself"
@@ -168,102 +168,113 @@ def _reduce_like_parent(request: Request) -> Reductions:
     return replace(request.options.reductions, after=0) if is_large else request.options.reductions
 
 
-def _set(value: object, *purposes: Purpose) -> dict[Purpose, object]:
+def _set(value: object, *purposes: CheckPurpose) -> dict[CheckPurpose, object]:
     return dict.fromkeys(purposes, value)
 
 
-POLICIES: Mapping[Purpose, Policy] = {
-    Purpose.ORIGINAL: Policy("", Log.SHARED, uses_cache=True, announces=True),
-    Purpose.PLANNED: Policy("", Log.SHARED, uses_cache=True, announces=True),
-    Purpose.ANALYSIS: Policy("", Log.OWN),
-    Purpose.TOLERANCE: Policy("", Log.OWN),
-    Purpose.EXPECTED_TOLERANCE: Policy("", Log.OWN),
-    Purpose.EXPECTED_CLASS: Policy("", Log.OWN),
-    Purpose.SMALLER: Policy("", Log.OWN, announces=True),
-    Purpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True),
-    Purpose.CLAUSES: Policy(
+POLICIES: Mapping[CheckPurpose, Policy] = {
+    CheckPurpose.ORIGINAL: Policy("", Log.SHARED, uses_cache=True, announces=True),
+    CheckPurpose.PLANNED: Policy("", Log.SHARED, uses_cache=True, announces=True),
+    CheckPurpose.ANALYSIS: Policy("", Log.OWN),
+    CheckPurpose.TOLERANCE: Policy("", Log.OWN),
+    CheckPurpose.EXPECTED_TOLERANCE: Policy("", Log.OWN),
+    CheckPurpose.EXPECTED_CLASS: Policy("", Log.OWN),
+    CheckPurpose.SMALLER: Policy("", Log.OWN, announces=True),
+    CheckPurpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True),
+    CheckPurpose.CLAUSES: Policy(
         "clauses", Log.COPIED, uses_cache=True, is_optional=True, work=5.0, analyses_faults=True
     ),
-    Purpose.READINGS: Policy("stricter readings", Log.COPIED, is_optional=True),
-    Purpose.KINDS: Policy("counterexamples", Log.SHARED),
-    Purpose.VACUITY: Policy("vacuity", Log.COPIED),
-    Purpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),
-    Purpose.COVERED: Policy("coverage", Log.SHARED),
-    Purpose.HANDLERS: Policy("coverage", Log.SHARED),
-    Purpose.PITFALLS: Policy("warnings", Log.COPIED, is_optional=True),
-    Purpose.IMPOSSIBLE_FAULTS: Policy("warnings", Log.COPIED, is_optional=True),
-    Purpose.WAITS: Policy("warnings", Log.COPIED, is_optional=True),
-    Purpose.EARLIER_COUNTS: Policy("", Log.OWN),
+    CheckPurpose.READINGS: Policy("stricter readings", Log.COPIED, is_optional=True),
+    CheckPurpose.KINDS: Policy("counterexamples", Log.SHARED),
+    CheckPurpose.VACUITY: Policy("vacuity", Log.COPIED),
+    CheckPurpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),
+    CheckPurpose.COVERED: Policy("coverage", Log.SHARED),
+    CheckPurpose.HANDLERS: Policy("coverage", Log.SHARED),
+    CheckPurpose.PITFALLS: Policy("warnings", Log.COPIED, is_optional=True),
+    CheckPurpose.IMPOSSIBLE_FAULTS: Policy("warnings", Log.COPIED, is_optional=True),
+    CheckPurpose.WAITS: Policy("warnings", Log.COPIED, is_optional=True),
+    CheckPurpose.EARLIER_COUNTS: Policy("", Log.OWN),
 }
 #: The labels of the searches that decide no property of the parent.
 LABELS = tuple(dict.fromkeys(policy.label for policy in POLICIES.values() if policy.label))
 
-_WARNINGS = (Purpose.PITFALLS, Purpose.IMPOSSIBLE_FAULTS, Purpose.WAITS)
-_PROBES = (Purpose.ANTECEDENTS, Purpose.COVERED, Purpose.HANDLERS)
-_REVIEWS = (Purpose.VACUITY, Purpose.READINGS, *_PROBES, *_WARNINGS)
-_EXPLANATIONS = (Purpose.FAULTS, Purpose.KINDS, *_REVIEWS)
-_OTHER_FAULTS = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE, Purpose.EXPECTED_CLASS)
+_WARNINGS = (CheckPurpose.PITFALLS, CheckPurpose.IMPOSSIBLE_FAULTS, CheckPurpose.WAITS)
+_PROBES = (CheckPurpose.ANTECEDENTS, CheckPurpose.COVERED, CheckPurpose.HANDLERS)
+_REVIEWS = (CheckPurpose.VACUITY, CheckPurpose.READINGS, *_PROBES, *_WARNINGS)
+_EXPLANATIONS = (CheckPurpose.FAULTS, CheckPurpose.KINDS, *_REVIEWS)
+_OTHER_FAULTS = (
+    CheckPurpose.TOLERANCE,
+    CheckPurpose.EXPECTED_TOLERANCE,
+    CheckPurpose.EXPECTED_CLASS,
+)
 _UNSAVED = (
     *_OTHER_FAULTS,
-    Purpose.SMALLER,
-    Purpose.EARLIER_COUNTS,
-    Purpose.CLAUSES,
+    CheckPurpose.SMALLER,
+    CheckPurpose.EARLIER_COUNTS,
+    CheckPurpose.CLAUSES,
     *_EXPLANATIONS,
 )
 
 #: A row for each field of `Options`: the value for a purpose, or a function of the `Request` that
 #: returns it. A purpose that a row does not name inherits the parent's value.
-OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
+OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
     "engine": {
-        **_set(_choose_engine, *Purpose),
+        **_set(_choose_engine, *CheckPurpose),
         # A larger instance may have wider choices than the one whose statistics it gets.
-        Purpose.SMALLER: lambda request: _choose_engine(request._replace(statistics=None)),
+        CheckPurpose.SMALLER: lambda request: _choose_engine(request._replace(statistics=None)),
     },
-    "properties": _set(_select_properties, *Purpose),
+    "properties": _set(_select_properties, *CheckPurpose),
     "limits": {
-        **_set(_limit_planned, Purpose.ORIGINAL, Purpose.PLANNED),
-        Purpose.FAULTS: lambda request: _limit(request, FAULT_STATES),
-        Purpose.VACUITY: _limit_vacuity,
-        **_set(lambda request: _limit(request, None), Purpose.ANTECEDENTS, Purpose.COVERED),
-        Purpose.HANDLERS: lambda request: _limit(request, REVIEW_STATES),
+        **_set(_limit_planned, CheckPurpose.ORIGINAL, CheckPurpose.PLANNED),
+        CheckPurpose.FAULTS: lambda request: _limit(request, FAULT_STATES),
+        CheckPurpose.VACUITY: _limit_vacuity,
+        **_set(
+            lambda request: _limit(request, None), CheckPurpose.ANTECEDENTS, CheckPurpose.COVERED
+        ),
+        CheckPurpose.HANDLERS: lambda request: _limit(request, REVIEW_STATES),
         **_set(_limit_warning, *_WARNINGS),
-        Purpose.WAITS: _limit_waits,
+        CheckPurpose.WAITS: _limit_waits,
     },
     "reductions": {
-        Purpose.PLANNED: _reduce_planned,
-        Purpose.FAULTS: _reduce_cheaply,
-        **_set(_reduce_like_parent, Purpose.CLAUSES, Purpose.READINGS),
-        **_set(_reduce_like_parent, Purpose.VACUITY, Purpose.SMALLER, Purpose.WAITS),
-        Purpose.HANDLERS: lambda r: _reduce_like_parent(r).without(("partial_order", "saturation")),
-        Purpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),
+        CheckPurpose.PLANNED: _reduce_planned,
+        CheckPurpose.FAULTS: _reduce_cheaply,
+        **_set(_reduce_like_parent, CheckPurpose.CLAUSES, CheckPurpose.READINGS),
+        **_set(_reduce_like_parent, CheckPurpose.VACUITY, CheckPurpose.SMALLER, CheckPurpose.WAITS),
+        CheckPurpose.HANDLERS: lambda r: _reduce_like_parent(r).without(
+            ("partial_order", "saturation")
+        ),
+        CheckPurpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),
         # The others merge or omit steps, and assume that a step reads only what the spec lets it.
-        Purpose.KINDS: lambda request: _keep_simple(request.options.reductions),
-        **_set(NO_REDUCTIONS, Purpose.COVERED, Purpose.PITFALLS),
+        CheckPurpose.KINDS: lambda request: _keep_simple(request.options.reductions),
+        **_set(NO_REDUCTIONS, CheckPurpose.COVERED, CheckPurpose.PITFALLS),
     },
     "first": {
-        Purpose.PLANNED: lambda request: request.options.first or request.traits.only_proves,
+        CheckPurpose.PLANNED: lambda request: request.options.first or request.traits.only_proves,
         **_set(False, *_OTHER_FAULTS, *_EXPLANATIONS),
     },
     "minimise": {
-        Purpose.PLANNED: lambda r: r.options.minimise and not r.traits.only_proves,
-        **_set(False, Purpose.EXPECTED_TOLERANCE, Purpose.SMALLER, *_EXPLANATIONS),
+        CheckPurpose.PLANNED: lambda r: r.options.minimise and not r.traits.only_proves,
+        **_set(False, CheckPurpose.EXPECTED_TOLERANCE, CheckPurpose.SMALLER, *_EXPLANATIONS),
     },
     "hunt": {
-        Purpose.PLANNED: lambda request: request.options.hunt and request.traits.may_hunt,
-        **_set(False, Purpose.SMALLER, Purpose.FAULTS, *_PROBES, *_WARNINGS),
+        CheckPurpose.PLANNED: lambda request: request.options.hunt and request.traits.may_hunt,
+        **_set(False, CheckPurpose.SMALLER, CheckPurpose.FAULTS, *_PROBES, *_WARNINGS),
     },
     "cluster": {
-        Purpose.PLANNED: lambda r: "" if r.traits.pauses_search else r.options.cluster,
-        **_set("", Purpose.SMALLER, Purpose.CLAUSES, *_EXPLANATIONS),
+        CheckPurpose.PLANNED: lambda r: "" if r.traits.pauses_search else r.options.cluster,
+        **_set("", CheckPurpose.SMALLER, CheckPurpose.CLAUSES, *_EXPLANATIONS),
     },
-    "workers": _set(0, Purpose.KINDS, *_REVIEWS),
+    "workers": _set(0, CheckPurpose.KINDS, *_REVIEWS),
     "threads": _set(1, *_WARNINGS),
-    "to_the_end": _set(False, *_OTHER_FAULTS, Purpose.CLAUSES, *_EXPLANATIONS),
+    "to_the_end": _set(False, *_OTHER_FAULTS, CheckPurpose.CLAUSES, *_EXPLANATIONS),
     "checkpoint": _set("", *_UNSAVED),
     "resume": _set(False, *_UNSAVED),
-    "store": _set("exact", Purpose.KINDS, *_REVIEWS),
+    "store": _set("exact", CheckPurpose.KINDS, *_REVIEWS),
     "order": _set("breadth", *_REVIEWS),
-    "audit_length": {Purpose.VACUITY: 1, **_set(0, Purpose.READINGS, *_PROBES, *_WARNINGS)},
+    "audit_length": {
+        CheckPurpose.VACUITY: 1,
+        **_set(0, CheckPurpose.READINGS, *_PROBES, *_WARNINGS),
+    },
     "strict": _set(False, *_REVIEWS),
     "fair": {},
     "narrow": {},
@@ -282,10 +293,14 @@ OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
 }
 
 
-def choose_options(request: Request, purpose: Purpose) -> Options:
+def choose_options(request: Request, purpose: CheckPurpose) -> Options:
     """Return the options of a nested check."""
     cells = {name: row[purpose] for name, row in OPTIONS.items() if purpose in row}
     values: dict[str, Any] = {
         name: cell(request) if callable(cell) else cell for name, cell in cells.items()
     }
     return replace(request.options, **values)
+
+
+#: The released name.
+Purpose = CheckPurpose

@@ -15,7 +15,7 @@ import enum
 from dsmc.base.frozen import Frozen
 
 
-class Purpose(enum.Enum):
+class QueryPurpose(enum.Enum):
     """Why a query is asked."""
 
     MAIN = "decide the properties of a check"
@@ -71,7 +71,7 @@ class Policy(Frozen):
         """Whether to check smaller instances. A query without an audit only serves an explanation."""
         return self.audits and not self.is_brief
 
-    def derive(self, purpose: Purpose) -> Policy:
+    def derive(self, purpose: QueryPurpose) -> Policy:
         """Return the policy of a query that is asked on behalf of one with this policy."""
         row = POLICIES[purpose]
         pace = row.pace
@@ -89,14 +89,19 @@ class Policy(Frozen):
 
 
 POLICIES = {
-    Purpose.MAIN: Policy(Pace.FULL, hunts=True, proves=True, audits=True),
-    Purpose.SIDE_CHECK: Policy(Pace.BRIEF, hunts=True, audits=True, saves=False),
-    Purpose.HUNT: Policy(Pace.BRIEF, saves=False),
-    Purpose.SHORTENING: Policy(Pace.WITHIN_PARENT),
-    Purpose.RIVAL: Policy(Pace.IN_TURNS, hunts=True, audits=True, saves=False),
+    QueryPurpose.MAIN: Policy(Pace.FULL, hunts=True, proves=True, audits=True),
+    QueryPurpose.SIDE_CHECK: Policy(Pace.BRIEF, hunts=True, audits=True, saves=False),
+    QueryPurpose.HUNT: Policy(Pace.BRIEF, saves=False),
+    QueryPurpose.SHORTENING: Policy(Pace.WITHIN_PARENT),
+    QueryPurpose.RIVAL: Policy(Pace.IN_TURNS, hunts=True, audits=True, saves=False),
     # The runs of the following become lassos, which would not be the shortest in any case.
-    Purpose.QUIESCENCE: Policy(
+    QueryPurpose.QUIESCENCE: Policy(
         Pace.WITHIN_PARENT, hunts=True, proves=True, audits=True, shortens=False
     ),
-    Purpose.STALL: Policy(Pace.BRIEF, hunts=True, shortens=False, minimises=False, saves=False),
+    QueryPurpose.STALL: Policy(
+        Pace.BRIEF, hunts=True, shortens=False, minimises=False, saves=False
+    ),
 }
+
+#: The released name.
+Purpose = QueryPurpose

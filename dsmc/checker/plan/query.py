@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.plan.explaining import ExplanationBudget
-from dsmc.checker.plan.policy import Policy, Purpose
+from dsmc.checker.plan.policy import Policy, QueryPurpose
 from dsmc.checker.plan.requests import Attempt, Budget, Hunt, Reason, Supervisor
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.plan import Reductions
@@ -137,7 +137,7 @@ class Query(Frozen):
         """Whether its searches may leave out states."""
         return self.reductions.any and not self.question.exhaustive
 
-    def derive(self, purpose: Purpose, *supervisors: Supervisor) -> Query:
+    def derive(self, purpose: QueryPurpose, *supervisors: Supervisor) -> Query:
         """Return the query under the policy for a purpose, with only the given supervisors."""
         policy = self.policy.derive(purpose)
         config = self.config if policy.saves else replace(self.config, checkpoint="")

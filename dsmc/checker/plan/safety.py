@@ -18,7 +18,7 @@ from dsmc.checker.plan.auditing import audit_round
 from dsmc.checker.plan.escalation import Escalation, list_settled
 from dsmc.checker.plan.hunts import BugHunter, FirstHunter
 from dsmc.checker.plan.invariants import InvariantFinder
-from dsmc.checker.plan.policy import Purpose
+from dsmc.checker.plan.policy import QueryPurpose
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Incident, Plan, Preparation, Prepared, Reason, Steps
 from dsmc.checker.plan.retry import Round, retry
@@ -120,7 +120,7 @@ class _ReducedSearches:
         long = found.ledger.not_shortest - self._scheduler.ledger.decided
 
         # A length that the spec expects is found whatever that costs.
-        expected = query.derive(Purpose.SHORTENING).ask(wanted=long & query.question.shortest)
+        expected = query.derive(QueryPurpose.SHORTENING).ask(wanted=long & query.question.shortest)
         found = yield from _find_shortest(replace(expected, reductions=reductions), found)
 
         reductions = replace(reductions, partial_order=reductions.solves)
@@ -131,7 +131,7 @@ class _ReducedSearches:
         """Search for shorter runs, unless the budget is known to be too small."""
         budget = self._scheduler.explaining
         if budget.is_unlimited:
-            return (yield from _find_shortest(query.derive(Purpose.SHORTENING), found))
+            return (yield from _find_shortest(query.derive(QueryPurpose.SHORTENING), found))
         if query.question.is_ended_by(found.ledger.runs):
             return found  # any counterexample is enough
 
@@ -143,7 +143,7 @@ class _ReducedSearches:
             return found
 
         with budget.spend(work) as limit:
-            optional = query.derive(Purpose.SHORTENING, limit, Deadline(work, witnesses))
+            optional = query.derive(QueryPurpose.SHORTENING, limit, Deadline(work, witnesses))
             return (yield from _find_shortest(optional.ask(wanted=long), found))
 
     def _search_round(self, query: Query) -> Steps[Round]:

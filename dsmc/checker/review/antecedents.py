@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dsmc.checker.expectations import vacuous
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Report
 from dsmc.checker.results import Surprise
 from dsmc.checker.subject import subject
@@ -38,7 +38,7 @@ def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
         return
 
     outcome = run_nested(
-        check, Probes(target.machine, probes, lifts_runs=True), Purpose.ANTECEDENTS
+        check, Probes(target.machine, probes, lifts_runs=True), CheckPurpose.ANTECEDENTS
     )
     unreached = probes.difference(outcome.ledger.runs)
     for number, result in held.items():

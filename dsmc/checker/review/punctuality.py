@@ -13,7 +13,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.results import Result
 from dsmc.checker.review.covering import list_undecided_by_walks
 from dsmc.checker.strategies.explicit import ProgramVariant
@@ -113,7 +113,7 @@ def _search(check: Check, names: Sequence[str]) -> list[Result]:
     if not names:
         return []
     variant = ProgramVariant.compile(_add_witnesses(check.job, names))
-    results = run_nested(check, variant, Purpose.WAITS).results
+    results = run_nested(check, variant, CheckPurpose.WAITS).results
     return [
         result for result in results if result.name in names and result.verdict is not Verdict.HOLDS
     ]

@@ -14,7 +14,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import record_runs, record_stop
-from dsmc.checker.plan.policy import Purpose
+from dsmc.checker.plan.policy import QueryPurpose
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt
 from dsmc.engine.outcome import Run
@@ -47,7 +47,7 @@ def check_as_invariants(
     properties = dict(enumerate(original.system.properties)) | invariants
     machine = original.for_system(replace(original.system, properties=tuple(properties.values())))
     safety = replace(
-        query.derive(Purpose.QUIESCENCE, *query.supervisors, *attempt.supervisors),
+        query.derive(QueryPurpose.QUIESCENCE, *query.supervisors, *attempt.supervisors),
         question=Question(frozenset(invariants), machine.error),
         config=attempt.config,
         facts=replace(query.facts, is_variant=True),

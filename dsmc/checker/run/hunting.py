@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import record_runs, record_stop
-from dsmc.checker.plan.policy import Purpose
+from dsmc.checker.plan.policy import QueryPurpose
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Hunt, Reason
 from dsmc.checker.plan.supervisors import Deadline
@@ -47,7 +47,7 @@ class Hunter:
         return found
 
     def _find_runs(self, hunt: Hunt) -> Outcome:
-        purpose = Purpose.STALL if hunt.reason is Reason.STALLS else Purpose.HUNT
+        purpose = QueryPurpose.STALL if hunt.reason is Reason.STALLS else QueryPurpose.HUNT
         query = self._query.derive(purpose, Deadline(hunt.work))
         query = query.ask(wanted=hunt.properties, temporal=frozenset())
         query = replace(query, facts=replace(query.facts, width=0))  # a hunt is not part of a race

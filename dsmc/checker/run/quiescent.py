@@ -14,7 +14,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Open, record_quiescence, record_runs, record_stop
-from dsmc.checker.plan.policy import Purpose
+from dsmc.checker.plan.policy import QueryPurpose
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt
 from dsmc.checker.run.lassos import find_lasso_among
@@ -128,7 +128,7 @@ def _make_safety_query(query: Query, attempt: Attempt, question: Question) -> Qu
     # The attempt asks for C, which would keep the symbolic engine out of the race.
     engine = query.config.engine if query.facts.width else attempt.config.engine
     return replace(
-        query.derive(Purpose.QUIESCENCE, *query.supervisors, *attempt.supervisors),
+        query.derive(QueryPurpose.QUIESCENCE, *query.supervisors, *attempt.supervisors),
         question=question,
         config=replace(attempt.config, engine=engine),
         reductions=replace(query.reductions, after=0),

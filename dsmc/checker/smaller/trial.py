@@ -13,7 +13,7 @@ from dsmc.checker.configuration import format_flags
 from dsmc.checker.findings import skip_search
 from dsmc.checker.known import KnownResults
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import Policy, Purpose
+from dsmc.checker.nested.purposes import CheckPurpose, Policy
 from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
 from dsmc.checker.results import Result
 from dsmc.checker.review.instances import label_traces
@@ -96,7 +96,7 @@ class Trial:
         self._budget = work
         began = time.perf_counter()
         parent = replace(self._parent, known=KnownResults(pass_on, lambda _: None))
-        report = run_nested(parent, self, Purpose.SMALLER)
+        report = run_nested(parent, self, CheckPurpose.SMALLER)
         self._parent.runner.raise_if_stopped()
 
         stopped = self._runner.stopped or report.statistics.stopped

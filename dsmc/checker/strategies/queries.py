@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.checker.options import Options
-from dsmc.checker.plan.policy import Policy, Purpose
+from dsmc.checker.plan.policy import Policy, QueryPurpose
 from dsmc.checker.plan.query import Facts, Query, Question
 from dsmc.checker.plan.variants import Variant
 from dsmc.checker.run.hunts import count_most_faults
@@ -21,7 +21,7 @@ def make_query(target: Subject, options: Options, variant: Variant, *, may_prove
         audits=options.audit_length > 0,
         minimises=options.minimise,
     )
-    purpose = Purpose.SIDE_CHECK if variant.is_side_check else Purpose.MAIN
+    purpose = QueryPurpose.SIDE_CHECK if variant.is_side_check else QueryPurpose.MAIN
     return Query(
         question=_make_question(target, options, list_unwanted(target.system, variant)),
         config=replace(options.config, cluster=options.cluster, workers=options.workers),

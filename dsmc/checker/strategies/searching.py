@@ -19,7 +19,7 @@ from dsmc.checker.ledger import (
     record_stop,
 )
 from dsmc.checker.nested import Check
-from dsmc.checker.nested.purposes import Policy, Purpose, Traits
+from dsmc.checker.nested.purposes import CheckPurpose, Policy, Traits
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.side_work import Task
 from dsmc.checker.plan.variants import Checked, Decision, Variant
@@ -57,11 +57,11 @@ class PlanStep(NamedTuple):
     decide_side: Callable[[Variant], Decision]
 
     @property
-    def purpose(self) -> Purpose:
+    def purpose(self) -> CheckPurpose:
         """Its row in the table of nested checks."""
         variant = self.variant
         is_original = not variant.label or (variant.ignores_piles and not variant.is_side_check)
-        return Purpose.ORIGINAL if is_original else Purpose.PLANNED
+        return CheckPurpose.ORIGINAL if is_original else CheckPurpose.PLANNED
 
     @property
     def may_pause(self) -> bool:
@@ -85,7 +85,7 @@ class PlanStep(NamedTuple):
         # Any run ends the search of a capped program, so a hunt saves time even if its run is spurious.
         has_useful_runs = is_capped or variant.relation is not Relation.OVER_APPROXIMATION
         return Traits(
-            job if self.purpose is Purpose.ORIGINAL else replace(job, expectations=()),
+            job if self.purpose is CheckPurpose.ORIGINAL else replace(job, expectations=()),
             states=variant.states,
             may_hunt=has_useful_runs and self.has_side_checks,
             only_proves=variant.only_proves,

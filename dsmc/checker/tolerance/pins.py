@@ -12,7 +12,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.expectations import list_pins, refuse_unknown
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.tolerance.lattice import Lattice, Point, build_lattice, is_within
@@ -42,7 +42,7 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
             raise KeyboardInterrupt
         with enforce_limits(options.limits):
             tolerance = find_tolerance(
-                report.job, options, check, watch, Purpose.EXPECTED_TOLERANCE
+                report.job, options, check, watch, CheckPurpose.EXPECTED_TOLERANCE
             )
             tolerance = compare_pins(tolerance, names)
         seconds = time.perf_counter() - began

@@ -16,7 +16,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.executor import Executor, WorkerLost, open_executor
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import no_overtime, overtime
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, Report
 from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.checker.results import Result
@@ -34,7 +34,7 @@ from dsmc.frontend.variants import JobVariant, derive
 from dsmc.ir import system as y
 
 #: `checker.api.check_variant`, which is above this module.
-Checker: TypeAlias = Callable[[JobVariant, Options, Watcher | None, Purpose], Report]
+Checker: TypeAlias = Callable[[JobVariant, Options, Watcher | None, CheckPurpose], Report]
 #: A shorter share of the time limit would be spent on compilation.
 _LEAST_SECONDS = 2.0
 
@@ -62,7 +62,7 @@ def find_tolerance(
     options: Options,
     check: Checker,
     watch: Watcher | None = None,
-    purpose: Purpose = Purpose.TOLERANCE,
+    purpose: CheckPurpose = CheckPurpose.TOLERANCE,
 ) -> Tolerance:
     """Decide the properties at every budget up to the job's faults. Raises `Mistakes`.
 
@@ -80,7 +80,9 @@ def find_tolerance(
         return search.finish(caught.reason or time_limit(options.limits.all_seconds))
 
 
-def _check_point(check: Checker, watch: Watcher | None, purpose: Purpose, task: _Task) -> _Answer:
+def _check_point(
+    check: Checker, watch: Watcher | None, purpose: CheckPurpose, task: _Task
+) -> _Answer:
     try:
         report = check(task.variant, task.options, watch, purpose)
     except Mistakes as mistakes:

@@ -16,7 +16,7 @@ from dsmc.checker.coverage.instrument import instrument_points
 from dsmc.checker.coverage.points import marked
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
-from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.judge import is_within
 from dsmc.engine.sampling import list_nearest
@@ -98,13 +98,13 @@ def check_probes(subject, rng):
         job = strip_model(variant.job)
         program = derive(job, properties=()).program
         system, faults = instrument_faults(lower(program), program.faults, program.faults)
-        yield from _compare_probes(job, system, frozenset(faults), Purpose.IMPOSSIBLE_FAULTS)
+        yield from _compare_probes(job, system, frozenset(faults), CheckPurpose.IMPOSSIBLE_FAULTS)
 
         handlers = [h for code in program.codes for h in (*code.handlers, *code.quorum_handlers)]
         marks = marked(program)
         made = instrument_points(marks, lower(marks.program), {h.span for h in handlers})
         numbers = frozenset(number for _, number in made.points)
-        yield from _compare_probes(job, made.system, numbers, Purpose.HANDLERS)
+        yield from _compare_probes(job, made.system, numbers, CheckPurpose.HANDLERS)
 
 
 def _compare_probes(job, system, numbers, purpose):

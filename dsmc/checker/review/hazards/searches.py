@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.coverage.faults import describe_fault
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
-from dsmc.checker.nested.purposes import Purpose, Request, Traits, choose_options
+from dsmc.checker.nested.purposes import CheckPurpose, Request, Traits, choose_options
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.checker.strategies.explicit import ProgramVariant
@@ -30,7 +30,7 @@ class Searches:
         self.job = replace(parent.job, expectations=())
         request = Request(parent.options, parent.statistics, Traits(properties=()))
         #: The options on which the answers depend.
-        self.options = choose_options(request, Purpose.IMPOSSIBLE_FAULTS)
+        self.options = choose_options(request, CheckPurpose.IMPOSSIBLE_FAULTS)
         self._rechecked: dict[Program, Report | None] = {}
         #: A note on each warning that a budget has kept from being confirmed or refuted.
         self.undecided: list[str] = []
@@ -45,7 +45,7 @@ class Searches:
         if not faults:
             return []
         probes = Probes(machine, frozenset(faults))
-        outcome = run_nested(self._parent, probes, Purpose.IMPOSSIBLE_FAULTS)
+        outcome = run_nested(self._parent, probes, CheckPurpose.IMPOSSIBLE_FAULTS)
         _pass_on_limit(outcome.statistics)
         if outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL:
             return None
@@ -74,7 +74,9 @@ class Searches:
 
     def _decide(self, variant: JobVariant) -> Report | None:
         try:
-            report = run_nested(self._parent, ProgramVariant.compile(variant), Purpose.PITFALLS)
+            report = run_nested(
+                self._parent, ProgramVariant.compile(variant), CheckPurpose.PITFALLS
+            )
         except Mistakes:
             return None
         _pass_on_limit(report.statistics)
