@@ -43,7 +43,7 @@ class ExplanationBudget:
         self.spent += self.total - before
 
 
-class _TotalLimit:
+class _TotalLimit(Supervisor):
     """Unlike a `Deadline`, this also counts the compilations and analyses between the searches."""
 
     def __init__(self, budget: ExplanationBudget, most: float) -> None:

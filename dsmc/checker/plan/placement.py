@@ -5,7 +5,6 @@ from __future__ import annotations
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.plan.requests import Attempt
-from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import AFTER
 
@@ -27,7 +26,7 @@ def find_obstacle(attempt: Attempt) -> Obstacle | None:
     follows_small = earlier and (earlier.states <= AFTER or earlier.cause is Cause.STATE_BUDGET)
     if attempt.budget.states or follows_small:
         return Obstacle("the state space is small", on_worker=False)
-    if any(isinstance(supervisor, Deadline) for supervisor in attempt.supervisors):
+    if any(supervisor.keeps_search_short for supervisor in attempt.supervisors):
         return Obstacle("the search is short", on_worker=False)
     if config.checkpoint:
         return Obstacle("the search writes checkpoints", on_worker=False)

@@ -23,6 +23,7 @@ from dsmc.checker.plan.requests import (
     Reason,
     Snapshot,
     Steps,
+    Supervisor,
     SymbolicTurn,
     TurnResult,
 )
@@ -74,7 +75,7 @@ def race(query: Query, explicit: Steps[Outcome]) -> Steps[Outcome]:
             return rival.found
 
 
-class _Rival:
+class _Rival(Supervisor):
     """Gives the symbolic engine its turns, and abandons the explicit search once that `has_won`."""
 
     def __init__(self, query: Query) -> None:

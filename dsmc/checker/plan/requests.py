@@ -249,6 +249,9 @@ Plan: TypeAlias = Steps[Outcome]
 class Supervisor(Protocol):
     """A part of the plan that acts during a search."""
 
+    #: Whether it is known to end a search too soon for a cluster to pay.
+    keeps_search_short: bool = False
+
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """Yield requests to run while the search is paused. Return whether to abandon it."""
 

@@ -18,7 +18,7 @@ from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan import schedule, totals
 from dsmc.checker.plan.explaining import ExplanationBudget
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Steps
+from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Steps, Supervisor
 from dsmc.checker.plan.schedule import Funding, Kind, Share
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.doubts import Doubt
@@ -115,7 +115,7 @@ def find_stop(query: Query, waiting: frozenset[int], gained: Ledger) -> str | No
     return None
 
 
-class Scheduler:
+class Scheduler(Supervisor):
     """The `Supervisor` that owns the side work of one query. Its `tasks` accompany every search."""
 
     def __init__(self, query: Query, tasks: Iterable[Task] = ()) -> None:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from dsmc.checker.plan.requests import Advice, Attempt, Snapshot
+from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Supervisor
 from dsmc.checker.plan.schedule import WITNESS_WORK
 
 
-class Deadline:
+class Deadline(Supervisor):
     """Abandons searches some work after it first sees one, or sooner once only `witnesses` are open."""
+
+    keeps_search_short = True
 
     def __init__(self, work: float, witnesses: frozenset[int] = frozenset()) -> None:
         self._work = work

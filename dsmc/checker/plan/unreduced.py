@@ -14,7 +14,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.attempts import search_with_tasks
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Advice, Attempt, Plan, Snapshot
+from dsmc.checker.plan.requests import Advice, Attempt, Plan, Snapshot, Supervisor
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.stop import Cause, Stop
 from dsmc.reduce.plan import AFTER
@@ -76,7 +76,7 @@ def _may_go_on(query: Query) -> bool:
     return query.facts.reducing_work > 0
 
 
-class WorkLimit:
+class WorkLimit(Supervisor):
     """Abandons a search that has done some `work`, unless its levels have stopped growing."""
 
     def __init__(self, work: float) -> None:
@@ -90,7 +90,7 @@ class WorkLimit:
         return self.is_reached
 
 
-class BreakEven:
+class BreakEven(Supervisor):
     """Abandons a search once its work beyond some `states` is expected to exceed a `price`."""
 
     def __init__(self, states: int, price: float) -> None:

@@ -16,6 +16,7 @@ from dsmc.checker.plan.requests import (
     Auditing,
     Snapshot,
     Steps,
+    Supervisor,
     TurnResult,
 )
 from dsmc.checker.results import LogEntry
@@ -54,7 +55,7 @@ class ResumedSearch:
         self._entry = None
 
 
-class SymbolicTurns:
+class SymbolicTurns(Supervisor):
     """A plan that can pause, also within a search. `run` runs its requests.
 
     It announces no proof, because the explicit plan may go on and find a range error.
