@@ -238,8 +238,8 @@ CHOSEN_BLIND = {
         "project/test_generator.py::test_checks_beside_the_search_keep_the_verdicts[smaller]",
         Edit(
             "checker.smaller.trials",
-            "self.confirmed.add(found)",
-            "list(map(self._known.add, found.results))",
+            "self.confirmed.add(instance)",
+            "list(map(self._known.add, instance.results))",
         ),
     ),
     "capped messages: a full entry may stay full": Fault(

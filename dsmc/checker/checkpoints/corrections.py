@@ -153,21 +153,25 @@ def _may_starve_component(job: Job, system: System) -> bool:
 
 
 def _may_defer_ghost(job: Job) -> bool:
-    """An update in `atomic` has always happened at once."""
+    """Return whether code may update a ghost variable outside `atomic`, where it could be deferred."""
     files = list_own_files(job)
     words = [word for parsed in files for word in normalise(parsed.source.text).split()]
-    ghosts = {w for n, word in enumerate(words) if word == "ghost" for w in words[n + 1 : n + 3]}
+    ghosts = set()
+    for position, word in enumerate(words):
+        if word == "ghost":
+            ghosts.update(words[position + 1 : position + 3])  # its name is one of these
+    ghosts.discard(":")
+
     nodes = _list_nodes(job)
     at_once = {id(part) for node in nodes if isinstance(node, ast.Atomic) for part in inside(node)}
-    return any(
-        id(node) not in at_once and (ghosts - {":"}) & {*normalise(node.span.text).split()}
-        for node in nodes
-        if isinstance(node, ast.Assign | ast.CallStatement)
-    )
+    updates = (node for node in nodes if isinstance(node, ast.Assign | ast.CallStatement))
+    deferred = (update for update in updates if id(update) not in at_once)
+    return any(ghosts.intersection(normalise(update.span.text).split()) for update in deferred)
 
 
 def _has_transaction_effects(job: Job, _: System) -> bool:
-    words, has_faults = _list_words(job), _has_fault(job, *THROWING)
+    words = _list_words(job)
+    has_faults = _has_fault(job, *THROWING)
     has_transactions = _uses(job, "database") or "transaction" in words
     return has_transactions and (has_faults or "history" in words or _may_defer_ghost(job))
 
@@ -245,13 +249,24 @@ def _judges_searches_as_reads(_: Job, system: System) -> bool:
 
 def _observes_anomaly(_: Job, system: System) -> bool:
     """No isolation level has ever allowed a read that misses its transaction's own write."""
-    promises = (one.promise for one in system.observers if one.history.object == "transactions")
-    parts = (list_parts(Subject.TRANSACTIONS, one.guarantee, one.words)[0] for one in promises)
+    promises = (
+        observer.promise
+        for observer in system.observers
+        if observer.history.object == "transactions"
+    )
+    parts = (
+        list_parts(Subject.TRANSACTIONS, promise.guarantee, promise.words)[0]
+        for promise in promises
+    )
     return any(part.family is Family.ANOMALY for part in parts)
 
 
 def _may_choose_pending_results(_: Job, system: System) -> bool:
-    histories = (one.history for one in system.observers if one.promise.guarantee == "sequential")
+    histories = (
+        observer.history
+        for observer in system.observers
+        if observer.promise.guarantee == "sequential"
+    )
     return any(
         method.answers is not None and rule.answered is None
         for history in histories
@@ -265,7 +280,8 @@ def _has_undefined_start(_: Job, system: System) -> bool:
     conditions = [p.initial for p in system.properties if isinstance(p, Transition) and p.refines]
     if not conditions:
         return False
-    machine, functions = PythonMachine(system), {f.name: f for f in system.functions}
+    machine = PythonMachine(system)
+    functions = {function.name: function for function in system.functions}
     try:
         for state, condition in product(machine.starts, conditions):
             evaluate(condition, World(functions, machine.decode(state)))
@@ -276,7 +292,9 @@ def _has_undefined_start(_: Job, system: System) -> bool:
 
 def _keeps_unselected_mapping(_: Job, system: System) -> bool:
     names = {prop.name for prop in system.properties}
-    return any(one.refines and names.isdisjoint(one.properties) for one in system.observers)
+    return any(
+        observer.refines and names.isdisjoint(observer.properties) for observer in system.observers
+    )
 
 
 def _has_two_part_guarantee(_: Job, system: System) -> bool:
@@ -322,33 +340,33 @@ def _compares_constructor(job: Job, _: System) -> bool:
     is_tested = not _list_words(job).isdisjoint({"network", "enabled"})
     kinds = ast.Pattern | ast.Call if is_tested else ast.Pattern
     arguments = (a for node in _list_nodes(job) if isinstance(node, kinds) for a in node.arguments)
-    return any(isinstance(part, ast.Call) for one in arguments for part in inside(one))
+    return any(isinstance(part, ast.Call) for argument in arguments for part in inside(argument))
 
 
 def _shares_counted_name(job: Job, _: System) -> bool:
     """Do the patterns of a quorum handler and a plain handler have a name in common?"""
-    nodes = _list_nodes(job) if "counted" in _list_words(job) else []
-    plain, quorums = (
-        {
-            name
-            for node in nodes
-            if isinstance(node, kind)
-            for name in list_pattern_names(node.pattern)
-        }
-        for kind in (ast.Handler, ast.QuorumHandler)
-    )
-    return not plain.isdisjoint(quorums)
+    if "counted" not in _list_words(job):
+        return False
+    in_handlers: set[ast.Ident] = set()
+    in_quorums: set[ast.Ident] = set()
+    for node in _list_nodes(job):
+        if isinstance(node, ast.Handler):
+            in_handlers.update(list_pattern_names(node.pattern))
+        if isinstance(node, ast.QuorumHandler):
+            in_quorums.update(list_pattern_names(node.pattern))
+    return not in_handlers.isdisjoint(in_quorums)
 
 
 def _may_order_symbolically(job: Job, system: System) -> bool:
     """The symbolic engine had its own order for some elements that contain a sequence or a bag."""
     if not list_wide_choices(system) or _list_words(job).isdisjoint({"choose", "for"}):
         return False
-    return any(
-        (isinstance(of, t.Bag) and not t.fixed(of.of))
-        or (isinstance(of, t.Set) and any(isinstance(part, t.Seq) for part in t.inside(of.of)))
-        for of in {e.type for e in list_expressions(system)}
-    )
+    for type in {e.type for e in list_expressions(system)}:
+        if isinstance(type, t.Bag) and not t.fixed(type.of):
+            return True
+        if isinstance(type, t.Set) and any(isinstance(part, t.Seq) for part in t.inside(type.of)):
+            return True
+    return False
 
 
 def _may_miss_shared_step(job: Job, system: System) -> bool:
@@ -626,14 +644,22 @@ CORRECTIONS: tuple[Correction, ...] = (
 
 def list_names() -> tuple[str, ...]:
     """Return what new work stores: the names of all corrections."""
-    return tuple(one.name for one in CORRECTIONS)
+    return tuple(correction.name for correction in CORRECTIONS)
 
 
 def list_corrections(job: Job, system: System, known: Collection[str] = ()) -> list[Correction]:
     """Return the corrections that apply to a spec, except those that the writer of some work had."""
-    return [one for one in CORRECTIONS if one.name not in known and one.applies(job, system)]
+    return [
+        correction
+        for correction in CORRECTIONS
+        if correction.name not in known and correction.applies(job, system)
+    ]
 
 
 def select_for(corrections: Collection[Correction], switches: Collection[str]) -> list[Correction]:
     """Return the corrections that concern a search with some reductions."""
-    return [one for one in corrections if not one.switches or {*switches} & {*one.switches}]
+    return [
+        correction
+        for correction in corrections
+        if not correction.switches or {*switches} & {*correction.switches}
+    ]
