@@ -26,19 +26,19 @@ _HISTORIES = {
 
 def list_guarantee_tables() -> dict[str, dict[str, str]]:
     """Return the generated blocks by page and marker."""
-    in_specs = [one for one in DECLARATIONS if not one.is_for_recordings]
+    in_specs = [row for row in DECLARATIONS if not row.is_for_recordings]
     levels = list_declarations(Subject.TRANSACTIONS, Family.ISOLATION)
     anomalies = list_declarations(Subject.TRANSACTIONS, Family.ANOMALY)
-    operations = [one for one in in_specs if one.subject is Subject.OPERATIONS]
-    events = [one for one in in_specs if one not in (*operations, *levels, *anomalies)]
+    operations = [row for row in in_specs if row.subject is Subject.OPERATIONS]
+    events = [row for row in in_specs if row not in (*operations, *levels, *anomalies)]
     stated: _Columns = {"Guarantee": _render_call, "Requirement": _render_requirement}
-    named: _Columns = {"Name": lambda one: f"`{one.name}`", "Definition": lambda one: one.meaning}
-    cited: _Columns = {"Implies": _render_implied, "Source": lambda one: one.source}
+    named: _Columns = {"Name": lambda row: f"`{row.name}`", "Definition": lambda row: row.meaning}
+    cited: _Columns = {"Implies": _render_implied, "Source": lambda row: row.source}
     return {
         "guarantees.md": {
             "operations": _render_table(operations, stated | cited),
             "events": _render_table(events, stated | cited),
-            "levels": _render_table([one for one in levels if one in in_specs], named | cited),
+            "levels": _render_table([row for row in levels if row in in_specs], named | cited),
             "anomalies": _render_table(anomalies, named | {"Source": cited["Source"]}),
         },
         "histories.md": {
@@ -47,28 +47,31 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
             ),
         },
         "design/isolation.md": {
-            "levels": _render_table([one for one in levels if one.is_for_recordings], named),
+            "levels": _render_table([row for row in levels if row.is_for_recordings], named),
         },
     }
 
 
 def _render_table(declarations: Iterable[Declaration], columns: _Columns) -> str:
     lines = [f"| {' | '.join(columns)} |", "|---" * len(columns) + "|"]
-    for one in declarations:
-        lines.append(f"| {' | '.join(render(one) for render in columns.values())} |")
+    for declaration in declarations:
+        lines.append(f"| {' | '.join(render(declaration) for render in columns.values())} |")
     return "\n".join(lines) + "\n"
 
 
-def _render_call(one: Declaration) -> str:
-    arguments = filter(None, (_HISTORIES[one.subject], one.variant))
-    return f"`{one.name}({', '.join(arguments)})`"
+def _render_call(declaration: Declaration) -> str:
+    arguments = filter(None, (_HISTORIES[declaration.subject], declaration.variant))
+    return f"`{declaration.name}({', '.join(arguments)})`"
 
 
-def _render_requirement(one: Declaration) -> str:
-    when = "On every fair run" if one.is_temporal else "At quiescence"
-    progress = one.progress and f"*{when}:* {one.progress[0].lower()}{one.progress[1:]}"
-    return ". ".join(filter(None, (one.safety, progress)))
+def _render_requirement(declaration: Declaration) -> str:
+    when = "On every fair run" if declaration.is_temporal else "At quiescence"
+    progress = (
+        declaration.progress
+        and f"*{when}:* {declaration.progress[0].lower()}{declaration.progress[1:]}"
+    )
+    return ". ".join(filter(None, (declaration.safety, progress)))
 
 
-def _render_implied(one: Declaration) -> str:
-    return ", ".join(f"`{title.replace(' ', '_')}`" for title in one.implies)
+def _render_implied(declaration: Declaration) -> str:
+    return ", ".join(f"`{title.replace(' ', '_')}`" for title in declaration.implies)

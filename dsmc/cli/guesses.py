@@ -52,13 +52,18 @@ def suggest_option(strays: Collection[str], args: Sequence[str], command: click.
     """Return the option to write if arguments that are no files belong to `-D` or `--faults`."""
     has_constants = any("-D" in param.opts for param in command.params)
     words = [part for arg in args for part in re.split(r"(?<=^--faults)=", arg)]
-    for n, word in enumerate(words):
+
+    def is_fault_word(word: str) -> bool:
+        return word in strays and not word.endswith(".dsm")
+
+    for position, word in enumerate(words):
         if has_constants and word in strays and re.fullmatch(r"[\w.]+=.+(?<!\.dsm)", word):
             return f"-D {shlex.quote(word)}"
-        if word == "--faults":
-            rest = list(takewhile(lambda w: w in strays and not w.endswith(".dsm"), words[n + 2 :]))
-            if rest and words[n + 1].isalpha() and "=" not in rest[0]:
-                return f'--faults "{words[n + 1]} {" ".join(rest)}"'
+        match words[position:]:
+            case ["--faults", fault, *later] if fault.isalpha():  # as in `--faults crash Server`
+                rest = list(takewhile(is_fault_word, later))
+                if rest and "=" not in rest[0]:
+                    return f'--faults "{fault} {" ".join(rest)}"'
     return ""
 
 

@@ -63,14 +63,17 @@ def summarise(name: str) -> str:
 
 def copy_examples(names: Iterable[str], folder: Path) -> dict[Path, bool]:
     """Copy examples, and return whether each file is new. Raises `Mistakes` before it writes any."""
-    problems, known = Problems(), list_names()
+    problems = Problems()
+    known = list_names()
     copies: dict[Path, bytes] = {}
-    for name in (name.removeprefix("guide/").removesuffix(".dsm") for name in names):
+    for name in names:
+        name = name.removeprefix("guide/").removesuffix(".dsm")
         if name in known:
             copies |= {folder / f.relative_to(SHIPPED): f.read_bytes() for f in _list_files(name)}
         else:
             help = _suggest_examples(name)
             problems.add("D730", NOWHERE, f"there is no example `{name}`", help=help)
+
     new = [path for path in copies if not os.path.lexists(path)]
     for path, data in copies.items():
         if path not in new and not (path.is_file() and path.read_bytes() == data):
@@ -78,6 +81,7 @@ def copy_examples(names: Iterable[str], folder: Path) -> dict[Path, bool]:
             problems.add("D731", NOWHERE, message, help="copy to another folder with `--to DIR`")
     if problems:
         raise Mistakes(problems.sorted())
+
     for path in new:
         make_folder(path.parent, for_file=path)
         write_file(path, copies[path])
@@ -92,8 +96,8 @@ def _suggest_examples(topic: str) -> str:
     groups = {name: heading for heading, group in read_groups().items() for name in group}
     texts = {name: find_file("specs", name).read_text(encoding="utf-8") for name in names}
     alias = re.sub(r"[\W_]", "", topic.lower())
-    if found := read_aliases().get(alias) or find_topic(topic, titles, summaries, groups, texts):
-        return f"try {' or '.join(f'`{name}`' for name in found)}; `dsmc examples` lists all"
+    if matches := read_aliases().get(alias) or find_topic(topic, titles, summaries, groups, texts):
+        return f"try {' or '.join(f'`{name}`' for name in matches)}; `dsmc examples` lists all"
     return did_you_mean(topic, names) or "`dsmc examples` lists them"
 
 

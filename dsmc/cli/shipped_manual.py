@@ -17,7 +17,8 @@ from dsmc.cli.topics import find_topic
 from dsmc.frontend.prelude.library import SHIPPED
 
 _DOCS = SHIPPED / "docs"
-_CHANGELOG_PAGE, _CHANGELOG_FILE = "changelog", "CHANGELOG.md"
+_CHANGELOG_PAGE = "changelog"
+_CHANGELOG_FILE = "CHANGELOG.md"
 #: The end of a release's anchor, which may be left out: `0.5.0` finds `0.5.0 (2026-12-29)`.
 _DATE = re.compile(r"-\d{4}-\d\d-\d\d$")
 # Each pattern also matches code, so that nothing inside code is taken for a heading or a link.
@@ -64,9 +65,9 @@ def _locate_page(name: str) -> str:
 def list_headings(markdown: str) -> list[Heading]:
     """Return the headings of a page, in order."""
     return [
-        Heading(_make_anchor(found["title"]), len(found["marks"]), found.start())
-        for found in _HEADING.finditer(markdown)
-        if found["marks"]
+        Heading(_make_anchor(match["title"]), len(match["marks"]), match.start())
+        for match in _HEADING.finditer(markdown)
+        if match["marks"]
     ]
 
 
@@ -79,8 +80,10 @@ def render_index() -> str:
     for name, markdown in pages.items():
         opening = _LINK.sub(lambda link: link["text"] or link[0], markdown.split("\n\n")[1])
         sentence = re.split(r"(?<=\.)\s", " ".join(opening.split()))[0]
-        first, rest = f"  {name}".ljust(column), " " * column
-        lines += textwrap.wrap(sentence, width, initial_indent=first, subsequent_indent=rest)
+        label = f"  {name}".ljust(column)
+        lines += textwrap.wrap(
+            sentence, width, initial_indent=label, subsequent_indent=" " * column
+        )
     lines += [
         "",
         "Print one with: dsmc manual PAGE [SECTION]",
@@ -119,15 +122,16 @@ def _make_anchor(title: str) -> str:
 def _cut_section(name: str, markdown: str, anchor: str) -> str:
     """Return the text under a heading, with its subsections."""
     headings = list_headings(markdown)
-    first = next(
-        (one for one in headings if anchor in (one.anchor, _DATE.sub("", one.anchor))), None
-    )
-    if first is None:
-        anchors = list(dict.fromkeys(one.anchor for one in headings))
-        help = did_you_mean(anchor, anchors) or f"its sections are {_quote_all(anchors, ', ')}"
-        raise _report_unknown(f"the page `{name}` has no section `{anchor}`", help)
-    later = (one.start for one in headings if one.start > first.start and one.level <= first.level)
-    return markdown[first.start : next(later, None)]
+    for position, heading in enumerate(headings):
+        if anchor in (heading.anchor, _DATE.sub("", heading.anchor)):
+            ends = (
+                later.start for later in headings[position + 1 :] if later.level <= heading.level
+            )
+            return markdown[heading.start : next(ends, None)]
+
+    anchors = list(dict.fromkeys(heading.anchor for heading in headings))
+    help = did_you_mean(anchor, anchors) or f"its sections are {_quote_all(anchors, ', ')}"
+    raise _report_unknown(f"the page `{name}` has no section `{anchor}`", help)
 
 
 def _suggest_page(name: str, pages: dict[str, str]) -> str:
@@ -157,9 +161,12 @@ def _search_sections(topic: str, pages: dict[str, str]) -> list[str]:
     texts: dict[str, str] = {}
     for page, markdown in pages.items():
         headings = list_headings(markdown)
-        for heading, end in zip_longest(headings, (one.start for one in headings[1:])):
-            command = f"dsmc manual {page}" + f" {heading.anchor}" * (heading.level > 1)
-            titles[command], texts[command] = heading.anchor, markdown[heading.start : end]
+        for heading, end in zip_longest(headings, (later.start for later in headings[1:])):
+            command = f"dsmc manual {page}"
+            if heading.level > 1:
+                command += f" {heading.anchor}"
+            titles[command] = heading.anchor
+            texts[command] = markdown[heading.start : end]
     return find_topic(topic, titles, texts)
 
 

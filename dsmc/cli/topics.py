@@ -18,11 +18,13 @@ def find_topic(topic: str, *indexes: Mapping[str, str]) -> list[str]:
         words = " ".join(_split_words(text))
         return min((len(pattern.findall(words)) for pattern in patterns), default=0)
 
-    found: list[str] = []
+    ranked: list[str] = []
     for index in indexes:
-        counts = +Counter({name: count(text) for name, text in index.items()})
-        found += [name for name, _ in counts.most_common() if name not in found]
-    return found[:_SUGGESTED]
+        counts = Counter({name: count(text) for name, text in index.items()})
+        ranked += [
+            name for name, mentions in counts.most_common() if mentions and name not in ranked
+        ]
+    return ranked[:_SUGGESTED]
 
 
 def _split_words(text: str) -> list[str]:

@@ -90,7 +90,8 @@ class Page:
             self.add(document, basis)
             self.write(may_open=not self._has_previewed)
         finally:
-            self.sections, self._has_previewed = finished, True
+            self.sections = finished
+            self._has_previewed = True
 
     def add_errors(self, file: Path, errors: Mistakes) -> None:
         """Show a file's errors in place of its results."""

@@ -47,7 +47,9 @@ def parallel_options(command: Callable[..., Any]) -> Callable[..., Any]:
     def with_workers(*, workers: int | None, cluster: str, **rest: Any) -> Any:
         from dsmc.base.frozen import replace
 
-        count = cores() if workers == 0 and not cluster else workers or 0
+        count = workers or 0
+        if workers == 0 and not cluster:
+            count = cores()
         usable = stay_connected(cluster, count, rest["jobs"]) if "jobs" in rest else cluster
         if "options" not in rest:
             return command(workers=count, cluster=usable, **rest)

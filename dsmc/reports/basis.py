@@ -28,9 +28,12 @@ from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
 
-_WIDTH, _INDENT = 110, "  "
-#: The spaces between clauses and between constants, and what stands for a space that must not break.
-_BETWEEN_ITEMS, _GLUE = re.compile(r"(?<=;) |(?<=,) (?=\S+ = )"), "\0"
+_WIDTH = 110
+_INDENT = "  "
+#: The spaces between clauses and between constants.
+_BETWEEN_ITEMS = re.compile(r"(?<=;) |(?<=,) (?=\S+ = )")
+#: Stands for a space that must not break.
+_GLUE = "\0"
 
 
 class Basis(Frozen):
@@ -54,10 +57,15 @@ class Basis(Frozen):
             "constants": dict(configuration.constants),
             "faults": list(configuration.faults),
             "component_assumptions": configuration.group_assumptions(),
-            "majorities": {one.property: one.nodes.as_data() for one in configuration.majorities},
+            "majorities": {
+                majority.property: majority.nodes.as_data() for majority in configuration.majorities
+            },
             "partitioned_nodes": partitioned.as_data() if partitioned else None,
             "unpartitioned": list(configuration.unpartitioned),
-            "inferred": {one.history: _describe_inference(one) for one in configuration.inferences},
+            "inferred": {
+                inference.history: _describe_inference(inference)
+                for inference in configuration.inferences
+            },
             "disk_assumptions": list(configuration.disk),
             "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,
@@ -69,12 +77,12 @@ class Basis(Frozen):
 
 def _wrap(text: str) -> list[str]:
     """Break a list between its items. Only an item that is too long for a line is broken itself."""
-    items = (
-        item.replace(" ", _GLUE)
-        if len(_INDENT + item) <= _WIDTH
-        else item.replace(" = ", f"{_GLUE}={_GLUE}")
-        for item in _BETWEEN_ITEMS.split(text)
-    )
+    items = []
+    for item in _BETWEEN_ITEMS.split(text):
+        if len(_INDENT + item) <= _WIDTH:
+            items.append(item.replace(" ", _GLUE))
+        else:
+            items.append(item.replace(" = ", f"{_GLUE}={_GLUE}"))
     lines = textwrap.wrap(
         " ".join(items),
         _WIDTH,
@@ -114,20 +122,20 @@ def find_basis(
     A limit must not lose the analysis, so at worst it leaves the constants as written.
     """
     reports = tuple(reports)
-    added = tuple(warning for report in reports for warning in report.warnings)
+    reported = tuple(warning for report in reports for warning in report.warnings)
     configuration = None
     try:
         with overtime(SHORT_OVERTIME):
             configuration = evaluate_configuration(job)
         results = (*results, *(result for report in reports for result in report.results))
-        found = find_warnings(job, results, (report.system for report in reports[-1:]))
-        found += tuple(list_own_warnings())
-        return Basis(configuration, tuple(dict.fromkeys((*found, *added))))
+        warnings = find_warnings(job, results, (report.system for report in reports[-1:]))
+        warnings += tuple(list_own_warnings())
+        return Basis(configuration, tuple(dict.fromkeys((*warnings, *reported))))
     except (LimitReached, MemoryError) as error:
         click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
         with hurry():
             waits = list_unexamined_waits(job, stop_of(error))
-            return Basis(configuration or read_configuration(job), (*waits, *added))
+            return Basis(configuration or read_configuration(job), (*waits, *reported))
 
 
 def name_warning(warning: Diagnostic) -> str:

@@ -23,7 +23,9 @@ if TYPE_CHECKING:
     from dsmc.traces.page.document import Section
 
 #: The rules of findings that are not diagnostics.
-UNMET, UNDECIDED, UNCOVERED = "unmet-expectation", "unknown-result", "uncovered-violation"
+UNMET = "unmet-expectation"
+UNDECIDED = "unknown-result"
+UNCOVERED = "uncovered-violation"
 CAUSE = "violation-cause"
 EXCUSED = "excused-run"
 
@@ -167,7 +169,9 @@ class Update(Frozen):
 def build_error_case(file: Path, model: str, problem: Mistakes | str) -> Case:
     """Return the case of a model that has no result, because of errors or for the reason of a stop."""
     if isinstance(problem, Mistakes):
-        findings = tuple(Finding(one.code, one.message, one.span) for one in problem.diagnostics)
+        findings = tuple(
+            Finding(error.code, error.message, error.span) for error in problem.diagnostics
+        )
         return Case(file, model, Status.ERROR, findings, problem.diagnostics)
     finding = Finding(UNDECIDED, f"unknown: {problem}", NOWHERE)
     return Case(file, model, Status.UNKNOWN, (finding,), stopped=problem)
@@ -183,8 +187,12 @@ def list_findings(cases: Iterable[Case]) -> list[Finding]:
 
     An uncovered violation is a finding only where it hides behind a pass.
     """
-    every = (f for case in cases for f in case.findings if case.passed or f.rule != UNCOVERED)
-    return list({(str(f.span), f.message): f for f in every}.values())
+    distinct = {}
+    for case in cases:
+        for finding in case.findings:
+            if case.passed or finding.rule != UNCOVERED:
+                distinct[str(finding.span), finding.message] = finding
+    return list(distinct.values())
 
 
 def list_causes(findings: Iterable[Finding]) -> list[Finding]:

@@ -126,15 +126,18 @@ def title(report: Subject) -> str:
 
 def outcome(result: Result, *, expected: bool = False) -> str:
     """A verdict in words; green if it is `expected`."""
-    word = click.style(result.word, fg=_COLOURS[Verdict.HOLDS if expected else result.verdict])
-    steps = (
-        f" in {result.steps} step{'s' * (result.steps != 1)}" if result.steps is not None else ""
-    )
-    vacuous = f", {click.style(result.vacuity.text, fg='yellow')}" if result.vacuity else ""
+    text = click.style(result.word, fg=_COLOURS[Verdict.HOLDS if expected else result.verdict])
+    if result.steps is not None:
+        text += " in 1 step" if result.steps == 1 else f" in {result.steps} steps"
+    if result.vacuity:
+        text += f", {click.style(result.vacuity.text, fg='yellow')}"
     if result.vacuity_doubt:
-        vacuous += f", {click.style('perhaps vacuously', fg='yellow')}"
-    note = result.note or ("" if result.shortest else "may not be the shortest")
-    return f"{word}{steps}{vacuous}" + (f" ({note})" if note else "")
+        text += f", {click.style('perhaps vacuously', fg='yellow')}"
+    if result.note:
+        text += f" ({result.note})"
+    elif not result.shortest:
+        text += " (may not be the shortest)"
+    return text
 
 
 def brief(result: Result) -> str:

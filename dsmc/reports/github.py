@@ -42,7 +42,8 @@ def append_summary(cases: Sequence[Case], skipped: Sequence[Skipped]) -> None:
 
 def relate_to_workspace(name: str) -> Path:
     """Return a path relative to the job's checkout or the current directory, if it is inside."""
-    path, root = Path(os.path.realpath(name)), Path(os.getenv("GITHUB_WORKSPACE", "")).resolve()
+    path = Path(os.path.realpath(name))
+    root = Path(os.getenv("GITHUB_WORKSPACE", "")).resolve()
     return path.relative_to(root) if path.is_relative_to(root) else path
 
 

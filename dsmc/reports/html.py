@@ -32,11 +32,12 @@ def render_section(
     def render_cell(cell: str | Cell) -> page.Cell:
         if isinstance(cell, str):
             return page.Cell(click.unstyle(cell))
-        text, linked = outcome(cell.result) if cell.result else cell.text, None
+        text = outcome(cell.result) if cell.result else cell.text
         if cell.is_expected:
             text = f"{text}, as expected"
         if cell.remark:
             text = f"{text}; {cell.remark}"
+        linked = None
         if trace := cell.result and cell.result.shown:
             scenario = {"scenario": document.export(trace)} if document.export else {}
             linked = view(trace) | scenario | {"good": cell.status == Verdict.HOLDS.value}
@@ -45,7 +46,9 @@ def render_section(
 
     table = document.page_table or document.table or Table((), ())
     rows = [tuple(map(render_cell, row)) for row in table.rows]
-    notes = [click.unstyle(one.text if isinstance(one, Alert) else one) for one in document.notes]
+    notes = [
+        click.unstyle(note.text if isinstance(note, Alert) else note) for note in document.notes
+    ]
     figures = []
     for caption, render_dot in document.lattices:
         if svg := _draw_figure("the lattices", render_dot(), notes):
@@ -53,8 +56,11 @@ def render_section(
     roles = ""
     if document.roles_of:
         roles = _draw_figure("the roles", render_roles(find_architecture(document.roles_of)), notes)
-    notes += [] if document.states_basis else basis.render_lines()
-    summary, warnings = render_cell(document.summary), render_all(basis.warnings)
+    if not document.states_basis:
+        notes += basis.render_lines()
+
+    summary = render_cell(document.summary)
+    warnings = render_all(basis.warnings)
     return page.Section(
         document.title, summary, table.head, rows, notes, warnings, figures, roles=roles
     )

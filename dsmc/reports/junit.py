@@ -21,7 +21,7 @@ def render_junit(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
         suite.extend([_build_case(case, file) for case in members])
     if skipped:  # not test cases: a spec without models is no test that could be enabled
         suite = ET.SubElement(root, "testsuite", _count(()), name="skipped files", skipped="0")
-        ET.SubElement(suite, "system-out").text = "".join(f"{one}\n" for one in skipped)
+        ET.SubElement(suite, "system-out").text = "".join(f"{entry}\n" for entry in skipped)
     ET.indent(root)
     body = show_controls(ET.tostring(root, encoding="unicode"))
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{body}\n'

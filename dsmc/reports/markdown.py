@@ -47,7 +47,7 @@ def render_markdown(
     for case in failed:
         blocks += _render_failed_case(case)
     if warnings := [finding for finding in list_findings(cases) if finding.level == "warning"]:
-        lines = (f"{one.span}: {one.rule}: {one.text}" for one in warnings)
+        lines = (f"{warning.span}: {warning.rule}: {warning.text}" for warning in warnings)
         blocks.append(_Block(f"### Warnings\n\n{_render_list(lines)}"))
     if skipped:
         blocks.append(_Block(f"### Skipped\n\n{_render_list(map(str, skipped))}"))

@@ -55,7 +55,9 @@ _RULES = CODES | {
 
 #: GitHub rejects a log with more results, steps in a result, or bytes after compression. It also
 #: limits runs, rules, tags and locations, of which a log has too few to matter.
-_MAX_RESULTS, _MAX_STEPS, _MAX_BYTES = 25_000, 10_000, 10_000_000
+_MAX_RESULTS = 25_000
+_MAX_STEPS = 10_000
+_MAX_BYTES = 10_000_000
 #: The characters that GitHub allows in a rule's description. Its `help` has the whole text.
 _MAX_DESCRIPTION = 1024
 #: The first step, the note about omitted ones, and the last step.
@@ -67,7 +69,8 @@ def render_sarif(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
 
     To stay within GitHub's limits it omits steps, then warnings, then errors, and says so.
     """
-    results, steps = _MAX_RESULTS, _MAX_STEPS
+    results = _MAX_RESULTS
+    steps = _MAX_STEPS
     while True:
         text = _render_log(cases, skipped, results, steps)
         if not results or len(gzip.compress(text.encode(), compresslevel=1)) <= _MAX_BYTES:
@@ -89,7 +92,7 @@ def _render_log(
         findings = sorted(findings, key=lambda finding: finding.level != "error")[:max_results]
     rules = [_describe_rule(rule) for rule in sorted({finding.rule for finding in findings})]
     notifications = [
-        {"level": "note", "message": _to_message(f"skipped: {one}")} for one in skipped
+        {"level": "note", "message": _to_message(f"skipped: {entry}")} for entry in skipped
     ]
     if omitted > 0:
         text = f"{omitted:,} results are omitted to stay within GitHub's limits"
@@ -146,11 +149,13 @@ def _describe_model(case: Case) -> dict[str, Any]:
 
 
 def _describe_finding(finding: Finding, scope: str, max_steps: int) -> dict[str, Any]:
-    """The fingerprint leaves out line numbers and counts, so that an alert survives edits."""
+    """Return the SARIF result for a finding, with its counterexample as a code flow."""
+    # The fingerprint leaves out line numbers and counts, so that an alert survives edits.
     span = finding.span
     subject = re.sub(r"(\b|assert_line_)\d+\b", "", finding.subject or finding.message)
     line = span.source.line(span.line).strip()
     identity = json.dumps([finding.rule, _to_uri(span.source.name), subject, finding.detail, line])
+
     result = {
         "ruleId": finding.rule,
         "level": finding.level,
@@ -161,21 +166,22 @@ def _describe_finding(finding: Finding, scope: str, max_steps: int) -> dict[str,
     if cause := finding.cause:
         related = _describe_place(cause.span) | {"id": 1, "message": _to_message(cause.text)}
         result["relatedLocations"] = [related]
-    steps = [
-        {
-            "location": _describe_place(place if _is_in_file(place) else span)
-            | {"message": _to_message(title)}
-        }
-        for place, title in _shorten_steps(finding, max_steps)
-    ]
-    return result | ({"codeFlows": [{"threadFlows": [{"locations": steps}]}]} if steps else {})
+
+    steps = []
+    for place, title in _shorten_steps(finding, max_steps):
+        location = _describe_place(place if _is_in_file(place) else span)
+        steps.append({"location": location | {"message": _to_message(title)}})
+    if steps:
+        result["codeFlows"] = [{"threadFlows": [{"locations": steps}]}]
+    return result
 
 
 def _shorten_steps(finding: Finding, limit: int) -> Sequence[tuple[Span, str]]:
     """Replace the middle of a counterexample that is too long with a note."""
-    steps, half = finding.steps, (limit - 1) // 2
+    steps = finding.steps
     if len(steps) <= limit:
         return steps
+    half = (limit - 1) // 2
     note = f"{len(steps) - 2 * half:,} steps are omitted here; `--out` writes the whole trace"
     return (*steps[:half], (finding.span, note), *steps[-half:])
 

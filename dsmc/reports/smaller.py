@@ -21,17 +21,25 @@ _WIDTH = 110
 
 def describe_instance(instance: SmallerInstance) -> list[str]:
     """Return a line for the instance, and more for its properties. Each verdict names its properties."""
-    known = [r for r in instance.results if r.verdict is not Verdict.UNKNOWN]
+    known = [result for result in instance.results if result.verdict is not Verdict.UNKNOWN]
     unqualified = [result for result in known if not (result.vacuity or result.vacuity_doubt)]
     held = [result.name for result in unqualified if result.word == "holds"]
     holding = f"{', '.join(held)} {'holds' if len(held) == 1 else 'hold'}"
     is_violated = any(result.word == "violated" for result in known)
-    status = "decided" if instance.is_decided else "unknown"
-    head = "violated" if is_violated else holding if held else status
-    s = instance.statistics
-    size = many(s.states, "state") + (" after reductions" if s.applied else "")
-    lines = [f"{head} with {instance.flags}" + (f"  ({size})" if s.states else "")]
-    lines += [f"  {r.name} {outcome(r)}" for r in known if r.name not in held]
+
+    if is_violated:
+        verdict = "violated"
+    elif held:
+        verdict = holding
+    else:
+        verdict = "decided" if instance.is_decided else "unknown"
+    heading = f"{verdict} with {instance.flags}"
+    if instance.statistics.states:
+        size = many(instance.statistics.states, "state")
+        heading += f"  ({size} after reductions)" if instance.statistics.applied else f"  ({size})"
+
+    lines = [heading]
+    lines += [f"  {result.name} {outcome(result)}" for result in known if result.name not in held]
     if is_violated and held:
         lines.append(f"  {holding}")
     if known and not instance.is_decided:
@@ -47,18 +55,18 @@ def build_preview(title: str, violations: Sequence[tuple[Result, SmallerInstance
 
 def _list_rows(violations: Sequence[tuple[Result, SmallerInstance]]) -> list[tuple[str, Cell]]:
     return [
-        (f"{r.name}, in the smaller instance with {one.flags}", build_cell(r))
-        for r, one in violations
+        (f"{result.name}, in the smaller instance with {instance.flags}", build_cell(result))
+        for result, instance in violations
     ]
 
 
 def describe_instances(report: Report) -> list[str]:
     """Return the section with the verdicts of the smaller instances and the growth factors."""
     lines = [line for instance in report.smaller for line in describe_instance(instance)]
-    factors = [
-        f"{one.label} {one.step}{' multiplies the states' * (not n)} by {one.text}"
-        for n, one in enumerate(report.growth)
-    ]
+    factors: list[str] = []
+    for growth in report.growth:
+        verb = "" if factors else " multiplies the states"
+        factors.append(f"{growth.label} {growth.step}{verb} by {growth.text}")
     lines += textwrap.wrap(", ".join(factors), _WIDTH, subsequent_indent="  ")
     if report.unmeasured:
         lines.append(f"not measured: {', '.join(report.unmeasured)}")
@@ -71,12 +79,18 @@ def add_smaller_violations(
     """Add the counterexamples of smaller instances, except those whose headlines are `printed`."""
     assert document.table is not None
     violations = report.list_smaller_violations()
-    traces = (r.shown for r, _ in violations if r.shown and r.shown.headline not in printed)
+    traces = (
+        result.shown
+        for result, _ in violations
+        if result.shown and result.shown.headline not in printed
+    )
 
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario
 
-        job = next((one.job for r, one in violations if r.shown is trace), report.job)
+        job = next(
+            (instance.job for result, instance in violations if result.shown is trace), report.job
+        )
         return export_scenario(job, trace, PurePath(report.system.file).name)
 
     return replace(

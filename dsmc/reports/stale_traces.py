@@ -78,14 +78,23 @@ def find_settled(
 ) -> Settled:
     """Return the decided properties, except those whose new `traces` are written."""
     results = tuple(results)
-    unknown = {r.name for r in results if r.verdict is Verdict.UNKNOWN}
-    kept = frozenset(unknown | {r.name for r in results if traces and r.trace})
-    implicit = {p.name for p in system.properties if isinstance(p, y.NoError) and not unknown}
-    names = frozenset({r.name for r in results} | implicit) - kept
+    unknown = {result.name for result in results if result.verdict is Verdict.UNKNOWN}
+    kept = frozenset(unknown)
+    if traces:
+        kept |= {result.name for result in results if result.trace}
+    names = frozenset(result.name for result in results)
+    if not unknown:  # a report omits `no_range_error` if that holds
+        names |= {prop.name for prop in system.properties if isinstance(prop, y.NoError)}
+
     namesake = Path(system.file).parent / f"{y.UNNAMED}.dsm"  # it still has the old name
-    is_unnamed = system.name == y.UNNAMED and not os.path.lexists(namesake)
     return Settled(
-        model or system.title, system.title, names, not unknown, kept, is_unnamed, source=source
+        folder=model or system.title,
+        spec=system.title,
+        names=names - kept,
+        assertions=not unknown,
+        kept=kept,
+        is_unnamed=system.name == y.UNNAMED and not os.path.lexists(namesake),
+        source=source,
     )
 
 
@@ -137,7 +146,7 @@ def list_stems(folder: Path, settled: Settled) -> set[str]:
     if settled.is_whole_folder:
         return {stem for stem in stems if not stem.endswith(".cycle")}  # part of another trace
     assertions = {s for s in stems if settled.assertions and s.startswith("assert_line_")}
-    return stems & settled.names | assertions - settled.kept
+    return (stems & settled.names) | (assertions - settled.kept)
 
 
 def remove_trace(folder: Path, name: str, extensions: Iterable[str]) -> Iterator[Path]:

@@ -34,8 +34,8 @@ def list_choices(system: System) -> list[WideChoice]:
     """Return the distinct wide choices of a system."""
     initial = {written(name_initial_choice(v.name)): v.name for v in system.variables}
     named = ((written(choice.name), choice) for choice in list_wide_choices(system))
-    found = (WideChoice(initial.get(name, name), _show_values(choice)) for name, choice in named)
-    return list(dict.fromkeys(found))
+    choices = (WideChoice(initial.get(name, name), _show_values(choice)) for name, choice in named)
+    return list(dict.fromkeys(choices))
 
 
 def _show_values(choice: Param | s.Pick) -> str:

@@ -86,7 +86,7 @@ def _render_note(note: str | Alert) -> str:
 
 
 def _render_table(shown: Table) -> str:
-    rows = [[one.text if isinstance(one, Cell) else one for one in row] for row in shown.rows]
+    rows = [[cell.text if isinstance(cell, Cell) else cell for cell in row] for row in shown.rows]
     if not shown.is_list:
         return table(rows, shown.head)
     width = max((len(name) for name, _ in rows), default=0)
@@ -107,7 +107,7 @@ def table(rows: Sequence[Sequence[str]], head: Sequence[str]) -> str:
         cells = []
         for cell, width in zip(row, widths, strict=True):
             gap = " " * (width - len(click.unstyle(cell)))
-            number = click.unstyle(cell).replace(",", "").replace(".", "").isdigit()
-            cells.append(gap + cell if number else cell + gap)
+            is_number = click.unstyle(cell).replace(",", "").replace(".", "").isdigit()
+            cells.append(gap + cell if is_number else cell + gap)
         lines.append("  ".join(cells).rstrip())
     return "\n".join(lines) + "\n"

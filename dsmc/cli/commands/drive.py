@@ -177,10 +177,12 @@ def drive(
     if replay:
         saved = or_mistakes(lambda: read_runs(replay, [job.name for job in jobs]), junit=junit)
     selected = [job for job in jobs if job.name in saved] if replay else jobs
-    effort, mismatches = Effort(min_runs or 0, minimise_runs), list[SavedRun]()
+
+    effort = Effort(min_runs or 0, minimise_runs)
     target = api.Target(command, roles, ignore, Timeouts(start_timeout, step_timeout))
     plan = Plan(runs, depth or MOST_STEPS, seed)
     cases: list[Case] = []
+    mismatches: list[SavedRun] = []
 
     def test(job: Job) -> DriveReport:
         demands = api.Demands(effort, require_coverage, saved.get(job.name), depth is None)
@@ -199,15 +201,22 @@ def drive(
             mismatches.append(report.saved)
         return report
 
+    def write_report() -> None:
+        if junit:
+            write_junit_file(junit, cases)
+
+    def save_mismatches() -> None:
+        if save and mismatches:
+            write_runs(save, mismatches)
+
     reporter = Reporter(build_document, build_data, as_json, out, update_traces)
     try:
         sys.exit(each(selected, test, _choose_code, reporter, get_basis))
     finally:
-        write_all(
-            lambda: write_junit_file(junit, cases) if junit else None,
-            lambda: write_runs(save, mismatches) if save and mismatches else None,
-        )
+        write_all(write_report, save_mismatches)
 
 
 def _choose_code(report: DriveReport) -> int:
-    return SURPRISE if report.trace or report.lacks_coverage else LIMIT if report.stopped else OK
+    if report.trace or report.lacks_coverage:
+        return SURPRISE
+    return LIMIT if report.stopped else OK

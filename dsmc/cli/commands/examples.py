@@ -28,12 +28,13 @@ def examples(names: tuple[str, ...], every: bool, folder: Path | None) -> None:
     from dsmc.cli.shipped_examples import copy_examples, list_commands, list_names, render_list
 
     if names or every:
-        chosen, target = [*names, *(list_names() if every else ())], folder or Path()
+        chosen = [*names, *list_names()] if every else list(names)
+        target = folder or Path()
         files = or_mistakes(lambda: copy_examples(chosen, target))
         for path, is_new in files.items():
             click.echo(f"Wrote {path}" if is_new else f"{path} is already there")
         for command in list_commands(files, target):
-            click.echo(f"Try{f', in {folder}' if folder else ''}: {command}")
+            click.echo(f"Try, in {folder}: {command}" if folder else f"Try: {command}")
     elif folder is not None:
         raise click.UsageError("--to needs the name of an example, or --all")
     else:

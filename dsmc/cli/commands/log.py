@@ -124,7 +124,8 @@ def check(
     from dsmc.reports.basis import Basis
     from dsmc.reports.commands.log import build_section, render_report, write_junit
 
-    pictures, page = Pictures(out), Page()
+    pictures = Pictures(out)
+    page = Page()
     results: list[tuple[LogReport, Basis]] = []
 
     def run() -> None:
@@ -142,7 +143,8 @@ def check(
 
     keep(rules=rules)
     or_mistakes(run)
-    job, (report, basis) = jobs[0], results[0]
+    job = jobs[0]
+    report, basis = results[0]
     click.echo(render_report(job, report, basis, as_json=as_json), nl=False)
     if files := pictures.drawn(lambda out: write_pictures(job, report, out, pictures.extensions)):
         click.echo(f"  traces: {files}", err=as_json)
@@ -156,8 +158,8 @@ def write_pictures(job: Job, report: LogReport, folder: Path, extensions: Sequen
     """Write the run up to the unexplained line and each violation, and return the file names."""
     traces = [
         report.trace,
-        *(one.trace for one in report.violations),
+        *(violation.trace for violation in report.violations),
     ]
     results = [SimpleNamespace(shown=trace) for trace in traces]
-    found = SimpleNamespace(job=job, system=SimpleNamespace(title=report.spec), results=results)
-    return write_traces(found, folder, None, extensions)
+    as_report = SimpleNamespace(job=job, system=SimpleNamespace(title=report.spec), results=results)
+    return write_traces(as_report, folder, None, extensions)

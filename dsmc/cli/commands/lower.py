@@ -33,20 +33,20 @@ def lower(jobs: Sequence[Job], to: str) -> None:
     click.echo(or_mistakes(lambda: _LOWERED[to](compile_job(take_first(jobs)))), nl=False)
 
 
-def _core(system: System) -> str:
+def _render_core(system: System) -> str:
     from dsmc.ir.print import print_system
 
     return print_system(system)
 
 
-def _python(system: System) -> str:
+def _render_python(system: System) -> str:
     from dsmc.backends.python.machine import PythonMachine
 
     return PythonMachine(system).source + "\n"
 
 
-def _c(system: System) -> str:
-    """Without the headers that every such file begins with."""
+def _render_c(system: System) -> str:
+    """Return the generated C, without the headers that every such file begins with."""
     from dsmc.backends.c.codegen.generate import generate
     from dsmc.backends.c.codegen.layout import Layout
     from dsmc.backends.c.codegen.support import UnrepresentableError
@@ -56,9 +56,13 @@ def _c(system: System) -> str:
     try:
         text = generate(system, Layout(system))
     except UnrepresentableError as error:
-        message, help = f"the C engine cannot run this spec: {error}", "use `--to python`"
-        raise Mistakes((Diagnostic("D721", message, NOWHERE, "", help),)) from None
+        message = f"the C engine cannot run this spec: {error}"
+        raise Mistakes((Diagnostic("D721", message, NOWHERE, help="use `--to python`"),)) from None
     return text[text.index("/* The system `") :]
 
 
-_LOWERED: dict[str, Callable[[System], str]] = {"core": _core, "python": _python, "c": _c}
+_LOWERED: dict[str, Callable[[System], str]] = {
+    "core": _render_core,
+    "python": _render_python,
+    "c": _render_c,
+}

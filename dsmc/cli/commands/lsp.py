@@ -31,5 +31,5 @@ def _require_pygls() -> None:
     try:
         import pygls.lsp.server  # noqa: F401 - absent from pygls 1
     except ImportError:
-        message, help = "`dsmc lsp` needs pygls 2 or later", suggest_extra("lsp")
-        raise Mistakes((Diagnostic("D732", message, NOWHERE, help=help),)) from None
+        message = "`dsmc lsp` needs pygls 2 or later"
+        raise Mistakes((Diagnostic("D732", message, NOWHERE, help=suggest_extra("lsp")),)) from None

@@ -23,7 +23,8 @@ def new(name: str) -> None:
 
     path = Path(f"{name}.dsm")
     if name.endswith(".dsm") and Path(name).parent.is_dir():
-        path, name = Path(name), Path(name).stem.replace("-", "_")
+        path = Path(name)
+        name = path.stem.replace("-", "_")
     text = starter(name)
     if not name.isidentifier() or parse(Source(name, text)).problems:  # a word of the language
         help = "use letters, digits and _, and avoid keywords"

@@ -102,9 +102,9 @@ def tolerate(
 
     lattices = Pictures(out)
 
-    def write(pictures: Pictures, found: Tolerance) -> list[str]:
-        written = [f"lattice: {files}" for files in _write_lattices(found, lattices)]
-        return written + update_traces(pictures, *_list_runs(found))
+    def write(pictures: Pictures, tolerance: Tolerance) -> list[str]:
+        written = [f"lattice: {files}" for files in _write_lattices(tolerance, lattices)]
+        return written + update_traces(pictures, *_list_runs(tolerance))
 
     reporter = Reporter(
         partial(build_document, traces=traces, pin=pin), render_data, as_json, out, write
@@ -126,28 +126,35 @@ def _analyse(options: Options, is_overridden: bool, job: Job, watch: Watcher) ->
     options = apply_settings(job, options)
     is_default = not (is_overridden or list_fault_clauses(job))
     if is_default:
-        job, seconds = add_default_faults(job), options.limits.seconds or _DEFAULT_SECONDS
+        job = add_default_faults(job)
+        seconds = options.limits.seconds or _DEFAULT_SECONDS
         options = replace(options, limits=replace(options.limits, seconds=seconds))
-    found = find_tolerance(job, options, check_variant, watch)
-    return found if is_overridden or is_default else compare_pins(found, options.properties)
+    tolerance = find_tolerance(job, options, check_variant, watch)
+    return tolerance if is_overridden or is_default else compare_pins(tolerance, options.properties)
 
 
-def _choose_exit_code(found: Tolerance) -> int:
-    return worst([code_of(found), LIMIT if any(p.unknown for p in found.profiles) else OK])
+def _choose_exit_code(tolerance: Tolerance) -> int:
+    return worst([code_of(tolerance), LIMIT if any(p.unknown for p in tolerance.profiles) else OK])
 
 
-def _write_lattices(found: Tolerance, pictures: Pictures) -> list[str]:
+def _write_lattices(tolerance: Tolerance, pictures: Pictures) -> list[str]:
     from dsmc.reports.commands.tolerate import render_dot
 
-    folder = Path(found.job.name or found.system.title)
-    graphs = ((folder / f"{p.prop.name}.lattice", partial(render_dot, p)) for p in found.profiles)
+    folder = Path(tolerance.job.name or tolerance.system.title)
+    graphs = (
+        (folder / f"{p.prop.name}.lattice", partial(render_dot, p)) for p in tolerance.profiles
+    )
     return [files for stem, render in graphs if (files := pictures.add_graph(stem, render))]
 
 
-def _list_runs(found: Tolerance) -> Iterator[SimpleNamespace]:
+def _list_runs(tolerance: Tolerance) -> Iterator[SimpleNamespace]:
     """Yield the traces of each smallest budget as a report, whose job is named after their folder."""
-    for point in dict.fromkeys(point for p in found.profiles for point in p.smallest):
-        budget = "_".join(re.findall(r"\w+", found.lattice.describe(point).replace("at most", "")))
-        job = replace(found.job, name=f"{found.job.name or found.system.title}/{budget[:200]}")
-        results = [p.evidence[point].result for p in found.profiles if point in p.smallest]
-        yield SimpleNamespace(job=job, system=found.system, results=results)
+    for point in dict.fromkeys(point for p in tolerance.profiles for point in p.smallest):
+        budget = "_".join(
+            re.findall(r"\w+", tolerance.lattice.describe(point).replace("at most", ""))
+        )
+        job = replace(
+            tolerance.job, name=f"{tolerance.job.name or tolerance.system.title}/{budget[:200]}"
+        )
+        results = [p.evidence[point].result for p in tolerance.profiles if point in p.smallest]
+        yield SimpleNamespace(job=job, system=tolerance.system, results=results)

@@ -18,10 +18,10 @@ _BASIC_KINDS = {
 
 def get_declared(client: lsp.ClientCapabilities, path: str) -> Any:
     """Return the capability at a dotted path below `textDocument`, or None."""
-    found: Any = client.text_document
+    capability: Any = client.text_document
     for name in path.split("."):
-        found = None if found is None else getattr(found, name)
-    return found
+        capability = None if capability is None else getattr(capability, name)
+    return capability
 
 
 def choose_hover_format(client: lsp.ClientCapabilities) -> lsp.MarkupKind:

@@ -34,7 +34,8 @@ def serve(server: Server) -> NoReturn:
 
 def _watch_output(number: int, on_close: Callable[[], NoReturn]) -> None:
     """Call `on_close` once a file descriptor has lost its reader, even if nothing is written to it."""
-    closed, poller = select.POLLERR | select.POLLHUP, select.poll()
+    closed = select.POLLERR | select.POLLHUP
+    poller = select.poll()
     poller.register(number, closed)
     if any(events & closed for _, events in poller.poll()):
         on_close()

@@ -28,7 +28,9 @@ class Document:
     """A snapshot of the file at `path`. `texts` has the editor's text of every open file."""
 
     def __init__(self, path: Path, texts: Mapping[Path, str], index: Index) -> None:
-        self.path, self.texts, self.index = path, texts, index
+        self.path = path
+        self.texts = texts
+        self.index = index
         self.parsed, self.jobs, self.problems = load_draft(path, texts)
         self.source = self.parsed.source
 
@@ -70,11 +72,9 @@ class Document:
         before = self.read_line_before(offset)
         if re.search('[#"]', re.sub('"[^"]*"', "", before)):
             return None
-        left, right = (
-            len(re.split(r"\W", side, maxsplit=1)[0])
-            for side in (before[::-1], self.source.text[offset:])
-        )
-        return Span(self.source, offset - left, offset + right)
+        backwards = re.split(r"\W", before[::-1], maxsplit=1)[0]
+        forwards = re.split(r"\W", self.source.text[offset:], maxsplit=1)[0]
+        return Span(self.source, offset - len(backwards), offset + len(forwards))
 
     def list_enclosing(self, at: Span) -> list[Node]:
         """Return the nodes around a place, from its top-level declaration inwards."""
@@ -100,17 +100,19 @@ class Names:
     """The names that code at one place can refer to."""
 
     def __init__(self, document: Document, at: Span) -> None:
-        self._document, self._at = document, at
+        self._document = document
+        self._at = at
         self.enclosing = document.list_enclosing(at)
-        items = self.enclosing[:1]
+        items = self.enclosing[:1]  # the top-level declaration, if the place is in one
+
+        # Inside a model, only the files of that model count.
         models = [job for job in document.jobs for item in items if contains(item.span, job.span)]
-        used = (
-            parsed for job in models or (*document.contexts, *document.jobs) for parsed in job.files
-        )
-        files = {parsed.source.name: parsed for parsed in (document.parsed, *used)}
-        self._imports = Imports(
-            files, {document.source.name, *(j.files[-1].source.name for j in document.jobs)}
-        )
+        files = {document.source.name: document.parsed}
+        for job in models or (*document.contexts, *document.jobs):
+            files |= {parsed.source.name: parsed for parsed in job.files}
+        specs = {job.files[-1].source.name for job in document.jobs}
+        self._imports = Imports(files, {document.source.name, *specs})
+
         self.declared = self._imports.declared
         #: Inside `refines`, the declarations of the abstract spec.
         self.abstract = [s for item in items for s in _list_abstract(item, files.values())]
@@ -133,11 +135,13 @@ class Names:
         if own := [s for s in (*self.declared, *self._locals, *self._labels) if s.place == at]:
             return own
         if self.is_abstract:
-            found = _named(self.abstract, at)
-            role = re.search(r"(\w+)\.$", self._document.read_line_before(at.start))
-            return [s for s in found if s.owner == (role[1] if role else "")]
+            qualifier = re.search(r"(\w+)\.$", self._document.read_line_before(at.start))
+            role = qualifier[1] if qualifier else ""
+            return [symbol for symbol in _named(self.abstract, at) if symbol.owner == role]
         if members := self.list_qualified():
             return _named(members, at)
+
+        # The name of an argument or of an updated field is not looked up in the scope.
         for node in self.enclosing:
             match node:
                 case (
@@ -150,6 +154,7 @@ class Names:
                         return [s for s in self.declared if (s.owner, s.name) == (owner, at.text)]
                 case ast.Update(name) if name.span == at:
                     return [s for s in _named(self.declared, at) if type(s.node) is ast.Param]
+
         if not self.is_qualified:
             return self._look_up(at) or _named((*self._labels, *self.abstract), at)
         members = _named(self.list_members(), at)
@@ -174,20 +179,28 @@ class Names:
     def list_qualified(self) -> list[Symbol]:
         """Return the members of the instance or import that the word here belongs to, if any."""
         for node in self.enclosing:
-            if isinstance(node, ast.Use | ast.ImportFile) and any(
-                const.name.span == self._at for const in node.constants
-            ):
-                return [s for s in self._imports.list_members(node) if type(s.node) is ast.Const]
+            if isinstance(node, ast.Use | ast.ImportFile):
+                is_setting = any(const.name.span == self._at for const in node.constants)
+                if is_setting:
+                    return [
+                        s for s in self._imports.list_members(node) if type(s.node) is ast.Const
+                    ]
+
+        # Follow the qualifiers before the word, as in `library.instance.`.
         path = re.search(r"(\w+\.)*$", self._document.read_line_before(self._at.start))
+        qualifiers = path[0].split(".")[:-1] if path else []
         members: list[Symbol] = []
-        for name in path[0].split(".")[:-1] if path else ():
-            named = (s for s in members or self.list_visible(self._at) if s.name == name)
-            members = next(filter(None, (self._imports.list_members(s.node) for s in named)), [])
+        for name in qualifiers:
+            in_scope = members or self.list_visible(self._at)
+            offered = (self._imports.list_members(s.node) for s in in_scope if s.name == name)
+            members = next(filter(None, offered), [])
         return members
 
     def list_inside(self, node: Node) -> list[Symbol]:
         """Return the members of a declaration, an instance or a named import."""
-        own = [member for one in self.declared if one.node is node for member in one.members]
+        own = [
+            member for symbol in self.declared if symbol.node is node for member in symbol.members
+        ]
         return own or self._imports.list_members(node)
 
     def list_visible(self, at: Span) -> list[Symbol]:
@@ -201,28 +214,31 @@ class Names:
         """Return what can follow the dot: all members, unless the qualifier's type is written out."""
         members = [symbol for symbol in self.declared if symbol.owner]
         before = self._document.read_line_before(self._at.start)
-        if found := re.search(r"(?<![\w.])(\w+)(\.\d+)?\.$", before):
-            start = self._at.start - len(found[0])
-            owners = {found[1]}
-            if found[1] == "self":
+        if qualifier := re.search(r"(?<![\w.])(?P<name>\w+)(\.\d+)?\.$", before):
+            name = qualifier["name"]
+            start = self._at.start - len(qualifier[0])
+            owners = {name}
+            if name == "self":
                 owners = {node.name.text for node in self.enclosing if isinstance(node, ast.Role)}
-            for symbol in self._look_up(Span(self._at.source, start, start + len(found[1]))):
-                if of := getattr(symbol.node, "type", None) or getattr(symbol.node, "domain", None):
-                    owners.add(of.span.text.partition("<")[0])
+            for symbol in self._look_up(Span(self._at.source, start, start + len(name))):
+                written = getattr(symbol.node, "type", None) or getattr(symbol.node, "domain", None)
+                if written:
+                    owners.add(written.span.text.partition("<")[0])
             if own := [member for member in members if member.owner in owners]:
                 return own
         return [member for member in members if member.scope is not None]
 
     def _look_up(self, word: Span) -> list[Symbol]:
-        found = _named(self.list_visible(word), word)
-        return [symbol for symbol in found if symbol.scope == found[0].scope]
+        """Return the declarations of a word in the innermost scope that has any."""
+        matching = _named(self.list_visible(word), word)
+        return [symbol for symbol in matching if symbol.scope == matching[0].scope]
 
 
 def _list_abstract(node: Node, files: Iterable[Parsed]) -> list[Symbol]:
     if not isinstance(node, ast.Refines):
         return []
     home = (parsed for parsed in files if parsed.source.name == node.span.source.name)
-    abstract = (one for parsed in home for one in dict(parsed.refined).get(node.path.text, ()))
+    abstract = (file for parsed in home for file in dict(parsed.refined).get(node.path.text, ()))
     return Imports({parsed.source.name: parsed for parsed in abstract}, set()).declared
 
 

@@ -25,24 +25,32 @@ class Imports:
     def _list_around(self, own: set[str]) -> list[Symbol]:
         """Return the declarations of the files that are checked in one namespace with these."""
         groups = [
-            {one.source.name for one in list_included(file, self._files)}
+            {included.source.name for included in list_included(file, self._files)}
             for file in self._files.values()
         ]
-        names = {one for group in groups if own & group for one in group}
-        names |= {one for one in self._files if one.rpartition("/")[0] == "prelude"}
+        names = {name for group in groups if own & group for name in group}
+        names |= {name for name in self._files if name.rpartition("/")[0] == "prelude"}
         return [symbol for symbol in self.declared if symbol.place.source.name in names]
 
     def list_members(self, node: Node) -> list[Symbol]:
         """Return what a `use` or an `import` qualifies; nothing for any other node."""
-        file = self._files[node.span.source.name] if node.span.source.name else None
-        if isinstance(node, ast.ImportFile) and file:
-            target = self._files.get(file.imports.get(node.path.text, ""))
-            files = list_included(target, self._files) if target else []
-            sources = {one.source for one in files}
-            found = [s for s in self.declared if s.scope is None and s.place.source in sources]
-            return [*found, *(label for one in files for label in list_labels(one))]
-        if not (isinstance(node, ast.Use) and file):
+        if not node.span.source.name:
             return []
+        file = self._files[node.span.source.name]
+        if isinstance(node, ast.ImportFile):
+            return self._list_file_members(node, file)
+        if isinstance(node, ast.Use):
+            return self._list_component_members(node, file)
+        return []
+
+    def _list_file_members(self, node: ast.ImportFile, importer: Parsed) -> list[Symbol]:
+        target = self._files.get(importer.imports.get(node.path.text, ""))
+        files = list_included(target, self._files) if target else []
+        sources = {file.source for file in files}
+        top_level = [s for s in self.declared if s.scope is None and s.place.source in sources]
+        return [*top_level, *(label for file in files for label in list_labels(file))]
+
+    def _list_component_members(self, node: ast.Use, file: Parsed) -> list[Symbol]:
         *imports, name = node.component.text.split(".")
         symbols = self._list_around({file.source.name})
         for part in imports:
@@ -51,8 +59,8 @@ class Imports:
             if component.name == name and isinstance(component.node, ast.Component):
                 span = component.node.span
                 labels = list_labels(self._files[span.source.name])
-                found = [symbol for symbol in self.declared if symbol.scope == span]
-                return [*found, *(label for label in labels if contains(span, label.place))]
+                members = [symbol for symbol in self.declared if symbol.scope == span]
+                return [*members, *(label for label in labels if contains(span, label.place))]
         return []
 
     def _list_imported(self, node: Node) -> list[Symbol]:

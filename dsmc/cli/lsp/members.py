@@ -34,16 +34,18 @@ class Members(NamedTuple):
 
 def select_public(names: Names, symbols: Iterable[Symbol]) -> list[Symbol]:
     """Return the symbols without the internals of components."""
-    components = [one.node for one in names.declared if isinstance(one.node, ast.Component)]
-    return [
-        symbol
-        for symbol in symbols
-        if all(
-            is_public(one, symbol.name)
-            for one in components
-            if one is not symbol.node and contains(one.span, symbol.place)
-        )
+    components = [
+        symbol.node for symbol in names.declared if isinstance(symbol.node, ast.Component)
     ]
+
+    def is_internal(symbol: Symbol) -> bool:
+        for component in components:
+            is_inside = component is not symbol.node and contains(component.span, symbol.place)
+            if is_inside and not is_public(component, symbol.name):
+                return True
+        return False
+
+    return [symbol for symbol in symbols if not is_internal(symbol)]
 
 
 def find_members(document: Document, names: Names, word: Span) -> Members | None:
@@ -53,20 +55,24 @@ def find_members(document: Document, names: Names, word: Span) -> Members | None
     if path is None:
         return None
     types = _WrittenTypes(names, word)
-    of = types.find_root(path[1])
+    receiver = types.find_root(path[1])
     for selector in re.findall(_SELECTOR, path[2]):
-        of = types.select(of, selector)
-    match of:
+        receiver = types.select(receiver, selector)
+    match receiver:
         case ast.Role(name):
-            own = names.list_inside(of)
+            own = names.list_inside(receiver)
             built_in = ["index", "up"]
-            built_in += ["at", "finished"] * any(isinstance(m, ast.Process) for m in of.members)
-            built_in += ["len"] * (path[0] == f"{name.text}.")
-            return Members([one for one in own if isinstance(one.node, _READABLE)], built_in)
+            if any(isinstance(member, ast.Process) for member in receiver.members):
+                built_in += ["at", "finished"]
+            if path[0] == f"{name.text}.":  # the role itself, and not one of its nodes
+                built_in.append("len")
+            return Members(
+                [symbol for symbol in own if isinstance(symbol.node, _READABLE)], built_in
+            )
         case ast.Record():
-            return Members(names.list_inside(of))
+            return Members(names.list_inside(receiver))
         case ast.Enum(name) if path[0] == f"{name.text}.":
-            return Members(names.list_inside(of), ["len"])
+            return Members(names.list_inside(receiver), ["len"])
         case ast.Enum() | ast.Symbols():
             return Members((), ["index"])
         case ast.GenericType(kind) if kind in _BUILT_IN:
@@ -81,7 +87,7 @@ class _WrittenTypes:
 
     def __init__(self, names: Names, at: Span) -> None:
         self._names = names
-        self._visible = {one.name: one.node for one in reversed(names.list_visible(at))}
+        self._visible = {symbol.name: symbol.node for symbol in reversed(names.list_visible(at))}
 
     def find_root(self, name: str) -> Node | None:
         """Return the type of the first name of a path."""
@@ -109,7 +115,9 @@ class _WrittenTypes:
             case ast.GenericType("seq" | "option", (item, *_)), sign:
                 return self._resolve(item) if sign != "." or name in ("first", "last") else None
             case Node() as owner, ".":
-                members = (one.node for one in self._names.list_inside(owner) if one.name == name)
+                members = (
+                    symbol.node for symbol in self._names.list_inside(owner) if symbol.name == name
+                )
                 return self._resolve(next(members, None))
         return None
 

@@ -56,5 +56,9 @@ def to_range(workspace: Workspace, span: Span) -> lsp.Range:
 def to_location(workspace: Workspace, span: Span) -> lsp.Location:
     """Return a span with its URI. Only the prelude's files have relative names."""
     path = Path(str(resources.files("dsmc.frontend")), span.source.name)
-    uris = (one.uri for one in workspace.text_documents.values() if to_path(one.uri) == path)
+    uris = (
+        document.uri
+        for document in workspace.text_documents.values()
+        if to_path(document.uri) == path
+    )
     return lsp.Location(next(uris, path.as_uri()), to_range(workspace, span))

@@ -35,15 +35,18 @@ def find_declaration(document: Document, word: Span) -> Span | None:
 def find_uses(document: Document, declaration: Span) -> list[Span]:
     """Return every occurrence of a declared name, including the declaration."""
     documents = _list_related(document, declaration)
-    uses, doubtful = set[Span](), set[Span]()
-    for one, word in _list_words(documents, declaration.text):
-        names = Names(one, word)
+    uses: set[Span] = set()
+    doubtful: set[Span] = set()
+    for related, word in _list_words(documents, declaration.text):
+        names = Names(related, word)
         places = [_key(symbol.place) for symbol in names.resolve()]
         if places == [_key(declaration)]:
             uses.add(word)
         may_be_use = not places or _key(declaration) in places
         if may_be_use and (word not in uses or names.is_qualified):  # `x.read` may be built in
             doubtful.add(word)
+
+    # Rename the uses on trial. A new error at a doubtful word shows that it was judged wrongly.
     unused = _find_unused_name(documents, declaration.text)
     known = {_key(error.span) for error in _list_errors(documents)} if doubtful else set()
     while doubtful and unused:
@@ -73,20 +76,22 @@ def plan_rename(document: Document, word: Span | None, name: str) -> list[Span]:
     if not re.fullmatch(r"[A-Za-z_]\w*", name, re.ASCII) or name in reserved_words():
         raise RenameError(f"`{name}` is not a valid name")
     documents = _list_related(document, declaration)
-    if broken := [
-        d for one in documents for d in one.parsed.problems if declaration.text in one.source.text
-    ]:
-        raise RenameError(f"fix the syntax error at {broken[0].span} first")
+    for related in documents:
+        if related.parsed.problems and declaration.text in related.source.text:
+            raise RenameError(f"fix the syntax error at {related.parsed.problems[0].span} first")
+
     uses = find_uses(document, declaration)
     renamed = _apply(documents, uses, name)
     known = {(d.code, d.span.source.name, d.span.line) for d in _list_errors(documents)}
     for error in _list_errors(renamed):
         if (error.code, error.span.source.name, error.span.line) not in known:
             raise RenameError(f"renaming would cause an error at {error.span}: {error.message}")
+
+    # The new name must neither capture a use nor lose one. Earlier uses have shifted its declaration.
     file = declaration.source.name
     earlier = sum(use.source.name == file and use.start < declaration.start for use in uses)
     start = declaration.start + earlier * (len(name) - len(declaration.text))
-    home = next(one for one in renamed if one.source.name == file)
+    home = next(related for related in renamed if related.source.name == file)
     moved = Span(home.source, start, start + len(name))
     if len(find_uses(home, moved)) != len(uses):
         raise RenameError(
@@ -117,18 +122,21 @@ def _list_words(documents: Iterable[Document], name: str) -> Iterator[tuple[Docu
 
 def _find_unused_name(documents: Iterable[Document], like: str) -> str:
     """Return a name of the same length, so that all offsets stay valid."""
-    used = {word for one in documents for word in re.findall(r"\w+", one.source.text)}
+    used = {word for document in documents for word in re.findall(r"\w+", document.source.text)}
     names = (letter + like[1:] for letter in string.ascii_uppercase + string.ascii_lowercase)
     return next((name for name in names if name not in used | reserved_words()), "")
 
 
 def _apply(documents: list[Document], places: Iterable[Span], name: str) -> list[Document]:
     """Return the documents with the name written at each place."""
-    texts = {**documents[0].texts, **{one.path: one.source.text for one in documents}}
+    texts = {
+        **documents[0].texts,
+        **{document.path: document.source.text for document in documents},
+    }
     for place in sorted(places, key=_key, reverse=True):
         path = Path(place.source.name)
         texts[path] = texts[path][: place.start] + name + texts[path][place.end :]
-    return [Document(one.path, texts, one.index) for one in documents]
+    return [Document(document.path, texts, document.index) for document in documents]
 
 
 def _list_errors(documents: Iterable[Document]) -> Iterator[Diagnostic]:

@@ -71,8 +71,8 @@ class Server(LanguageServer):
     def load(self, uri: str) -> Document:
         """Return the current state of a file. Texts that have not changed are not parsed again."""
         texts = {
-            to_path(one.uri): normalise(one.source)
-            for one in self.workspace.text_documents.values()
+            to_path(file.uri): normalise(file.source)
+            for file in self.workspace.text_documents.values()
         }
         if self._index is None:
             roots = [*self.workspace.folders, self.workspace.root_uri or ""]
@@ -93,26 +93,28 @@ class Server(LanguageServer):
 
     async def _publish_all(self, changed: str) -> None:
         await asyncio.sleep(_DEBOUNCE)
-        for one in sorted(self.workspace.text_documents.values(), key=lambda d: d.uri != changed):
+        for file in sorted(self.workspace.text_documents.values(), key=lambda d: d.uri != changed):
             try:
-                self.published[one.uri] = await self._diagnose(self.load(one.uri))
-                found = [self.convert(diagnostic) for diagnostic in self.published[one.uri]]
+                self.published[file.uri] = await self._diagnose(self.load(file.uri))
+                diagnostics = [self.convert(diagnostic) for diagnostic in self.published[file.uri]]
             except (LimitReached, MemoryError) as error:
-                found = [_note_unchecked(stop_of(error))]
+                diagnostics = [_note_unchecked(stop_of(error))]
             except Exception as error:  # noqa: BLE001 - the file must not look free of errors
-                found = [_note_unchecked(f"a bug in dsmc: {error!r}")]
-            version = one.version if self.supports("publish_diagnostics.version_support") else None
-            params = lsp.PublishDiagnosticsParams(one.uri, found, version)
+                diagnostics = [_note_unchecked(f"a bug in dsmc: {error!r}")]
+            version = file.version if self.supports("publish_diagnostics.version_support") else None
+            params = lsp.PublishDiagnosticsParams(file.uri, diagnostics, version)
             self.text_document_publish_diagnostics(params)
 
     async def _diagnose(self, document: Document) -> list[Diagnostic]:
-        found = dict.fromkeys(document.problems, NOWHERE)
+        models = dict.fromkeys(document.problems, NOWHERE)
         for job in list_jobs(document):
             await asyncio.sleep(_PAUSE)
             with enforce(_TIME_LIMIT):
                 for diagnostic in diagnose_in(document, job):
-                    found.setdefault(diagnostic, job.span if job.path == document.path else NOWHERE)
-        return list(localise(document, found))
+                    models.setdefault(
+                        diagnostic, job.span if job.path == document.path else NOWHERE
+                    )
+        return list(localise(document, models))
 
     def convert(self, diagnostic: Diagnostic) -> lsp.Diagnostic:
         """Return a diagnostic in the form of the protocol."""
@@ -124,11 +126,8 @@ class Server(LanguageServer):
         has_links = self.supports("publish_diagnostics.related_information")
         lines = [render_message(diagnostic)]
         if not has_links:
-            lines += [
-                line
-                for note in notes
-                if (line := f"{note.span}: {note.text}") != diagnostic.message
-            ]
+            remarks = (f"{note.span}: {note.text}" for note in notes)
+            lines += [remark for remark in remarks if remark != diagnostic.message]
         return lsp.Diagnostic(
             to_range(self.workspace, diagnostic.span),
             "\n".join(lines),
@@ -140,7 +139,8 @@ class Server(LanguageServer):
 
 
 def _note_unchecked(reason: str) -> lsp.Diagnostic:
-    start, message = lsp.Position(0, 0), f"this file was not checked ({reason})"
+    start = lsp.Position(0, 0)
+    message = f"this file was not checked ({reason})"
     severity = lsp.DiagnosticSeverity.Warning
     return lsp.Diagnostic(lsp.Range(start, start), message, severity, source="dsmc")
 
@@ -178,7 +178,8 @@ def _change_on_disk(ls: Server, params: lsp.DidChangeWatchedFilesParams) -> None
 
 @server.feature(lsp.TEXT_DOCUMENT_CODE_ACTION, lsp.CodeActionOptions([lsp.CodeActionKind.QuickFix]))
 def _list_fixes(ls: Server, params: lsp.CodeActionParams) -> list[lsp.CodeAction]:
-    uri, wanted = params.text_document.uri, params.range
+    uri = params.text_document.uri
+    wanted = params.range
     kinds = params.context.only or [lsp.CodeActionKind.QuickFix]
     is_wanted = lsp.CodeActionKind.QuickFix in kinds or lsp.CodeActionKind.Empty in kinds
     if not (is_wanted and ls.supports("code_action.code_action_literal_support")):
@@ -203,13 +204,16 @@ def _list_fixes(ls: Server, params: lsp.CodeActionParams) -> list[lsp.CodeAction
 def _hover(ls: Server, params: lsp.HoverParams) -> lsp.Hover | None:
     document, offset = ls.locate(params.text_document.uri, params.position)
     word = document.find_word(offset)
-    if word is None or not (found := explain_word(document, word)):
+    if word is None or not (meanings := explain_word(document, word)):
         return None
     kind = choose_hover_format(ls.client_capabilities)
     if kind is lsp.MarkupKind.Markdown:
-        parts = [f"{fence_markdown(one.signature, 'dsm')}\n{_escape_doc(one.doc)}" for one in found]
+        parts = [
+            f"{fence_markdown(meaning.signature, 'dsm')}\n{_escape_doc(meaning.doc)}"
+            for meaning in meanings
+        ]
     else:
-        parts = [f"{one.signature}\n{one.doc}".strip() for one in found]
+        parts = [f"{meaning.signature}\n{meaning.doc}".strip() for meaning in meanings]
     content = lsp.MarkupContent(kind, "\n\n".join(parts))
     return lsp.Hover(content, to_range(ls.workspace, word))
 
@@ -258,7 +262,8 @@ def _find_references(ls: Server, params: lsp.ReferenceParams) -> list[lsp.Locati
 def _prepare_rename(ls: Server, params: lsp.PrepareRenameParams) -> lsp.Range | None:
     with _search_workspace(ls):
         document, offset = ls.locate(params.text_document.uri, params.position)
-        find_renamable(document, word := document.find_word(offset))
+        word = document.find_word(offset)
+        find_renamable(document, word)
     return to_range(ls.workspace, word) if word else None
 
 
@@ -277,18 +282,18 @@ def _rename(ls: Server, params: lsp.RenameParams) -> lsp.WorkspaceEdit:
 def _complete(ls: Server, params: lsp.CompletionParams) -> list[lsp.CompletionItem]:
     try:
         with enforce(_TIME_LIMIT):
-            found = complete(*ls.locate(params.text_document.uri, params.position))
+            suggestions = complete(*ls.locate(params.text_document.uri, params.position))
     except (LimitReached, MemoryError):  # the diagnostics report it
         return []
     return [
         lsp.CompletionItem(
-            one.name,
-            kind=choose_completion_kind(ls.client_capabilities, one.kind),
-            detail=one.signature.partition("\n")[0] or None,
-            documentation=one.doc or None,
+            suggestion.name,
+            kind=choose_completion_kind(ls.client_capabilities, suggestion.kind),
+            detail=suggestion.signature.partition("\n")[0] or None,
+            documentation=suggestion.doc or None,
             sort_text=f"{rank:05}",
         )
-        for rank, one in enumerate(found)
+        for rank, suggestion in enumerate(suggestions)
     ]
 
 

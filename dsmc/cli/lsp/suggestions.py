@@ -68,7 +68,7 @@ def explain_word(document: Document, word: Span) -> list[Suggestion]:
         rest = document.source.text[word.start :]
         if faults := [f for f in _list_faults() if re.match(rf"{f.name}\b", rest)]:
             return [max(faults, key=lambda fault: len(fault.name))]
-    operators = [one for one in _list_operators(names) if one.name == word.text]
+    operators = [operator for operator in _list_operators(names) if operator.name == word.text]
     return [describe(symbol) for symbol in names.resolve()] or operators
 
 
@@ -78,10 +78,10 @@ def complete(document: Document, offset: int) -> list[Suggestion]:
     if word is None:
         return []
     document = document.edit(word.start, word.end, "x")  # `p.x` parses where `p.` does not
-    found: dict[str, Suggestion] = {}
+    by_name: dict[str, Suggestion] = {}
     for suggestion in _suggest(document, Span(document.source, word.start, word.start + 1)):
-        found.setdefault(suggestion.name, suggestion)
-    return list(found.values())
+        by_name.setdefault(suggestion.name, suggestion)
+    return list(by_name.values())
 
 
 def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
@@ -96,9 +96,10 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
     around = {type(node) for node in names.enclosing}
 
     def select(kind: str) -> list[Suggestion]:
-        return [one for one in visible if one.kind == kind]
+        return [suggestion for suggestion in visible if suggestion.kind == kind]
 
-    match re.split("[{;]", document.read_line_before(word.start))[-1].split():
+    statement_so_far = re.split("[{;]", document.read_line_before(word.start))[-1]
+    match statement_so_far.split():
         case [] if ast.Faults in around:
             return _list_faults()
         case ["expect"] if ast.Model in around:
@@ -135,24 +136,28 @@ def _suggest_members(document: Document, names: Names, word: Span) -> list[Sugge
     operators = _list_operators(names)
     members = find_members(document, names, word)
     if members is None:
-        own = (one for one in names.list_members() if not is_prelude(one.place.source))
+        own = (member for member in names.list_members() if not is_prelude(member.place.source))
         return [*map(describe, own), *operators]
-    known = {one.name: one for one in reversed(operators)}
+    known = {operator.name: operator for operator in reversed(operators)}
     built_in = (known.get(name, Suggestion(name, "Function")) for name in members.built_in)
     return [*map(describe, members.declared), *built_in]
 
 
 def _suggest_abstract(names: Names, line: str) -> list[Suggestion]:
     """Return what can stand on the left side of a line of `refines`."""
-    first = [*re.split("[{;]", line)[-1].split(), ""][0]
+    words = re.split("[{;]", line)[-1].split()
+    keyword = words[0] if words else ""
     kinds: dict[str, tuple[type, ...]] = {
         "const": (ast.Const,),
         "type": (ast.Symbols, ast.Role, ast.TypeAlias_),
         "hide": (ast.Variable, ast.Clock, ast.Role),
     }
-    found = (s for s in names.abstract if bool(s.owner) == names.is_qualified)
-    fitting = (s for s in found if isinstance(s.node, kinds.get(first, kinds["hide"])))
-    return [*map(describe, fitting), *map(Suggestion, () if first else kinds)]
+    wanted = kinds.get(keyword, kinds["hide"])
+    in_scope = (symbol for symbol in names.abstract if bool(symbol.owner) == names.is_qualified)
+    suggestions = [describe(symbol) for symbol in in_scope if isinstance(symbol.node, wanted)]
+    if not keyword:
+        suggestions += map(Suggestion, kinds)
+    return suggestions
 
 
 def _list_guarantees(document: Document, word: Span) -> list[str]:

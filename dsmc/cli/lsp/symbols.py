@@ -104,6 +104,7 @@ def list_locals(node: Node, around: Span) -> Iterator[Symbol]:
 
 
 def _find_bindings(node: Node, around: Span) -> tuple[tuple[ast.Ident, ...], Span]:
+    """Return the names that a node itself binds, and the span in which they are visible."""
     match node:
         case ast.Let():
             return tuple(list_pattern_names(node)), around._replace(start=node.span.end + 1)
@@ -120,5 +121,5 @@ def _find_bindings(node: Node, around: Span) -> tuple[tuple[ast.Ident, ...], Spa
         case ast.ForStatement(name=name):
             return (name,), node.span
     generic = (*getattr(node, "type_parameters", ()), *getattr(node, "parameters", ()))
-    found = (*generic, getattr(node, "bound", None))
-    return tuple(one for one in found if isinstance(one, ast.Ident)), node.span
+    candidates = (*generic, getattr(node, "bound", None))
+    return tuple(name for name in candidates if isinstance(name, ast.Ident)), node.span

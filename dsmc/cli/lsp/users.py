@@ -25,10 +25,10 @@ class Index:
         with suppress(OSError):
             candidates |= set(path.parent.glob("*.dsm"))
         named = {file: self._list_named(file, texts) for file in sorted(candidates)}
-        found = [path]
-        for used in found:
-            found += [file for file, names in named.items() if used in names and file not in found]
-        return found[1:]
+        users = [path]
+        for used in users:
+            users += [file for file, names in named.items() if used in names and file not in users]
+        return users[1:]
 
     def _list_named(self, file: Path, texts: Mapping[Path, str]) -> set[Path]:
         if file in texts:

@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
@@ -40,26 +40,40 @@ if TYPE_CHECKING:
 
 _TICK = 0.2
 #: Seconds before the first verdict, so that a short check prints only its report.
-_QUIET_ON_TERMINAL, _QUIET = 1.0, 5.0
-#: Without a terminal: seconds before the first progress line. The gaps then double up to the second.
-_FIRST_LINE, _LONGEST_GAP = 10.0, 60.0
+_QUIET_ON_TERMINAL = 1.0
+_QUIET = 5.0
+#: Without a terminal: seconds before the first progress line. The gaps then double.
+_FIRST_LINE = 10.0
+_LONGEST_GAP = 60.0
 #: For a terminal that does not know its width.
 _WIDTH = 80
 _CLEAR = "\r\x1b[K"
 _SHOWN = "dsmc.shown_traces"
 
 
+class _Announcement(NamedTuple):
+    """A line about a verdict, a counterexample with its text, or both."""
+
+    line: str
+    trace: Trace | None
+    text: str
+
+
 class Display:
     """The progress line and the announcements of one model."""
 
     def __init__(self, name: str, time_limit: float | None = None) -> None:
-        self._name, self._began, self._time_limit = name, time.monotonic(), time_limit
-        self._phases, self._interrupt = get_phases(), make_interrupter()
+        self._name = name
+        self._began = time.monotonic()
+        self._time_limit = time_limit
+        self._phases = get_phases()
+        self._interrupt = make_interrupter()
         self._is_terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
         self._next_line = 0.0 if self._is_terminal else _FIRST_LINE
         self._quiet = _QUIET_ON_TERMINAL if self._is_terminal else _QUIET
+        #: The latest progress of a search, after the phases in which it was reported.
         self._last: tuple[list[str], Progress] | None = None
-        self._waiting: list[tuple[str, Trace | None, str]] = []
+        self._waiting: list[_Announcement] = []
         self._is_drawn = False
         self.text_options = get_text_options()
         #: The counterexamples that were printed, by property; those of smaller instances, by headline.
@@ -87,7 +101,7 @@ class Display:
 
     def add(self, line: str, trace: Trace | None, text: str) -> None:
         """Announce a verdict, the text of its counterexample, or both."""
-        self._waiting.append((line, trace, text))
+        self._waiting.append(_Announcement(line, trace, text))
 
     def _tick(self, done: threading.Event) -> None:
         try:
@@ -154,7 +168,9 @@ class _Announcements:
     """Passes the verdicts of a check on to the display and the supervisor."""
 
     def __init__(self, job: Job, display: Display, preview: Preview | None) -> None:
-        self._job, self._display, self._preview = job, display, preview
+        self._job = job
+        self._display = display
+        self._preview = preview
         #: The first counterexample to each property in a smaller instance.
         self._smaller: dict[str, tuple[Result, SmallerInstance]] = {}
         self._is_json = bool(click.get_current_context().params.get("as_json"))
@@ -177,6 +193,7 @@ class _Announcements:
                 self._keep(Result(prop, Verdict.UNKNOWN))
 
     def add(self, result: Result) -> None:
+        """Announce a new verdict, or the trace of one that was announced without it."""
         from dsmc.checker.clauses.inference import may_hide_worse
         from dsmc.checker.expectations import unexpected
         from dsmc.engine.outcome import Verdict
@@ -191,15 +208,18 @@ class _Announcements:
         self._unexplained.discard(result.name)
         if result.is_unexplained:
             self._unexplained.add(result.name)
+
         is_shown = not self._is_json and is_counterexample(self._job, result)
-        trace, text = result.shown if is_shown else None, ""
+        trace = result.shown if is_shown else None
+        text = ""
         if trace:
             from dsmc.reports.text import render_trace
 
             text = render_trace(trace, self._display.text_options)
         self._keep(result, text)
-        if any(not one.unknown for one in unexpected(self._job, (result,))):
+        if any(not surprise.unknown for surprise in unexpected(self._job, (result,))):
             keep(is_surprising=True)
+
         if trace and may_hide_worse(self._system, result):
             trace = None  # the report leads with the most serious clause
         if is_listed(result):
@@ -213,8 +233,10 @@ class _Announcements:
 
         new = [result for result in instance.violations if result.name not in self._smaller]
         self._smaller |= {result.name: (result, instance) for result in new}
-        for trace in (result.shown for result in new if result.shown and not self._is_json):
-            self._display.add("", trace, render_trace(trace, self._display.text_options))
+        for result in new:
+            if result.shown and not self._is_json:
+                text = render_trace(result.shown, self._display.text_options)
+                self._display.add("", result.shown, text)
         self._display.add("a smaller instance: " + "\n".join(describe_instance(instance)), None, "")
         if new and self._preview:
             for line in self._preview(self._job, self._system, list(self._smaller.values())):

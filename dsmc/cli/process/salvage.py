@@ -35,36 +35,67 @@ _CRASHES = (signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.
 def report_death(number: int, killed_for: KeyboardInterrupt | None, facts: dict[str, Any]) -> int:
     """Print what is known and why the worker died of this signal. Return the exit code."""
     error, stop = _explain(number, killed_for, facts.get("rules"))
-    head = facts.get("head") or {}
-    entries, verdicts, traces, lines, codes = (
-        list((facts.get(name) or {}).values())
-        for name in ("entries", "verdicts", "traces", "lines", "codes")
-    )
-    for one in verdicts:
-        one["note"] = one["note"] or (stop if one["verdict"] == "unknown" else "")
+    for verdict in _list_values(facts, "verdicts"):
+        if verdict["verdict"] == "unknown" and not verdict["note"]:
+            verdict["note"] = stop
+
     with suppress(OSError):
         if facts.get("is_json"):
-            from dsmc.reports.json import FORMAT
-
-            last = {"format": FORMAT, "file": facts.get("file"), **head}
-            last |= {"as_expected": False, "stopped": stop, "code": error.code}
-            entries.append(last | {"properties": verdicts})
-            use_utf8()
-            click.echo(format_json(entries), nl=False)
-        elif verdicts or lines:
-            lines += filter(None, [*traces, ": ".join(filter(None, head.values()))])
-            width = max((len(one["name"]) for one in verdicts), default=0)
-            lines += [f"  {one['name']:<{width}}  {_describe(one)}" for one in verdicts]
-            click.echo("\n".join(lines) + "\n")
+            _print_json(facts, error, stop)
+        else:
+            _print_text(facts)
     with suppress(OSError):
         click.echo(render(error), err=True, nl=False)
-    own = BUG if error.code == "D750" else SURPRISE if facts.get("is_surprising") else LIMIT
-    return worst([own, *codes])
+
+    if error.code == "D750":
+        code = BUG
+    elif facts.get("is_surprising"):
+        code = SURPRISE
+    else:
+        code = LIMIT
+    return worst([code, *_list_values(facts, "codes")])
+
+
+def _list_values(facts: dict[str, Any], name: str) -> list[Any]:
+    """Return the values of a fact that is a dictionary, unless it is absent or withdrawn."""
+    return list((facts.get(name) or {}).values())
+
+
+def _print_json(facts: dict[str, Any], error: Diagnostic, stop: str) -> None:
+    from dsmc.reports.json import FORMAT
+
+    unfinished = {
+        "format": FORMAT,
+        "file": facts.get("file"),
+        **(facts.get("head") or {}),
+        "as_expected": False,
+        "stopped": stop,
+        "code": error.code,
+        "properties": _list_values(facts, "verdicts"),
+    }
+    use_utf8()
+    click.echo(format_json([*_list_values(facts, "entries"), unfinished]), nl=False)
+
+
+def _print_text(facts: dict[str, Any]) -> None:
+    verdicts = _list_values(facts, "verdicts")
+    lines = _list_values(facts, "lines")
+    if not (verdicts or lines):
+        return
+    title = ": ".join(filter(None, _list_values(facts, "head")))
+    lines += filter(None, [*_list_values(facts, "traces"), title])
+    width = max((len(verdict["name"]) for verdict in verdicts), default=0)
+    lines += [f"  {verdict['name']:<{width}}  {_describe(verdict)}" for verdict in verdicts]
+    click.echo("\n".join(lines) + "\n")
 
 
 def _describe(verdict: dict[str, Any]) -> str:
-    vacuity = ", but vacuously" if (verdict["vacuity"] or {}).get("whole") else ""
-    return f"{verdict['word']}{vacuity}" + (f" ({verdict['note']})" if verdict["note"] else "")
+    text: str = verdict["word"]
+    if verdict["vacuity"] and verdict["vacuity"].get("whole"):
+        text += ", but vacuously"
+    if verdict["note"]:
+        text += f" ({verdict['note']})"
+    return text
 
 
 def _explain(
@@ -74,7 +105,8 @@ def _explain(
     stop: str
     if killed_for is not None:
         stop = stop_of(killed_for)
-        code, message = "D752", f"the work did not stop by itself and was killed ({stop})"
+        code = "D752"
+        message = f"the work did not stop by itself and was killed ({stop})"
         help = "please report the spec: dsmc should be able to stop every phase"
         if rules:
             slow = (
@@ -82,12 +114,18 @@ def _explain(
             )
             help = f"{slow}. If it has none, {help}"
     elif number in _CRASHES:
-        code, message = "D750", f"dsmc crashed in native code ({signal.Signals(number).name})"
-        stop, help = "crashed", "this is a bug in dsmc or a library; please report it with the spec"
+        stop = "crashed"
+        code = "D750"
+        message = f"dsmc crashed in native code ({signal.Signals(number).name})"
+        help = "this is a bug in dsmc or a library; please report it with the spec"
     elif number == signal.SIGKILL:
-        code, message = "D751", "the system killed dsmc, probably for lack of memory"
-        stop, help = Stop(Cause.OUT_OF_MEMORY), "set `--max-memory` below the free memory"
+        stop = Stop(Cause.OUT_OF_MEMORY)
+        code = "D751"
+        message = "the system killed dsmc, probably for lack of memory"
+        help = "set `--max-memory` below the free memory"
     else:
-        code, message = "D751", f"the system killed dsmc ({signal.strsignal(number)})"
-        stop, help = "killed", ""
+        stop = "killed"
+        code = "D751"
+        message = f"the system killed dsmc ({signal.strsignal(number)})"
+        help = ""
     return Diagnostic(code, message, NOWHERE, "no later model or file was checked", help), stop

@@ -30,8 +30,10 @@ if TYPE_CHECKING:
 _TICK = 0.1
 #: Seconds without a poll that a worker gets after a limit or Ctrl-C, and at least this share of
 #: its run time. Far above its memory limit it gets less.
-_GRACE, _GRACE_SHARE = 4.0, 0.02
-_FAR_ABOVE, _SHORT_GRACE = 1.5, 1.0
+_GRACE = 4.0
+_GRACE_SHARE = 0.02
+_FAR_ABOVE = 1.5
+_SHORT_GRACE = 1.0
 #: The time of the beat, followed by the arguments of `limits.Heartbeat`.
 _BEAT = struct.Struct("5d")
 
@@ -42,7 +44,9 @@ def supervise() -> bool:
         return False
     from mmap import mmap
 
-    beat, (reader, writer), (lifeline, held) = mmap(-1, _BEAT.size), os.pipe(), os.pipe()
+    beat = mmap(-1, _BEAT.size)
+    reader, writer = os.pipe()  # for the worker's facts
+    lifeline, held = os.pipe()  # closes if the supervisor dies
 
     def send_beat(*values: float) -> None:
         beat[:] = _BEAT.pack(time.monotonic(), *values)
@@ -68,7 +72,9 @@ def supervise() -> bool:
 
 class _Supervisor:
     def __init__(self, worker: int, pipe: int, beat: mmap) -> None:
-        self._worker, self._pipe, self._beat = worker, pipe, beat
+        self._worker = worker
+        self._pipe = pipe
+        self._beat = beat
         self._began = time.monotonic()
         self._received = BytesIO()
         self._is_interrupted = False
@@ -77,6 +83,7 @@ class _Supervisor:
         self._killed_for: KeyboardInterrupt | None = None
 
     def run(self, mask: set[Any]) -> NoReturn:
+        """Restore the signal `mask`, wait for the worker, and exit with its code."""
         code = 4
         try:
             for number in limits.SIGNALS:
@@ -103,22 +110,32 @@ class _Supervisor:
         from select import select
 
         while True:
-            if select([self._pipe], [], [], _TICK)[0]:
-                if not self._received.write(os.read(self._pipe, 1 << 16)):
+            readable, _, _ = select([self._pipe], [], [], _TICK)
+            if readable:
+                data = os.read(self._pipe, 1 << 16)
+                if not data:
                     return
+                self._received.write(data)
+                continue
+
             # A worker that waits for the reader of its output is not stuck.
-            elif select([], [sys.stdout], [], 0)[1] and (stop := self._find_overdue()):
+            _, writable, _ = select([], [sys.stdout], [], 0)
+            if writable and (stop := self._find_overdue()):
                 self._killed_for = stop
                 os.kill(self._worker, signal.SIGKILL)
 
     def _find_overdue(self) -> KeyboardInterrupt | None:
         """Return the stop that the worker has left unanswered for too long, if any."""
         beat, deadline, seconds, ceiling, memory = _BEAT.unpack(self._beat)
-        now, is_silent, self._last_beat = time.monotonic(), beat == self._last_beat, beat
+        now = time.monotonic()
+        is_silent = beat == self._last_beat
+        self._last_beat = beat
         used = self._measure_memory() if is_silent and ceiling < math.inf else 0
-        if not is_silent or not (self._is_interrupted or now > deadline or used > ceiling):
+        should_stop = self._is_interrupted or now > deadline or used > ceiling
+        if not (is_silent and should_stop):
             self._overdue = 0.0
             return None
+
         self._overdue += _TICK
         grace = max(_GRACE, _GRACE_SHARE * (now - self._began))
         if self._overdue < (_SHORT_GRACE if used > _FAR_ABOVE * ceiling else grace):
@@ -138,7 +155,10 @@ class _Supervisor:
         facts: dict[str, Any] = {}
         for line in self._received.getvalue().split(b"\n")[:-1]:  # the last may be incomplete
             for name, value in json.loads(line).items():
-                facts[name] = (facts.get(name) or {}) | value if isinstance(value, dict) else value
+                if isinstance(value, dict) and facts.get(name):
+                    facts[name].update(value)
+                else:
+                    facts[name] = value
         return facts
 
 

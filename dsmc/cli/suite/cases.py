@@ -102,29 +102,33 @@ def _check_model(settings: Settings, job: Job) -> Case:
 
 def _summarise_report(report: Report, settings: Settings) -> Case:
     job = report.job
-    findings = (
-        *(_describe_surprise(report, surprise, settings) for surprise in report.surprises),
-        *(_describe_uncovered(job, result) for result in list_unmentioned(job, report.results)),
-        *(_describe_diagnostic(job, warning) for warning in report.warnings),
-        *_describe_excuses(report),
-    )
+    findings = [_describe_surprise(report, surprise, settings) for surprise in report.surprises]
+    findings += [
+        _describe_uncovered(job, result) for result in list_unmentioned(job, report.results)
+    ]
+    findings += [_describe_diagnostic(job, warning) for warning in report.warnings]
+    findings += _describe_excuses(report)
+
+    vacuous = []
+    excused = []
+    for result in report.results:
+        if result.vacuity:
+            vacuous.append(f"{result.name} holds, {result.vacuity.text}")
+        excused += [f"{result.name} holds, but {line}" for line in list_excuse_lines(result)]
+
     return Case(
         job.path,
         job.name,
         {OK: Status.PASSED, SURPRISE: Status.FAILED, LIMIT: Status.UNKNOWN}[code_of(report)],
-        findings,
+        tuple(findings),
         report.warnings,
         title=title(report),
         text=report_text(report, traces=bool(report.surprises), detail=settings.detail),
         statistics=report.statistics,
         cached=report.cached,
         interrupted=report.interrupted,
-        vacuous=tuple(f"{r.name} holds, {r.vacuity.text}" for r in report.results if r.vacuity),
-        excused=tuple(
-            f"{result.name} holds, but {line}"
-            for result in report.results
-            for line in list_excuse_lines(result)
-        ),
+        vacuous=tuple(vacuous),
+        excused=tuple(excused),
         updates=find_updates(report) if settings.with_updates else (),
         data=as_data(report) if settings.with_data else None,
         report=report if settings.with_report and report.surprises else None,
@@ -145,7 +149,7 @@ def _build_section(report: Report) -> Section:
 
 def make_error_case(subject: Job | Path, mistakes: Mistakes) -> Case:
     """Return the case for a model or file with errors."""
-    findings = tuple(_describe_diagnostic(subject, one) for one in mistakes.diagnostics)
+    findings = tuple(_describe_diagnostic(subject, error) for error in mistakes.diagnostics)
     return Case(*_identify(subject), Status.ERROR, findings, mistakes.diagnostics)
 
 
@@ -168,10 +172,12 @@ def _locate(subject: Job | Path) -> Span:
 
 def _describe_diagnostic(subject: Job | Path, diagnostic: Diagnostic) -> Finding:
     """A problem in the library is shown where the user's files use that part of it."""
-    span, message = diagnostic.span, render_message(diagnostic)
+    span = diagnostic.span
+    message = render_message(diagnostic)
     if is_prelude(span.source):
         files = subject.all_files if isinstance(subject, Job) else ()
-        span, message = locate_diagnostic(diagnostic, files) or NOWHERE, f"{span}: {message}"
+        message = f"{span}: {message}"
+        span = locate_diagnostic(diagnostic, files) or NOWHERE
     level = "warning" if diagnostic.is_warning else "error"
     return Finding(diagnostic.code, message, _locate(subject) if span == NOWHERE else span, level)
 
@@ -179,7 +185,8 @@ def _describe_diagnostic(subject: Job | Path, diagnostic: Diagnostic) -> Finding
 def _describe_surprise(report: Report, surprise: Surprise, settings: Settings) -> Finding:
     job = report.job
     subject = f"{job.name or job.path.stem}: expected: {surprise.expected}"
-    rule, span = UNDECIDED if surprise.unknown else UNMET, _find_line(job, surprise)
+    rule = UNDECIDED if surprise.unknown else UNMET
+    span = _find_line(job, surprise)
     finding = Finding(rule, f"{subject}; found: {surprise.found}", span, subject=subject)
     if surprise.counterexamples:
         result = surprise.counterexamples[0]
@@ -223,17 +230,17 @@ def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:
     trace = result.shown
     if trace is None or trace.execution is None:
         return finding
-    spans = {taken.action.origin.span for taken in trace.execution.steps}
-    uses = {span: find_use(span, job.all_files) for span in spans if is_prelude(span.source)}
-    steps = tuple(
-        (
-            uses.get(taken.action.origin.span) or taken.action.origin.span,
-            describe_step(trace, step),
-        )
-        for taken, step in zip(trace.execution.steps, trace.steps[1:], strict=False)
-    )
-    detail = result.prop.doc if isinstance(result.prop, Assertion) else ""
-    detail = trace.diagnosis.sentence if trace.diagnosis else detail
+    spans = [taken.action.origin.span for taken in trace.execution.steps]
+    uses = {span: find_use(span, job.all_files) for span in set(spans) if is_prelude(span.source)}
+    places = [uses.get(span) or span for span in spans]
+    titles = [describe_step(trace, step) for step in trace.steps[1:]]
+    steps = tuple(zip(places, titles, strict=False))
+
+    detail = ""
+    if trace.diagnosis:
+        detail = trace.diagnosis.sentence
+    elif isinstance(result.prop, Assertion):
+        detail = result.prop.doc
     if result.clauses:
         detail = f"{detail} {summarise_clauses(result.clauses)}"
     return replace(finding, detail=detail, steps=steps)

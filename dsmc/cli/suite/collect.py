@@ -29,32 +29,38 @@ def collect(
     files: dict[Path, None] = {}
     skipped: dict[Path, str] = {}
     for path in paths:
-        inside = find_specs(path, skipped.__setitem__) if path.is_dir() else []
-        files |= dict.fromkeys(filter(has_models, inside) if path.is_dir() else [path])
-        skipped |= dict.fromkeys(inside, "declares no model, and no model uses it")
-    found: list[Job | Case] = []
+        if path.is_dir():
+            inside = find_specs(path, skipped.__setitem__)
+            files |= dict.fromkeys(filter(has_models, inside))
+            skipped |= dict.fromkeys(inside, "declares no model, and no model uses it")
+        else:
+            files[path] = None
+
+    items: list[Job | Case] = []
     used = {os.path.realpath(file) for file in files}
     for file in files:
         try:
             with enforce_limits():
                 jobs = load(file)
-            found += jobs
-            used.update(os.path.realpath(one.source.name) for job in jobs for one in job.all_files)
+            items += jobs
+            used.update(
+                os.path.realpath(parsed.source.name) for job in jobs for parsed in job.all_files
+            )
         except Mistakes as mistakes:
-            found.append(make_error_case(file, mistakes))
+            items.append(make_error_case(file, mistakes))
         except (LimitReached, MemoryError) as error:
-            found.append(make_stopped_case(file, stop_of(error)))
+            items.append(make_stopped_case(file, stop_of(error)))
 
-    _require_models(models, found)
-    selected = [item for item in found if _is_selected(item, patterns, models)]
+    _require_models(models, items)
+    selected = [item for item in items if _is_selected(item, patterns, models)]
     unused = sorted(path for path in skipped if os.path.realpath(path) not in used)
     return selected, [Skipped(path, skipped[path]) for path in unused]
 
 
-def _require_models(models: Sequence[str], found: Sequence[Job | Case]) -> None:
+def _require_models(models: Sequence[str], items: Sequence[Job | Case]) -> None:
     """Refuse a misspelt name, so that the tests do not pass without that model."""
-    jobs = [item for item in found if isinstance(item, Job)]
-    if not jobs or len(jobs) < len(found):
+    jobs = [item for item in items if isinstance(item, Job)]
+    if not jobs or len(jobs) < len(items):
         return  # the run fails anyway, and the model may be in a file that did not load
     known = sorted({job.name for job in jobs if job.name})
     files = {job.path for job in jobs}

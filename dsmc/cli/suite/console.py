@@ -26,7 +26,8 @@ from dsmc.reports.text import table
 from dsmc.reports.wrapping import wrap_lines
 
 #: The width of the table if there is no terminal, and the least that its columns need.
-_PIPED, _NARROWEST = 100, 60
+_PIPED = 100
+_NARROWEST = 60
 
 
 class Console:
@@ -43,28 +44,35 @@ class Console:
         Return the case with the names of those files.
         """
         keep(lines={case.name: f"{case.name}: {case.status.value}"})
-        for data in _list_data([case]) if self._as_json else ():
-            keep(entries={case.name: data})
+        if self._as_json:
+            for data in _list_data([case]):
+                keep(entries={case.name: data})
+
         if case.stopped:
             click.echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
         if case.text and not case.passed and not case.updates:
-            written = self._pictures.of(case.report) if case.report else ""
-            files = [f"traces: {written}"] if written else []
-            if case.report:
-                files += update_smaller_traces(self._pictures, case.report)
-                files += update_class_traces(self._pictures, case.report)
-            if not self._as_json:
-                text = wrap_lines(case.text, get_text_options().width)
-                click.echo(text + "".join(f"  {line}\n" for line in files))
+            self._show_failure(case)
         for settled in (case.settled, case.settled_class):
             if settled and (removed := self._pictures.remove_stale(settled)):
                 click.echo(f"removed stale traces: {removed}", err=self._as_json)
-        new = _take_new(case, self._seen)
-        if new:
+
+        if new := _take_new(case, self._seen):
             click.echo(render_all(new), err=True)
-        if new and case.status is Status.ERROR:
-            click.echo(f"{len(new)} error{'s' * (len(new) != 1)}.", err=True)
+            if case.status is Status.ERROR:
+                click.echo("1 error." if len(new) == 1 else f"{len(new)} errors.", err=True)
         return self._add_file_names(case)
+
+    def _show_failure(self, case: Case) -> None:
+        """Write the traces of a case, and print its report with the names of their files."""
+        files = []
+        if case.report:
+            if written := self._pictures.of(case.report):
+                files.append(f"traces: {written}")
+            files += update_smaller_traces(self._pictures, case.report)
+            files += update_class_traces(self._pictures, case.report)
+        if not self._as_json:
+            text = wrap_lines(case.text, get_text_options().width)
+            click.echo(text + "".join(f"  {line}\n" for line in files))
 
     def _add_file_names(self, case: Case) -> Case:
         files = self._pictures.take_file_names()
@@ -93,7 +101,7 @@ class Console:
                 click.echo(click.style(line, fg="yellow"))
         keep(is_json=False, lines=None)
         uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
-        for line in (*uncovered, *(f"skipped: {one}" for one in skipped)):
+        for line in (*uncovered, *(f"skipped: {entry}" for entry in skipped)):
             click.echo(click.style(line, fg="yellow"), err=not has_table)
         if has_table:
             click.echo(summarise(cases))
@@ -110,13 +118,17 @@ def _render_rows(cases: Sequence[Case], width: int) -> Iterator[str]:
     head, *counts = table(cells, ("", "states", "transitions", "seconds")).splitlines()
     names = [case.title or case.name for case in cases]
     room = width - len(head) - 2
-    column = max(len(name) for name in ("model", *(n for n in names if len(n) <= room)))
+    fitting = [name for name in names if len(name) <= room]
+    column = max(map(len, ["model", *fitting]))
     yield f"{'model':<{column}}  {head}"
+
     is_inline = all(len(case.scope) + 2 <= room - column for case in cases)
     wrap = partial(textwrap.wrap, width=width, subsequent_indent="    ", break_on_hyphens=False)
     for case, name, row in zip(cases, names, counts, strict=True):
-        yield from wrap(name) if len(name) > column else ()
-        line = f"{name if len(name) <= column else '':<{column}}  {row}"
+        if len(name) > column:
+            yield from wrap(name)
+            name = ""
+        line = f"{name:<{column}}  {row}"
         if is_inline:
             gap = len(head) - len(click.unstyle(row)) + 2
             yield f"{line}{' ' * gap}{case.scope}".rstrip()
@@ -130,10 +142,14 @@ def _style_status(case: Case) -> str:
 
 
 def _take_new(case: Case, seen: set[str]) -> tuple[Diagnostic, ...]:
-    """Compare by text: the spans from two workers have different `Source` objects."""
-    new = {text: one for one in case.diagnostics if (text := render(one)) not in seen}
-    seen.update(new)
-    return tuple(new.values())
+    """Return the diagnostics of a case that were not `seen` before, and add them to those."""
+    new = []
+    for diagnostic in case.diagnostics:
+        text = render(diagnostic)  # the spans from two workers have different `Source` objects
+        if text not in seen:
+            seen.add(text)
+            new.append(diagnostic)
+    return tuple(new)
 
 
 def _list_data(cases: Sequence[Case]) -> Iterator[dict[str, Any]]:

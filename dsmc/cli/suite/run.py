@@ -60,7 +60,10 @@ def run_suite(
         with _report_os_error(codes):
             updates = [update for case in cases if case.file == file for update in case.updates]
             console.show_diff(apply_updates(file, updates))
-            cases = [_mark_updated(c) if c.file == file and c.updates else c for c in cases]
+            for position, case in enumerate(cases):
+                if case.file == file and case.updates:
+                    cases[position] = _mark_updated(case)
+
     for path, render in (
         (outputs.junit, render_junit),
         (outputs.sarif, render_sarif),
@@ -75,6 +78,7 @@ def run_suite(
             click.echo(render_annotations(cases), nl=False, err=settings.with_data)
         with _report_os_error(codes):
             append_summary(cases, skipped)
+
     console.finish(cases, skipped)
     with _report_os_error(codes):
         _write_page(outputs.page, cases, skipped)
@@ -118,11 +122,12 @@ def _run_cases(
                 item = (
                     make_stopped_case(item, case.reason) if isinstance(case, WorkerLost) else case
                 )
-            cases.append(item)
+            cases.append(item)  # first, so that Ctrl-C while it is shown does not lose it
             keep(codes={item.status.name: _EXIT_CODES[item.status]})
             cases[-1] = show(item)
             if item.interrupted:
                 break
+
     if rest := items[len(cases) :]:
         checked = len(jobs) - sum(isinstance(item, Job) for item in rest)
         click.echo(f"interrupted: {checked} of {len(jobs)} models were checked", err=True)

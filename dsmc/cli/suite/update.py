@@ -34,11 +34,14 @@ def find_updates(report: Report) -> tuple[Update, ...]:
                 updates.append(Update(expectation.span, new))
                 expectation = replace(expectation, steps=new)
         revised.append(expectation)
+
     job = replace(report.job, expectations=tuple(revised))
     names = tuple(prop.name for prop in report.system.properties)
     remaining = surprises_in(job, report.results, report.statistics, names)
     counts = set(map(describe_count, report.job.expectations))
-    explains_all = not remaining and all(one.expected in counts for one in report.surprises)
+    explains_all = not remaining and all(
+        surprise.expected in counts for surprise in report.surprises
+    )
     return tuple(updates) if explains_all and not report.interrupted else ()
 
 
@@ -52,7 +55,8 @@ def apply_updates(path: Path, updates: Sequence[Update]) -> str:
     for offset, length, text in sorted(_list_edits(source, updates), reverse=True):
         row, column = source.position(offset)
         line = lines[row - 1]
-        start = column - 1 + len(line) - len(line.lstrip("\ufeff"))
+        byte_order_mark = len(line) - len(line.lstrip("\ufeff"))
+        start = byte_order_mark + column - 1
         lines[row - 1] = line[:start] + text + line[start + length :]
     updated = "".join(lines).encode()
     rewrite_file(path, updated)
@@ -69,11 +73,11 @@ def _has_text(data: bytes, text: str) -> bool:
 
 def _list_edits(source: Source, updates: Sequence[Update]) -> Iterator[tuple[int, int, str]]:
     """Yield the offset, length and new text of each number, and of the unit that follows it."""
-    tokens = [(token.start_pos or 0, token) for token in tokenize(source) if token.type != "SPACE"]
+    tokens = [token for token in tokenize(source) if token.type != "SPACE"]
     for update in updates:
-        following = (pair for pair in tokens if pair[0] >= update.span.end)
-        offset, number = next(pair for pair in following if pair[1].type == "INT")
-        yield offset, len(number), str(update.number)
-        offset, unit = next(following)
+        following = (token for token in tokens if (token.start_pos or 0) >= update.span.end)
+        number = next(token for token in following if token.type == "INT")
+        yield number.start_pos or 0, len(number), str(update.number)
+        unit = next(following)
         if unit in ("step", "steps"):
-            yield offset, len(unit), "step" if update.number == 1 else "steps"
+            yield unit.start_pos or 0, len(unit), "step" if update.number == 1 else "steps"

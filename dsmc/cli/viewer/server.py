@@ -56,7 +56,8 @@ def serve(workspace: Workspace, port: int, seconds: float, *, opens: bool) -> No
 
 class _App:
     def __init__(self, workspace: Workspace, port: int, seconds: float) -> None:
-        self._workspace, self._seconds = workspace, seconds
+        self._workspace = workspace
+        self._seconds = seconds
         self._hosts = {f"{name}:{port}".removesuffix(":80") for name in (_LOOPBACK, "localhost")}
         self._lock = anyio.Lock()
         self._checks: dict[tuple[str, str], asyncio.Task[Data]] = {}
@@ -67,8 +68,9 @@ class _App:
         """Reject DNS rebinding by the Host header, and requests of other sites by Origin."""
         headers = Headers(scope=scope)
         host = headers.get("host")
-        origins = {f"http://{host}", *([None] if scope["method"] == "GET" else [])}
-        is_trusted = host in self._hosts and headers.get("origin") in origins
+        origin = headers.get("origin")
+        is_navigation = origin is None and scope["method"] == "GET"
+        is_trusted = host in self._hosts and (is_navigation or origin == f"http://{host}")
         app = self._routes if is_trusted else PlainTextResponse("wrong Host or Origin", 403)
         await app(scope, receive, send)
 
@@ -84,7 +86,9 @@ class _App:
                 keys = path.split("_")
             case _:
                 return PlainTextResponse("expected JSON with model, path and text", 400)
-        workspace, method = self._workspace, request.path_params["method"]
+
+        workspace = self._workspace
+        method = request.path_params["method"]
         methods: dict[str, Callable[[], Data]] = {
             "version": lambda: {"version": workspace.poll()},
             "describe": lambda: workspace.describe(model),
@@ -106,8 +110,9 @@ class _App:
         """Start the check or return its result. A save kills the checks of the old version."""
         workspace = self._workspace
         version = workspace.poll()
-        for stale in [key for key in self._checks if key[0] != version]:
-            self._checks.pop(stale).cancel()
+        for checked_version, name in list(self._checks):
+            if checked_version != version:
+                self._checks.pop((checked_version, name)).cancel()
         if (version, model) not in self._checks:
             work = partial(check_model, workspace.file, model, workspace.overrides, self._seconds)
             running = anyio.to_process.run_sync(work, cancellable=True)

@@ -27,7 +27,9 @@ class Workspace:
     """The models of a file. Not thread-safe."""
 
     def __init__(self, file: Path, model: str, overrides: Overrides) -> None:
-        self.file, self.model, self.overrides = file, model, overrides
+        self.file = file
+        self.model = model
+        self.overrides = overrides
         self._version = time.time_ns()  # so that an open page notices a restart
         self._contents = {file: _read(file)}
         self._jobs: tuple[Job, ...] = ()
@@ -37,7 +39,9 @@ class Workspace:
         """Return the version, which changes when a file does."""
         contents = {path: _read(path) for path in self._contents}
         if contents != self._contents:
-            self._contents, self._jobs, self._sessions = contents, (), {}
+            self._contents = contents
+            self._jobs = ()
+            self._sessions = {}
             self._version += 1
         return str(self._version)
 
@@ -61,7 +65,8 @@ class Workspace:
                 self._jobs = load(self.file, self.overrides)
             except Mistakes as errors:
                 for error in errors.diagnostics:
-                    self._watch(path := Path(error.span.source.name))
+                    path = Path(error.span.source.name)
+                    self._watch(path)
                     if error.span.text.startswith('"'):  # an import that may yet be created
                         self._watch(path.parent / error.span.text.strip('"'))
                 raise

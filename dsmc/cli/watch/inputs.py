@@ -129,4 +129,6 @@ class Alarm(events.FileSystemEventHandler):
         if self._observer is not None:
             self._observer.stop()
             self._observer.join()
-        self._observer, self._followed, self._names = None, set(), set()
+        self._observer = None
+        self._followed = set()
+        self._names = set()

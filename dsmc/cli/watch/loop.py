@@ -52,7 +52,8 @@ def watch(
 
 class _Watcher:
     def __init__(self, arguments: Sequence[str], files: Sequence[Path], out: Path | None) -> None:
-        self._arguments, self._files = arguments, files
+        self._arguments = arguments
+        self._files = files
         self._outputs = Outputs(out)
         self._alarm = Alarm()
         self._is_stopped = False
@@ -65,7 +66,8 @@ class _Watcher:
 
     def run(self) -> int:
         while not self._is_stopped:
-            inputs, self._code = Inputs(self._files), LIMIT
+            self._code = LIMIT  # until this check ends
+            inputs = Inputs(self._files)
             check = CheckProcess(self._arguments, inputs, self._outputs)
             # The alarm's threads start after the fork, and end before the next one.
             with closing(self._alarm), closing(check):
@@ -80,16 +82,15 @@ class _Watcher:
 
     def _wait_for_save(self, check: CheckProcess, inputs: Inputs) -> list[Path]:
         """Return the files that have changed since the check read them; none if watching ends."""
-        is_running, next_look = True, 0.0
+        is_running = True
+        next_look = 0.0
         while not self._is_stopped:
             if is_running and (code := check.poll()) is not None:
                 is_running = False
                 self._finish(code, inputs)
             self._alarm.follow(inputs.paths)
-            if (
-                self._alarm.wait(_TICK if is_running else _IDLE_TICK)
-                or time.monotonic() > next_look
-            ):
+            has_rung = self._alarm.wait(_TICK if is_running else _IDLE_TICK)
+            if has_rung or time.monotonic() > next_look:
                 if changed := inputs.list_changed():
                     return changed
                 next_look = time.monotonic() + _IDLE_TICK
@@ -108,11 +109,13 @@ class _Watcher:
 
     def _wait_until_settled(self, changed: Sequence[Path]) -> None:
         """Wait for the end of a save that takes several steps."""
-        seen, since = Inputs(changed), time.monotonic()
+        seen = Inputs(changed)
+        since = time.monotonic()
         while not self._is_stopped:
             time.sleep(_SETTLED)
             if seen.list_changed():
-                seen, since = Inputs(changed), time.monotonic()
+                seen = Inputs(changed)
+                since = time.monotonic()
             elif seen.have_content() or time.monotonic() > since + _SETTLED_EMPTY:
                 return
 
@@ -120,4 +123,5 @@ class _Watcher:
 def _print_status(text: str) -> None:
     """Print on standard error. On a terminal, this replaces the progress line of a killed check."""
     is_terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
-    click.echo("\r\x1b[K" * is_terminal + f"[{time.strftime('%H:%M:%S')}] {text}", err=True)
+    clear_line = "\r\x1b[K" if is_terminal else ""
+    click.echo(f"{clear_line}[{time.strftime('%H:%M:%S')}] {text}", err=True)

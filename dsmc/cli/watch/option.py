@@ -39,7 +39,7 @@ def start_watching(files: Sequence[Path], out: Path | None, max_memory: int | No
         return MISTAKE
     from dsmc.cli.watch.loop import watch
 
-    arguments = [one for one in context.meta[ARGUMENTS] if one != FLAG]
+    arguments = [argument for argument in context.meta[ARGUMENTS] if argument != FLAG]
     return watch(arguments, files, out, max_memory)
 
 

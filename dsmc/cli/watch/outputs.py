@@ -46,6 +46,6 @@ class Outputs:
     def _is_stale(self, path: Path) -> bool:
         # On a case-insensitive file system, a current file may have had another name.
         alike = (other for other in self._latest if str(other).lower() == str(path).lower())
-        return not any(map(path.samefile, alike)) and may_replace(
-            path, lambda data: hashlib.sha256(data).digest() in self._digests[path]
-        )
+        if any(map(path.samefile, alike)):
+            return False
+        return may_replace(path, lambda data: hashlib.sha256(data).digest() in self._digests[path])

@@ -45,7 +45,8 @@ class CheckProcess:
     """A running check, which adds to `inputs` and `outputs`. Start it while there is no other thread."""
 
     def __init__(self, arguments: Sequence[str], inputs: Inputs, outputs: Outputs) -> None:
-        self._inputs, self._outputs = inputs, outputs
+        self._inputs = inputs
+        self._outputs = outputs
         self._temporaries: list[Path] = []
         self.was_cancelled = False
         outputs.begin_check()
@@ -92,7 +93,10 @@ class CheckProcess:
         self._process.close()
         for path in self._temporaries:
             with suppress(OSError):
-                shutil.rmtree(path) if path.is_dir() else path.unlink()
+                if path.is_dir():
+                    shutil.rmtree(path)
+                else:
+                    path.unlink()
 
 
 def _kill_tree(root: psutil.Process) -> None:

@@ -65,7 +65,7 @@ def _describe_cut(table: cap.Table) -> Iterator[str]:
 
 def _describe_scope(table: cap.Table) -> str:
     partitions = table.partitions
-    nodes = ", ".join(list_nodes(one.role for one in partitions.topology.quorum_clients))
+    nodes = ", ".join(list_nodes(client.role for client in partitions.topology.quorum_clients))
     if partitions.scope is Scope.SERVERS and nodes:
         return f"{partitions.scope.value}, but one that may need several is on one side ({nodes})"
     return partitions.scope.value
@@ -135,14 +135,14 @@ def _explain_waiting(waiting: WaitingClients) -> Iterator[str]:
         yield f"the class for clients that wait is unknown ({waiting.doubt})"
 
 
-def _explain_remainder(remainder: cap.Remainder, found: Class | None) -> Iterator[str]:
+def _explain_remainder(remainder: cap.Remainder, cap_class: Class | None) -> Iterator[str]:
     by_reason: dict[str, list[str]] = {}
     for cell in remainder.undecided:
         by_reason.setdefault(cell.note, []).append(cell.guarantee)
     for reason, names in by_reason.items():
         yield f"it may also keep {', '.join(names)} (unknown: {reason})"
     for kept in remainder.strongest:
-        if kept.needs_coordination and found is Class.AP:
+        if kept.needs_coordination and cap_class is Class.AP:
             name = kept.promise.property
             yield f"{name} needs coordination, so more operations or clients may violate it"
 
@@ -164,6 +164,10 @@ def find_cap_basis(table: cap.Table) -> Basis:
 
 def as_data(table: cap.Table) -> dict[str, Any]:
     """Return the `dsmc-cap-1` object."""
+    keeps = []
+    for kept in table.keeps:
+        texts = [faults.text for faults in kept.faults if faults.text]
+        keeps.append({"declaration": write_guarantee(kept.promise), "faults": texts})
     return {
         **of_job("cap", table.job),
         "rows": [_describe_row(row) for row in table.rows],
@@ -172,13 +176,7 @@ def as_data(table: cap.Table) -> dict[str, Any]:
         "class": table.cap_class.value if table.cap_class else None,
         **table.partitions.topology.name_nodes().as_data(),
         "cut": _describe_scope(table),
-        "keeps": [
-            {
-                "declaration": write_guarantee(one.promise),
-                "faults": [f.text for f in one.faults if f.text],
-            }
-            for one in table.keeps
-        ],
+        "keeps": keeps,
         "notes": _list_notes(table),
         "waiting_clients": _describe_waiting(table.waiting) if table.waiting else None,
         "as_expected": table.surprise is None,

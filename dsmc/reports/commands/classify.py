@@ -21,14 +21,19 @@ from dsmc.traces.render.json import as_data as trace_data
 
 def build_document(matrix: Matrix, *, traces: bool) -> Document:
     """Return the strongest guarantees under each class of faults. The page shows all guarantees."""
-    rows = [(r.faults, r.history, r.family.name, _strongest(r), _lost(r)) for r in matrix.rows]
-    lost = (cell.result for row in matrix.rows for cell in row.boundary)
+    rows = [
+        (row.faults, row.history, row.family.name, _describe_strongest(row), _describe_lost(row))
+        for row in matrix.rows
+    ]
+    lost = [cell.result for row in matrix.rows for cell in row.boundary if cell.result]
+    counterexamples = [result.trace for result in lost if result.trace]
+    details = [*_explain_unknown(matrix.rows), *_list_vacuous(matrix.rows)]
     return Document(
         title(matrix.report),
         Table(("faults", "history", "family", "holds", "violated"), rows),
         notes=describe_unused(list_unused_settings(matrix.job)),
-        traces=[result.trace for result in lost if traces and result and result.trace],
-        details="".join(f"{line}\n" for line in (*_open(matrix.rows), *_list_vacuous(matrix.rows))),
+        traces=counterexamples if traces else [],
+        details="".join(f"{line}\n" for line in details),
         page_table=_tabulate_guarantees(matrix),
     )
 
@@ -41,12 +46,17 @@ def find_matrix_basis(matrix: Matrix) -> Basis:
 def _tabulate_guarantees(matrix: Matrix) -> Table:
     cells: dict[str, list[Cell]] = {}
     for row in matrix.rows:
-        for one in row.cells:
-            word, note = one.verdict.value, f"follows from {one.by}" if one.by else one.note
-            cell = build_cell(one.result) if one.result else Cell(f"{word} ({note})", word)
-            cells.setdefault(f"{one.guarantee} ({row.history})", []).append(cell)
+        for cell in row.cells:
+            cells.setdefault(f"{cell.guarantee} ({row.history})", []).append(_show_verdict(cell))
     head = ("guarantee", *dict.fromkeys(row.faults for row in matrix.rows))
-    return Table(head, [(name, *found) for name, found in cells.items()])
+    return Table(head, [(name, *verdicts) for name, verdicts in cells.items()])
+
+
+def _show_verdict(cell: families.Cell) -> Cell:
+    if cell.result:
+        return build_cell(cell.result)
+    note = f"follows from {cell.by}" if cell.by else cell.note
+    return Cell(f"{cell.verdict.value} ({note})", cell.verdict.value)
 
 
 def list_unknown(row: Row) -> list[families.Cell]:
@@ -54,38 +64,37 @@ def list_unknown(row: Row) -> list[families.Cell]:
     return [cell for cell in row.cells if cell.verdict is Verdict.UNKNOWN]
 
 
-def _strongest(row: Row) -> str:
-    if row.strongest:
-        vacuous = {
-            cell.guarantee: " (vacuously)" if cell.is_vacuous else " (in part vacuously)"
-            for cell in row.cells
-            if cell.is_vacuous or (cell.result and cell.result.vacuity)
-        }
-        for cell in row.cells:
-            if cell.vacuity_doubt:
-                vacuous[cell.guarantee] = " (perhaps vacuously)"
-        names = [name + vacuous.get(name, "") for name in row.strongest]
-        return click.style(", ".join(names), fg="yellow" if vacuous else "green")
-    return (
-        click.style("unknown", fg="yellow")
-        if list_unknown(row)
-        else click.style("nothing", fg="red")
-    )
+def _describe_strongest(row: Row) -> str:
+    if not row.strongest:
+        if list_unknown(row):
+            return click.style("unknown", fg="yellow")
+        return click.style("nothing", fg="red")
+
+    remarks = {}
+    for cell in row.cells:
+        if cell.vacuity_doubt:
+            remarks[cell.guarantee] = " (perhaps vacuously)"
+        elif cell.is_vacuous:
+            remarks[cell.guarantee] = " (vacuously)"
+        elif cell.result and cell.result.vacuity:
+            remarks[cell.guarantee] = " (in part vacuously)"
+    names = [name + remarks.get(name, "") for name in row.strongest]
+    return click.style(", ".join(names), fg="yellow" if remarks else "green")
 
 
-def _lost(row: Row) -> str:
+def _describe_lost(row: Row) -> str:
     return ", ".join(f"{c.guarantee} (in {c.result.steps} steps)" for c in row.boundary if c.result)
 
 
-def _open(rows: Sequence[Row]) -> list[str]:
-    """What is not known, and why."""
-    found = defaultdict(list)
+def _explain_unknown(rows: Sequence[Row]) -> list[str]:
+    """Return a line for each group of guarantees that are unknown for the same reason."""
+    groups = defaultdict(list)
     for row in rows:
         for cell in list_unknown(row):
-            found[cell.note, row.faults, row.history].append(cell.guarantee)
+            groups[cell.note, row.faults, row.history].append(cell.guarantee)
     return [
         f"  unknown for {history} under {faults} ({note}): {', '.join(names)}"
-        for (note, faults, history), names in found.items()
+        for (note, faults, history), names in groups.items()
     ]
 
 
@@ -105,22 +114,27 @@ def _list_vacuous(rows: Sequence[Row]) -> list[str]:
 
 def as_data(matrix: Matrix) -> dict[str, Any]:
     """Return the `dsmc-classification-1` object."""
+    rows = [
+        {
+            "faults": row.faults,
+            "history": row.history,
+            "family": row.family.name,
+            "strongest": list(row.strongest),
+            "cells": [_cell_as_data(cell) for cell in row.cells],
+        }
+        for row in matrix.rows
+    ]
+    return {**of_job("classification", matrix.job), "rows": rows}
 
-    def cell(one: families.Cell) -> dict[str, Any]:
-        trace = one.result.trace if one.result is not None else None
-        return {
-            "guarantee": one.guarantee, "verdict": one.verdict.value, "follows_from": one.by or None,
-            "note": one.note, "trace": None if trace is None else trace_data(trace),
-            "vacuous": one.is_vacuous, **describe_vacuity_doubt(one.vacuity_doubt),
-        }  # fmt: skip
 
+def _cell_as_data(cell: families.Cell) -> dict[str, Any]:
+    trace = cell.result.trace if cell.result is not None else None
     return {
-        **of_job("classification", matrix.job),
-        "rows": [
-            {
-                "faults": row.faults, "history": row.history, "family": row.family.name,
-                "strongest": list(row.strongest), "cells": [cell(one) for one in row.cells],
-            }
-            for row in matrix.rows
-        ],
-    }  # fmt: skip
+        "guarantee": cell.guarantee,
+        "verdict": cell.verdict.value,
+        "follows_from": cell.by or None,
+        "note": cell.note,
+        "trace": None if trace is None else trace_data(trace),
+        "vacuous": cell.is_vacuous,
+        **describe_vacuity_doubt(cell.vacuity_doubt),
+    }

@@ -43,7 +43,20 @@ _BLOCKING_NOTE = (
 
 def build_document(report: DriveReport) -> Document:
     """Return the mismatch if there is one, the verdict, and what was compared and covered."""
-    verdict, plan, target = report.verdict, report.plan, report.target
+    verdict = report.verdict
+    text = click.style(_WORDS[verdict], fg=_COLOURS[verdict]) + _qualify_verdict(report)
+    cell = Cell(text, verdict.value, report.results[0] if report.trace else None)
+    table = Table(("roles", "verdict"), [(", ".join(report.target.roles), cell)], is_list=True)
+    traces = [report.trace] if report.trace else []
+    return Document(
+        title(report), table, _list_notes(report), traces, summary=Cell(text, verdict.value)
+    )
+
+
+def _list_notes(report: DriveReport) -> list[str | Alert]:
+    """Return what was run and compared, and what a test without a mismatch has left out."""
+    plan = report.plan
+    target = report.target
     counts = [
         many(report.compared[k], noun) for k, noun in _COMPARED.items() if k in report.compared
     ]
@@ -51,6 +64,7 @@ def build_document(report: DriveReport) -> Document:
     runs = f"{many(report.runs, 'run')}{depth} passed (seed {plan.seed})"
     if report.demands.saved:
         runs = f"{report.runs} of 1 saved run passed"
+
     notes: list[str | Alert] = [
         show_controls(f"program: {shlex.join(target.command)}"),
         f"{runs}, with {many(report.calls, 'call')}, in {report.seconds:.2f} s",
@@ -69,14 +83,12 @@ def build_document(report: DriveReport) -> Document:
         if report.cut_off:
             cut = f"cut off with work left: {many(report.cut_off, 'run')}"
             notes.append(Alert(f"{cut}; if that work can end, give a larger `--depth`", "yellow"))
-        places = (f"{one.sort.value} `{one.name}` at {one.span}" for one in report.uncovered)
+        places = (
+            f"{point.sort.value} `{point.name}` at {point.span}" for point in report.uncovered
+        )
         notes += (Alert(f"not covered: {place}", "yellow") for place in places)
-        notes += (Alert(f"nothing was compared for `{one}`", "yellow") for one in report.untested)
-    text = click.style(_WORDS[verdict], fg=_COLOURS[verdict]) + _qualify_verdict(report)
-    cell = Cell(text, verdict.value, report.results[0] if report.trace else None)
-    table = Table(("roles", "verdict"), [(", ".join(target.roles), cell)], is_list=True)
-    traces = [report.trace] if report.trace else []
-    return Document(title(report), table, notes, traces, summary=Cell(text, verdict.value))
+        notes += (Alert(f"nothing was compared for `{name}`", "yellow") for name in report.untested)
+    return notes
 
 
 def build_data(report: DriveReport) -> dict[str, Any]:
@@ -109,12 +121,12 @@ def build_data(report: DriveReport) -> dict[str, Any]:
         "calls": report.calls,
         "compared": {key: report.compared.get(key, 0) for key in _COMPARED},
         "uncovered": [
-            {"name": one.name, "file": one.span.source.name, "line": one.span.line}
-            for one in report.uncovered
+            {"name": point.name, "file": point.span.source.name, "line": point.span.line}
+            for point in report.uncovered
         ],
         "untested": list(report.untested),
         "not_compared": not_compared,
-        "skipped_conditions": [one._asdict() for one in report.omissions.conditions],
+        "skipped_conditions": [condition._asdict() for condition in report.omissions.conditions],
         "seconds": report.seconds,
         "trace": report.trace and trace_data(report.trace),
     }
@@ -132,14 +144,17 @@ def build_case(report: DriveReport) -> Case:
     if report.trace:
         detail = "\n".join(report.trace.reasons)
         finding = Finding("mismatch", report.trace.headline, NOWHERE, detail=detail)
-    job, status = report.job, _STATUSES[report.verdict]
+    job = report.job
+    status = _STATUSES[report.verdict]
     if report.lacks_coverage:
-        finding, status = Finding("coverage", message, NOWHERE), Status.FAILED
+        finding = Finding("coverage", message, NOWHERE)
+        status = Status.FAILED
     text = render_text(build_document(report), get_basis(report))
     return Case(job.path, job.name, status, (finding,), seconds=report.seconds, text=text)
 
 
 def _qualify_verdict(report: DriveReport) -> str:
+    """Return the text that follows the verdict: the step of a mismatch, a limit, or what was left out."""
     if report.trace:
         note = report.stopped and f" (not fully minimised: {report.stopped})"
         if report.is_confirmed is False:

@@ -29,9 +29,8 @@ def render_report(job: Job, report: LogReport, basis: Basis, *, as_json: bool) -
     if as_json:
         head = {"format": FORMAT, "file": str(job.path), "as_expected": report.conforms}
         return format_json([head | report.as_data() | basis.as_data()])
-    return "".join(
-        f"{line}\n" for line in (str(report), *(f"  {line}" for line in basis.render_lines()))
-    )
+    scope = "".join(f"  {line}\n" for line in basis.render_lines())
+    return f"{report}\n{scope}"
 
 
 def write_junit(path: Path | None, job: Job, result: LogReport | Mistakes | str) -> None:
@@ -62,17 +61,9 @@ def build_section(report: LogReport, basis: Basis) -> Section:
     status = _STATUS[report.verdict]
     view = view_trace(report.trace) if report.trace else None
     rows = [(Cell("logs"), Cell(show_controls(report.headline), status, view))]
-    rows += [
-        (
-            Cell(one.name),
-            Cell(
-                show_controls(f"violated at {one.place or 'the start'}"),
-                "violated",
-                view_trace(one.trace),
-            ),
-        )
-        for one in report.violations
-    ]
+    for violation in report.violations:
+        text = show_controls(f"violated at {violation.place or 'the start'}")
+        rows.append((Cell(violation.name), Cell(text, "violated", view_trace(violation.trace))))
     lines = (
         *report.describe_scope(),
         *report.describe_lines(),

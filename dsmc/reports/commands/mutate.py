@@ -19,18 +19,21 @@ _COLOURS = {Fate.KILLED: "green", Fate.SURVIVED: "red", Fate.UNKNOWN: "yellow"}
 
 def build_document(found: Mutated, bases: Mapping[str, Basis]) -> Document:
     """Return a row for each mutant, and the basis of each model."""
-    rows, several = [], len(bases) > 1
+    has_several_models = len(bases) > 1
+    rows = []
     for mutant in found.mutants:
-        fate, *rest = report.row(mutant, models=several)
+        fate, *rest = report.row(mutant, models=has_several_models)
         rows.append((click.style(fate, fg=_COLOURS[mutant.fate]), *rest))
     table = Table(("", "location", "change", "killed by"), rows) if rows else None
+
     notes = []
     for name, basis in bases.items():
         lines = basis.render_lines()
         if scope := found.scopes.get(name):
-            lines += [f"within `{scope.within}`"] if scope.within else []
+            if scope.within:
+                lines.append(f"within `{scope.within}`")
             lines += describe_unused(scope.unused)
-        notes += [f"{name}: {line}" if several else line for line in lines]
+        notes += [f"{name}: {line}" if has_several_models else line for line in lines]
     return Document("", table, notes, conclusion=f"{report.summary(found)}\n", states_basis=True)
 
 

@@ -16,53 +16,62 @@ from dsmc.reports.json import of_job
 
 def build_document(found: Comparison) -> Document:
     """Return a row for each configuration, and whether they agree."""
-    names = [name for name in found.names if any(one.result(name) for one in found.found)]
-    table = Table(("", *names, "states", "seconds", ""), [_row(one, names) for one in found.found])
-    return Document(title(found), table, details=f"{_summary(found)}\n")
+    names = [name for name in found.names if any(trial.result(name) for trial in found.found)]
+    table = Table(
+        ("", *names, "states", "seconds", ""), [_build_row(trial, names) for trial in found.found]
+    )
+    return Document(title(found), table, details=f"{_summarise(found)}\n")
 
 
 def find_reference_basis(found: Comparison) -> Basis:
     """The first configuration is the unreduced reference search."""
-    reports = (one.report for one in found.found if one.report)
+    reports = (trial.report for trial in found.found if trial.report)
     return find_basis(found.job, next((report.results for report in reports), ()))
 
 
-def _row(one: Found, names: Sequence[str]) -> tuple[str, ...]:
-    cells = [_marked(_cell(one.result(name)), one, name) for name in names]
-    return (one.way.name, *cells, *_counts(one), _compared_with(one))
+def _build_row(trial: Found, names: Sequence[str]) -> tuple[str, ...]:
+    cells = [_mark_difference(_describe_result(trial.result(name)), trial, name) for name in names]
+    return (trial.way.name, *cells, *_format_counts(trial), _describe_comparison(trial))
 
 
-def _cell(result: Result | None) -> str:
+def _describe_result(result: Result | None) -> str:
     if result is None:
         return ""
     return result.word if result.steps is None else f"{result.word} in {result.steps}"
 
 
-def _counts(one: Found) -> tuple[str, str]:
-    if one.report is None:
+def _format_counts(trial: Found) -> tuple[str, str]:
+    if trial.report is None:
         return "", ""
-    s = one.report.statistics
-    return _marked(f"{s.states:,}", one, "states"), f"{s.seconds + s.preparation:.2f}"
+    statistics = trial.report.statistics
+    return _mark_difference(
+        f"{statistics.states:,}", trial, "states"
+    ), f"{statistics.seconds + statistics.preparation:.2f}"
 
 
-def _marked(cell: str, one: Found, what: str) -> str:
-    return click.style(f"{cell} ≠", fg="red") if what in one.differences else cell
+def _mark_difference(cell: str, trial: Found, what: str) -> str:
+    return click.style(f"{cell} ≠", fg="red") if what in trial.differences else cell
 
 
-def _compared_with(one: Found) -> str:
-    told = [click.style(f"differs: {', '.join(one.differences)}", fg="red")] * one.differs
-    told += [f"not compared: {one.limit}"] * bool(one.limit)
-    return "; ".join(told or ["no reduction applies"] * one.is_idle)
+def _describe_comparison(trial: Found) -> str:
+    remarks = []
+    if trial.differs:
+        remarks.append(click.style(f"differs: {', '.join(trial.differences)}", fg="red"))
+    if trial.limit:
+        remarks.append(f"not compared: {trial.limit}")
+    if trial.is_idle and not remarks:
+        return "no reduction applies"
+    return "; ".join(remarks)
 
 
-def _summary(found: Comparison) -> str:
-    if found.differs:
+def _summarise(comparison: Comparison) -> str:
+    if comparison.differs:
         return click.style("The results differ: this is a bug in dsmc.", fg="red")
-    told = f"All {'partial ' if found.is_open else ''}results agree."
-    if not found.left:
-        return told
-    every = len(found.found) + found.left
-    return f"{told} {found.left} of {every} configurations were not run ({found.stopped})."
+    agreement = f"All {'partial ' if comparison.is_open else ''}results agree."
+    if not comparison.left:
+        return agreement
+    total = len(comparison.found) + comparison.left
+    return f"{agreement} {comparison.left} of {total} configurations were not run ({comparison.stopped})."
 
 
 #: Configurations whose name in dsmc-selfcheck-1 differs from their label in the table.
@@ -78,22 +87,34 @@ _JSON_NAMES = {
 def as_data(found: Comparison) -> dict[str, Any]:
     """Return the `dsmc-selfcheck-1` object."""
     return {
-        **of_job("selfcheck", found.job), "differs": found.differs, "open": found.is_open,
+        **of_job("selfcheck", found.job),
+        "differs": found.differs,
+        "open": found.is_open,
         "left": found.left,
-        "ways": [_way(one) for one in found.found],
-    }  # fmt: skip
+        "ways": [_trial_as_data(trial) for trial in found.found],
+    }
 
 
-def _way(one: Found) -> dict[str, Any]:
-    results = one.report.results if one.report is not None else ()
-    s = one.report.statistics if one.report is not None else None
+def _trial_as_data(trial: Found) -> dict[str, Any]:
+    properties = {}
+    counts = None
+    if trial.report is not None:
+        for result in trial.report.results:
+            properties[result.name] = {"verdict": result.verdict.value, "steps": result.steps}
+        statistics = trial.report.statistics
+        counts = {
+            "states": statistics.states,
+            "transitions": statistics.transitions,
+            "complete": statistics.complete,
+            "seconds": round(statistics.seconds, 6),
+            "preparation": round(statistics.preparation, 6),
+            "reductions": statistics.reductions,
+        }
     return {
-        "name": _JSON_NAMES.get(one.way.name, one.way.name), "label": one.way.name,
-        "differences": list(one.differences), "not_compared": one.limit,
-        "properties": {r.name: {"verdict": r.verdict.value, "steps": r.steps} for r in results},
-        "statistics": s and {
-            "states": s.states, "transitions": s.transitions, "complete": s.complete,
-            "seconds": round(s.seconds, 6), "preparation": round(s.preparation, 6),
-            "reductions": s.reductions,
-        },
-    }  # fmt: skip
+        "name": _JSON_NAMES.get(trial.way.name, trial.way.name),
+        "label": trial.way.name,
+        "differences": list(trial.differences),
+        "not_compared": trial.limit,
+        "properties": properties,
+        "statistics": counts,
+    }

@@ -19,17 +19,21 @@ def build_document(table: run.Table, *, traces: bool) -> Document:
     """Return the verdicts for each combination of values, and the conditions that describe them."""
     answers = _select_answers(table)
     properties = [answer.property for answer in answers]
-    rows = [
-        (*map(str, row.values.values()), *(_cell(row.result(name)) for name in properties))
-        for row in table.rows
-    ]
-    shown = (row.result(a.property) for a in table.answers for row in a.boundary)
+    rows = []
+    for row in table.rows:
+        verdicts = [_describe_result(row.result(name)) for name in properties]
+        rows.append((*map(str, row.values.values()), *verdicts))
+
+    at_boundary = (
+        row.result(answer.property) for answer in table.answers for row in answer.boundary
+    )
+    counterexamples = [result.trace for result in at_boundary if result and result.trace]
     name = next(row.report.system.title for row in table.rows if row.report is not None)
     return Document(
         f"{name}: {table.job.name}" if table.job.name else name,
         Table((*table.names, *properties), rows),
         describe_unused(table.unused),
-        traces=[result.trace for result in shown if traces and result and result.trace],
+        traces=counterexamples if traces else [],
         conclusion=_conclude(table),
     )
 
@@ -40,23 +44,23 @@ def _select_answers(table: run.Table) -> Sequence[run.Answer]:
     return [answer for answer in table.answers if answer.property in listed] or table.answers
 
 
-def _cell(result: Result | None) -> str:
+def _describe_result(result: Result | None) -> str:
     """A verdict; why it is not known is said below the table."""
     return "not checked" if result is None else brief(result)
 
 
 def _conclude(table: run.Table) -> str:
-    told = []
+    """Return the text below the table: the condition for each property, and what was left open."""
+    lines = []
     for answer in _select_answers(table):
-        told += [
-            report.sentence(answer, table),
-            *(f"  {line}" for line in report.unknown(answer, table)),
-        ]
-    told += report.list_range_errors(table)
-    told += [f"  {line}" for line in report.mistakes(table)]
-    every = len(table.rows) + table.left
-    left = f"{table.stopped}: {table.left} of {every} combinations were not tried"
-    return "\n".join([*told, *[left] * (table.left > 0), ""])
+        lines.append(report.sentence(answer, table))
+        lines += [f"  {line}" for line in report.unknown(answer, table)]
+    lines += report.list_range_errors(table)
+    lines += [f"  {line}" for line in report.mistakes(table)]
+    if table.left > 0:
+        total = len(table.rows) + table.left
+        lines.append(f"{table.stopped}: {table.left} of {total} combinations were not tried")
+    return "".join(f"{line}\n" for line in lines)
 
 
 def find_solution_basis(table: run.Table) -> Basis:
@@ -64,10 +68,9 @@ def find_solution_basis(table: run.Table) -> Basis:
     tried = {name: sorted({row.values[name] for row in table.rows}) for name in table.names}
     values = {name: " or ".join(map(str, numbers)) for name, numbers in tried.items()}
     warnings = (warning for row in table.rows if row.report for warning in row.report.warnings)
-    found = read_configuration(table.job, values)
-    return Basis(
-        replace(found, defaults=found.defaults.difference(values)), tuple(dict.fromkeys(warnings))
-    )
+    configuration = read_configuration(table.job, values)
+    configuration = replace(configuration, defaults=configuration.defaults.difference(values))
+    return Basis(configuration, tuple(dict.fromkeys(warnings)))
 
 
 def as_data(table: run.Table) -> dict[str, Any]:

@@ -27,9 +27,14 @@ _COLOURS = {Verdict.HOLDS: "#d7f0dc", Verdict.VIOLATED: "#fadbd8", Verdict.UNKNO
 
 def build_document(found: Tolerance, *, traces: bool, pin: bool) -> Document:
     """Return the boundary of each property, and the lattices in which the verdict varies."""
-    rows, page_rows = [], []
+    rows = []
+    page_rows = []
     shown: list[Trace | str] = []
-    listed = [p for p in found.profiles if any(is_listed(r) for _, _, r in p.list_boundary())]
+    listed = [
+        profile
+        for profile in found.profiles
+        if any(is_listed(result) for _, _, result in profile.list_boundary())
+    ]
     for profile in listed or found.profiles:
         name = name_property(profile.prop, found.system)
         for number, (word, point, result) in enumerate(profile.list_boundary()):
@@ -39,6 +44,7 @@ def build_document(found: Tolerance, *, traces: bool, pin: bool) -> Document:
             page_rows.append((f"{result.name} {budget}", verdict))
             if traces and result.trace and not is_witness(profile.prop):
                 shown += [click.style(f"{result.name} {budget}", bold=True), result.trace]
+
     varying = (profile for profile in found.profiles if len(profile.list_boundary()) > 1)
     return Document(
         title(found),
@@ -67,7 +73,8 @@ def describe_budget(profile: Profile, word: str, point: Point) -> str:
     """Return the budgets that a row of the boundary stands for."""
     if word == "up to" and point == profile.lattice.top:
         return "with every budget"
-    text, result = f"{word} {profile.lattice.describe(point)}", profile.evidence[point].result
+    text = f"{word} {profile.lattice.describe(point)}"
+    result = profile.evidence[point].result
     others = profile.count_unknown(result.note) - 1 if result.verdict is Verdict.UNKNOWN else 0
     return f"{text}, and {many(others, 'other budget')}" if others else text
 
@@ -135,12 +142,14 @@ def _render_profile(profile: Profile) -> dict[str, Any]:
 
 def render_dot(profile: Profile) -> str:
     """Return the Hasse diagram of the budgets, coloured by verdict, with the boundary in bold."""
-    lattice, caption = profile.lattice, profile.prop.name
+    lattice = profile.lattice
+    caption = profile.prop.name
     boundary = {point for _, point, _ in profile.list_boundary()}
     points = lattice.points
     if len(points) > _MAX_DRAWN:
         caption += f" (the boundary of {len(points):,} budgets)"
         points = tuple(p for p in points if p in boundary or p in (points[0], lattice.top))
+
     lines = [
         f"graph [label={escape_dot(caption)} labelloc=t rankdir=BT fontname=Helvetica]",
         'node [shape=box style="rounded,filled" fontname=Helvetica fontsize=11 color="#999999"]',
@@ -151,8 +160,12 @@ def render_dot(profile: Profile) -> str:
         label = escape_dot("\n".join([result.word.upper(), lattice.describe(point, "\n"), ""]))
         bold = " penwidth=2.5 color=black" if point in boundary else ""
         lines.append(f'{number} [label={label} fillcolor="{_COLOURS[result.verdict]}"{bold}]')
-        below = {n: p for n, p in enumerate(points[:number]) if is_within(p, point)}
-        for lower, one in below.items():
-            if not any(one != other and is_within(one, other) for other in below.values()):
-                lines.append(f"{lower} -> {number}")
+
+        below = {n: lower for n, lower in enumerate(points[:number]) if is_within(lower, point)}
+        for lower_number, lower in below.items():
+            is_indirect = any(
+                lower != other and is_within(lower, other) for other in below.values()
+            )
+            if not is_indirect:
+                lines.append(f"{lower_number} -> {number}")
     return "digraph lattice {\n" + "".join(f"  {line}\n" for line in lines) + "}\n"
