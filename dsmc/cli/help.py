@@ -18,12 +18,15 @@ _SECTIONS = {
     "Reductions": "--explain-reductions --explain-pruning"
     " --always-reduce --no-reductions --without --no-narrowing",
 }
+#: Context keys: whether `--help-all` was given, and the words of the command line.
+_SHOWS_ALL = "dsmc.help.shows_all"
+_TYPED = "dsmc.help.typed"
 
 Rows = list[tuple[str, str]]
 
 
 class SectionedCommand(click.Command):
-    """A command with many options. If it names `common` ones, only `--help-all` shows the others."""
+    """A command with many options. If it names `common` ones, only `--help-all` shows them all."""
 
     def __init__(self, *args: Any, common: str = "", **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -40,32 +43,47 @@ class SectionedCommand(click.Command):
                 )
             )
 
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Note which flags were typed, because `--help` acts before any other is processed."""
+        ctx.meta[_TYPED] = {argument.partition("=")[0] for argument in args}
+        return super().parse_args(ctx, args)
+
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write one list per section, or only the common options."""
+        """Write one list per section, or only the common options and those on the command line."""
         rows = list_options(ctx)
-        is_short = self._common and not ctx.meta.get(__name__)
-        common = [rows[flag] for flag in (*self._common, "--help-all")] if is_short else []
-        sections = {"Common options": common} if is_short else group_options(rows)
-        for heading, some in sections.items():
+        if self._common and not ctx.meta.get(_SHOWS_ALL):
+            sections = {"Common options": [rows[flag] for flag in (*self._common, "--help-all")]}
+            others = [flag for flag in self._list_typed(ctx) if flag not in self._common]
+            if typed := [rows[flag] for flag in others if flag in rows]:
+                sections["Other options in your command"] = typed
+        else:
+            sections = group_options(rows)
+
+        for heading, section in sections.items():
             with formatter.section(heading):
-                formatter.write_dl(some, col_max=24)
-        if is_short:
-            choices = (usage.replace(" ", "=") for usage, _ in rows.values() if "|" in usage)
-            with formatter.section("Among the others"):
-                formatter.write_text(" ".join(choices))
+                formatter.write_dl(section, col_max=24)
+
+    def _list_typed(self, context: click.Context) -> list[str]:
+        """Return the long flag of each option on the command line, however it was spelt."""
+        typed = context.meta.get(_TYPED, set())
+        return [_get_long_flag(param) for param in self.params if typed.intersection(param.opts)]
 
 
 def _show_all(context: click.Context, _: click.Parameter, is_wanted: bool) -> None:
     if is_wanted:
-        context.meta[__name__] = True
+        context.meta[_SHOWS_ALL] = True
         click.echo(context.get_help())
         context.exit()
+
+
+def _get_long_flag(param: click.Parameter) -> str:
+    return next((name for name in param.opts if name.startswith("--")), param.opts[0])
 
 
 def list_options(context: click.Context) -> dict[str, tuple[str, str]]:
     """Return the usage and description of each option of a command, by its long flag."""
     return {
-        next((name for name in param.opts if name.startswith("--")), param.opts[0]): row
+        _get_long_flag(param): row
         for param in context.command.get_params(context)
         if isinstance(param, click.Option) and (row := param.get_help_record(context))
     }
@@ -83,4 +101,4 @@ def group_options(rows: dict[str, tuple[str, str]]) -> dict[str, Rows]:
             (flag.removeprefix("--no-"), SWITCHES[switch].help) for flag, switch in FLAGS.items()
         ]
     sections = {"Options": list(rest.values()), **sections}
-    return {heading: some for heading, some in sections.items() if some}
+    return {heading: section for heading, section in sections.items() if section}

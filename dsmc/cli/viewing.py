@@ -41,14 +41,14 @@ _HTML = click.option(
     metavar="FILE",
     callback=_check_target,
     expose_value=False,
-    help="Write the verdicts and interactive counterexamples to one HTML page.",
+    help="Write the results to FILE, as an interactive page.",
 )
 _OPEN = click.option(
     "--open",
     is_flag=True,
     callback=_remember,
     expose_value=False,
-    help="Show the results in the browser, as an interactive page.",
+    help="Show the results as a page in the browser.",
 )
 SAVE_SCENARIOS = click.option(
     "--save-scenarios",

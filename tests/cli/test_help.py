@@ -20,9 +20,15 @@ def run(*args):
     return CliRunner().invoke(main, args, terminal_width=80)
 
 
-def test_the_short_help_of_check_fits_on_a_screen_and_the_long_one_has_sections():
-    assert len(run("check", "--help").output.splitlines()) <= 32
-    lines = run("check", "--help-all").output.splitlines()
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_the_short_help_fits_on_a_screen_and_the_long_one_has_sections(command):
+    short = run(command, "--help").output
+    assert len(short.splitlines()) <= 32
+    assert "--html" in short
+    assert "--detail" in short
+    assert "--engine" not in short
+
+    lines = run(command, "--help-all").output.splitlines()
     assert [line for line in lines if line.endswith(":") and line[0] != " "] == [
         "Options:",
         "Output:",
@@ -32,6 +38,13 @@ def test_the_short_help_of_check_fits_on_a_screen_and_the_long_one_has_sections(
         "Reductions:",
         "Names for --without:",
     ]
+
+
+@pytest.mark.parametrize("options", ["--engine c --help", "--help --engine=wrong --no-symmetry"])
+def test_the_short_help_also_describes_the_options_on_the_command_line(options):
+    output = run("check", "--quiet", *options.split()).output
+    assert "Other options in your command:\n  --engine [auto|" in output
+    assert output.count("--quiet") == 1
 
 
 def test_without_does_what_the_hidden_flags_do():

@@ -61,7 +61,9 @@ def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
 
 #: How many rounds are looked at with `--strategy lineage`.
 _ROUNDS = 10
-_COMMON = "--model --property -D --faults --watch --out --detail --quiet --open --json --max-time"
+_COMMON = (
+    "--model --property -D --faults --watch --detail --quiet --out --html --open --json --max-time"
+)
 _EXAMPLES = """\b
 Example:
   # Allow one crash, and write counterexample diagrams to traces/

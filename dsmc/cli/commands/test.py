@@ -32,6 +32,8 @@ from dsmc.cli.workers import parallel_options, stay_connected
 if TYPE_CHECKING:
     from dsmc.reduce.plan import Reductions
 
+_COMMON = "-k --model --update --jobs --detail --out --html --json --junit --github --max-time"
+
 
 def _refuse_spec(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
     if path is not None and path.suffix == ".dsm":
@@ -44,7 +46,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
     return click.option(flag, type=file, callback=_refuse_spec, help=f"Write {what} to FILE.")
 
 
-@click.command(cls=SectionedCommand)
+@click.command(cls=SectionedCommand, common=_COMMON)
 @click.argument("paths", nargs=-1, type=click.Path(path_type=Path))
 @click.option(
     "-k",
