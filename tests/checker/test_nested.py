@@ -21,8 +21,6 @@ from tests.support.common import ROOT
 #: The code that may make a runner, and why that is not a nested check.
 OUTERMOST = {
     "api.py": "begins a check",
-    "clauses/search.py": "makes the parent of the searches for clauses",
-    "excuses/review.py": "makes the parent of the searches for stricter readings",
     "kinds/collect.py": "makes the parent of the searches for further counterexamples",
     "earlier_counts.py": "makes the parent of a check of earlier counts, for any command",
     "nested/__init__.py": "is `run_nested`",
