@@ -311,8 +311,8 @@ def describe_clause(
         elif isinstance(part, ast.Word) and words and part.text in words:
             changes[part.span] = words[part.text]
     unchanged = [part for part in (*clause.parts, clause.when) if part and part.span not in changes]
-    for part in unchanged:
-        changes.update(_list_qualified(part))
+    for node in unchanged:
+        changes.update(_list_qualified(node))
     return quote(clause, changes)
 
 
