@@ -156,7 +156,7 @@ MISSING = {
     "sync": (EARLY_ACK, ["S crashes before `sync v` (line 10)"]),
     "send": (UNSENT, ["O crashes before it sends Paid to S"]),
     "crashed thread": (EARLY_OFFSET, ["W crashes before `handled += 1` (line 6)"]),
-    "untested thread": (SLOW_HANDOVER, []),
+    "slow thread": (SLOW_HANDOVER, ["Old has not reached `serving := false` (line 7)"]),
     "tie": (
         OVERTAKEN,
         [

@@ -66,6 +66,23 @@ invariant p {{ A.up or not A.told or A.n == 2 }}""")
     assert list_absences(trace) == []
 
 
+@pytest.mark.parametrize(
+    ("code", "expected"),
+    [
+        ("sleep 2; load := 0", ["missing: Old has not reached `load := 0` (line 2)"]),
+        ("sleep 3; load := 0", []),
+        ("sleep 2; load := 1", []),
+        ("load := 1; sleep 2; load := 0", []),
+    ],
+    ids=["due", "not due", "no help", "undoes the witness"],
+)
+def test_an_unreached_write_is_missing_only_if_its_thread_could_help(explain, code, expected):
+    _, trace = explain(f"""role Old {{ var load: 0..2 = 2; punctual process {{ {code} }} }}
+role New {{ var serving: bool = false; punctual process {{ sleep 2; serving := true }} }}
+invariant p {{ Old.load == 0 or not New.serving }}""")
+    assert list_absences(trace) == expected
+
+
 def test_an_unsent_message_that_would_not_help_is_only_a_fact(explain):
     job, trace = explain("""message Note
 role A { stable n: 0..2 = 0; var done: bool = false

@@ -20,6 +20,7 @@ from dsmc.traces.explanation.outdated import find_outdated
 from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.resends import add_skipped_resends
 from dsmc.traces.explanation.reversals import find_decisions
+from dsmc.traces.explanation.slow_threads import add_unreached_write
 from dsmc.traces.explanation.stalls import find_stall
 from dsmc.traces.explanation.turning_point import find_turning_point
 from dsmc.traces.minimal.budget import Spent
@@ -72,9 +73,10 @@ def add_causes(
         except Spent:
             is_out_of_budget = True
 
-    # An outdated message gives way to the findings above, so it comes last.
+    # Outdated messages and unreached writes give way to the findings above, so they come last.
     if can_test and not replays.is_livelock:
         trace = _add(trace, find_outdated(trace, replays))
+        add_unreached_write(trace, replays)
         is_out_of_budget |= replays.is_out_of_budget
         add_confirmed_losses(trace, replays)
 

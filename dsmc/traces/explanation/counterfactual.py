@@ -165,7 +165,7 @@ class _Tests:
 
     def _erases_evidence(self, message: Message, outcome: Outcome) -> bool:
         replays = self._replays
-        return not replays.is_about_end and replays.erases_witness(message, outcome.start)
+        return not replays.is_about_end and replays.erases_witness([message], outcome.start)
 
     def _measure(self, missed: Missed) -> float:
         """Add a missed message to the dependence graph, and return its distance."""

@@ -104,7 +104,7 @@ def _test_pending(trace: TraceData, replays: Replays, pending: TracedStep) -> Un
             continue
         if thread is None and outcome.skipped:
             continue  # a timeout must leave all other steps enabled
-        if replays.erases_witness(pending, number):
+        if replays.erases_witness([pending], number):
             return None
         alternative = replays.finish(outcome)
         return Unfinished(number, origin, lane, since, alternative) if alternative else None

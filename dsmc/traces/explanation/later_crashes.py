@@ -12,35 +12,26 @@ would give the credit to any statement that happens to follow.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator
 from contextlib import suppress
-from itertools import islice
 
 from dsmc.backends.python.events import Event, Received, Recorded, Sent
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
-from dsmc.frontend.syntax import ast
 from dsmc.ir.faults import BYZANTINE
-from dsmc.ir.stmt import Mark
-from dsmc.ir.system import Construct
-from dsmc.traces.explanation.continuation import has_failure, is_global_tick
+from dsmc.traces.explanation.continuation import has_failure
 from dsmc.traces.explanation.crashes import describe_pending, list_prevented_steps
 from dsmc.traces.explanation.replays import Replays, find_actor
+from dsmc.traces.explanation.slow_threads import find_executed, run_thread
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.accesses import Tracer
-from dsmc.traces.record.code import find_written, is_inside, is_written, list_enclosing
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.events import DOES, OPERATION_KINDS
 from dsmc.traces.record.findings import Absence, Obstacle
 from dsmc.traces.record.graph import UNRELATED, Dependence
 from dsmc.traces.record.threads import name_node
 
-#: A crash is delayed by at most this many steps of a thread and ticks.
-_LONGEST_DELAY = 8
 #: A step that a crash can interrupt in more ways than this is not tested.
 _MOST_INTERRUPTIONS = 64
-_LOOPS = (ast.WhileStatement, ast.Loop, ast.ForStatement)
 
 
 def add_confirmed_losses(trace: TraceData, replays: Replays) -> None:
@@ -68,7 +59,6 @@ class _Delays:
         self._replays = replays
         self._system = trace.execution.system
         self._crash = crash
-        self._earlier = trace.execution.steps[: crash.number - 1]
         self._original = trace.execution.steps[crash.number - 1]
         self._state = replays.states[crash.number - 1]
 
@@ -82,13 +72,7 @@ class _Delays:
 
     def _list_performed(self, state: State, step: TracedStep) -> tuple[Absence, ...]:
         """Return the suspects that a step from a state writes or sends."""
-        before = self._replays.decode(state)
-        after = self._replays.decode(step.target)
-        executed = set()
-        for access in Tracer(self._system).list_accesses(step, before, after):
-            executed.add(access.span)
-            if access.evaluation and isinstance(access.evaluation.statement, Mark):
-                executed.add(access.evaluation.statement.span)
+        executed = find_executed(self._system, self._replays, state, step)
 
         def is_performed(suspect: Absence) -> bool:
             return suspect.unsent in step.events if suspect.unsent else suspect.code in executed
@@ -112,7 +96,7 @@ class _Delays:
         number = self._crash.number
         state = self._state
         work = []
-        for step in islice(self._run_thread(pending), _LONGEST_DELAY):
+        for step in run_thread(self._trace, self._replays, pending, before=number):
             work.append(step)
             if confirmed := self._replays.replace_step(number, [*work, number]):
                 break
@@ -127,22 +111,6 @@ class _Delays:
             return None
         loss = Absence(Obstacle.CRASH, number, self._crash.crashed[0], step_title=title)
         return replace(loss, alternative=confirmed.alternative)
-
-    def _run_thread(self, first: TracedStep) -> Iterator[TracedStep]:
-        """Yield a step, and those that its thread takes next without failures. Time passes if it waits.
-
-        The next round of a loop is other work, such as a second transaction that hides the loss.
-        """
-        actor = find_actor(self._system, first)
-        taken = [step for step in self._earlier if find_actor(self._system, step) == actor]
-        candidates = [first]
-        while candidates and not _begins_next_round(candidates[0], taken):
-            taken.append(candidates[0])
-            yield taken[-1]
-            enabled = self._replays.continuation.list_work(taken[-1].target)
-            own = [step for step in enabled if find_actor(self._system, step) == actor]
-            candidates = [step for step in own if not has_failure(step)]
-            candidates += [step for step in enabled if is_global_tick(step.action)]
 
     # ------------------------------------------------------------ a crash inside a step
 
@@ -194,21 +162,6 @@ class _Delays:
         plain = [action for action in actions if not action.origin.is_interrupted]
         steps = self._replays.list_steps(state, plain)
         return next((step for step in steps if name_node(step) == name_node(self._original)), None)
-
-
-def _begins_next_round(step: TracedStep, taken: list[TracedStep]) -> bool:
-    """Does a thread go back in a `while` or `loop`, after the steps that it has taken?"""
-    origin = step.action.origin
-    if origin.construct is Construct.LOOP_END or not is_written(origin.span):
-        return False
-    around = [*list_enclosing(origin.span), find_written(origin.span)]
-    loops = [syntax for syntax in around if isinstance(syntax, _LOOPS)]
-    if not loops or isinstance(loops[-1], ast.ForStatement):
-        return False
-    for earlier in reversed(taken):
-        if is_inside(earlier.action.origin.span, loops[-1].span):
-            return origin.span.start < earlier.action.origin.span.start
-    return False
 
 
 def _is_own_event(event: Event) -> bool:

@@ -457,10 +457,10 @@ class Replays:
         own = (a for a in actions if a.origin.kind in kinds and not a.origin.receives)
         return (step for step in self.list_steps(self.states[number - 1], own) if step.key != taken)
 
-    def erases_witness(self, item: Item, before: int) -> bool:
-        """Would an enabled step overwrite a value that an earlier step of the run has given the witness?"""
+    def erases_witness(self, steps: Sequence[Item], before: int) -> bool:
+        """Would the last of some steps overwrite a value that an earlier step has given the witness?"""
         cited = {(c.owner, c.name) for step in self._trace.steps[1:before] for c in step.cited}
-        return any((c.owner, c.name) in cited for c in self.list_changes(before, [item]))
+        return any((c.owner, c.name) in cited for c in self.list_changes(before, steps))
 
     def decode(self, state: State) -> dict[str, Value]:
         """Return the values of the variables in a state of a replay."""

@@ -199,7 +199,7 @@ class Absence(Frozen):
     code: Span = NOWHERE
     message: int | None = None
     unsent: Sent | None = None
-    #: For a crash: a run in which the node crashes just after the write, and which avoids the violation.
+    #: A run that has the write and avoids the violation. A crash then comes just after the write.
     alternative: Alternative | None = None
     #: The title of the step that a crash prevents, if that step has no write to name.
     step_title: str = ""

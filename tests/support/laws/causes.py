@@ -150,6 +150,26 @@ class Claim:
             is_passed = first.ended in range(early, second.begun) and first.ended not in moved
             require(not (is_passed and second.begun in moved), "it only reorders two operations")
 
+    def delays_crash(self):
+        return isinstance(self.finding, f.Absence) and self.finding.obstacle is f.Obstacle.CRASH
+
+    def confirm_absence(self):
+        if self.delays_crash():
+            self.confirm_loss()
+        else:
+            self.confirm_unreached()
+
+    def confirm_unreached(self):
+        """The node alone runs on to the write, the rest of the run follows, and the violation is gone."""
+        write = self.finding
+        moves = self.replay(write.step)
+        for count, (_, step) in enumerate(moves, 1):
+            require(find_node(step) == self.trace.lanes[write.lane].name, "another node runs")
+            if any(statement.span == write.code for statement in s.walk(step.action.body)):
+                self.check_order(moves, count, range(write.step, self.trace.length + 1))
+                return
+        raise Refuted("the code does not run")
+
     def confirm_loss(self):
         """The node does what is missing, then crashes all the same, and the violation is gone."""
         loss = self.finding
@@ -350,7 +370,7 @@ class Claim:
         added = Counter(
             name_code(m.step) for m in moves if m.step.action.origin.kind is y.Kind.FAULT
         )
-        is_delayed = isinstance(self.finding, f.Absence)  # its crash may become a step of its own
+        is_delayed = self.delays_crash()  # that crash may become a step of its own
         added -= Counter(map(name_code, later[is_delayed:]))
         require(added.total() <= is_delayed, "a fault is added")
         if self.goal:
@@ -362,7 +382,8 @@ class Claim:
 
     def check_end(self, machine, end, moves, later):
         """The run is at rest or in a cycle that does all enabled work, and has not put off a fault."""
-        omitted = Counter(map(name_code, later[isinstance(self.finding, f.Failure | f.Absence) :]))
+        is_replaced = isinstance(self.finding, f.Failure) or self.delays_crash()
+        omitted = Counter(map(name_code, later[is_replaced:]))
         omitted -= Counter(name_code(move.step) for move in moves)
         wanted = {step.key for step in later if is_failing(step) and name_code(step) in omitted}
         enabled = {s.key for s in machine.steps_from(end) if is_failing(s) and s.target != end}
@@ -500,7 +521,7 @@ _TESTS = {
     f.Race: Claim.confirm_race,
     f.Unfinished: Claim.confirm_unfinished,
     f.Reversal: Claim.confirm_reversal,
-    f.Absence: Claim.confirm_loss,
+    f.Absence: Claim.confirm_absence,
     f.Outdated: Claim.confirm_outdated,
     f.Stall: Claim.confirm_stall,
     f.TurningPoint: Claim.confirm_turning_point,

@@ -36,7 +36,7 @@ def _goes_down(scene, node):
 
 
 def _is_tested(scene):
-    """Does the crash have an alternative run? `causes.Claim` confirms that run."""
+    """Does an absence at this step have an alternative run? `causes.Claim` confirms that run."""
     absences = select_absences(scene.run.trace)
     return any(absence.alternative and absence.step == scene.number for absence in absences)
 
@@ -120,7 +120,7 @@ def prevents_step(scene, node, title):
 @ABSENCE("missing: {node} has not reached {code} ({place})")
 def is_unreached(scene, node, code, place):
     tested = (work.alternative.steps[0].action for work in list_findings(scene, f.Unfinished))
-    is_tested = any(_list_statements(action, code, place) for action in tested)
+    is_tested = _is_tested(scene) or any(_list_statements(action, code, place) for action in tested)
     return is_tested and _is_ahead(scene.run, scene.number, node, code, place)
 
 
