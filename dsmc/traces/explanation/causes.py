@@ -78,7 +78,10 @@ def add_causes(
         trace = _add(trace, find_outdated(trace, replays))
         add_unreached_write(trace, replays)
         is_out_of_budget |= replays.is_out_of_budget
-        add_confirmed_losses(trace, replays)
+        try:
+            add_confirmed_losses(trace, replays)
+        except Spent:
+            is_out_of_budget = True
 
     trace = _rank(trace, ties)
     add_skipped_resends(trace)

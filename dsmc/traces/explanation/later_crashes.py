@@ -12,7 +12,6 @@ would give the credit to any statement that happens to follow.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from contextlib import suppress
 
 from dsmc.backends.python.events import Event, Received, Recorded, Sent
 from dsmc.backends.python.machine import TracedStep
@@ -23,7 +22,6 @@ from dsmc.traces.explanation.continuation import has_failure
 from dsmc.traces.explanation.crashes import describe_pending, list_prevented_steps
 from dsmc.traces.explanation.replays import Replays, find_actor
 from dsmc.traces.explanation.slow_threads import find_executed, run_thread
-from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.events import DOES, OPERATION_KINDS
 from dsmc.traces.record.findings import Absence, Obstacle
@@ -35,19 +33,18 @@ _MOST_INTERRUPTIONS = 64
 
 
 def add_confirmed_losses(trace: TraceData, replays: Replays) -> None:
-    """Add to the graph, for each crash, the prevented write that a replay confirms, if there is one."""
+    """Add to the graph, for each crash, the prevented write that a replay confirms. Raises `Spent`."""
     assert trace.execution is not None
     crashes = [step for step in trace.explained[1:] if step.crashed and step.fault != BYZANTINE]
     if not crashes:
         return
     replays = replays.renew()
     graph = trace.execution.get_graph()
-    with suppress(Spent):
-        for crash in crashes:
-            delays = _Delays(trace, replays, crash)
-            loss = delays.test_rest_of_step() if crash.is_interrupted else delays.test_threads()
-            if loss:
-                graph.add(crash.number, loss, [graph.root.link(Dependence.WOULD_REPLACE)])
+    for crash in crashes:
+        delays = _Delays(trace, replays, crash)
+        loss = delays.test_rest_of_step() if crash.is_interrupted else delays.test_threads()
+        if loss:
+            graph.add(crash.number, loss, [graph.root.link(Dependence.WOULD_REPLACE)])
 
 
 class _Delays:
