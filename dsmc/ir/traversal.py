@@ -53,6 +53,11 @@ def insert_after(
     return rewrite_block(block, extend)
 
 
+def list_assignments(block: s.Block) -> list[s.Assign]:
+    """Return the assignments to variables in a block, at any depth."""
+    return [statement for statement in s.walk(block) if isinstance(statement, s.Assign)]
+
+
 def walk_with_calls(block: s.Block, procs: Mapping[str, Proc]) -> Iterator[s.Statement]:
     """Yield every statement of a block, and of those `procs` that it calls, directly or not.
 

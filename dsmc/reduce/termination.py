@@ -36,12 +36,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import find_renumbered_channels
 from dsmc.ir.build import apply, assign, conj, exists, implies, internal, read
-from dsmc.ir.channels import (
-    Clear,
-    Sweep,
-    Take,
-    classify_write,
-)
+from dsmc.ir.channels import Clear, Sweep, Take, classify_write
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total

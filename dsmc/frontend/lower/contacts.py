@@ -18,13 +18,13 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.clients import is_completion, is_invocation
 from dsmc.frontend.lower.flow.merging import continues_step
-from dsmc.frontend.lower.inspection import list_assignments
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiver, is_wait
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.names import SELF
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import list_assignments
 
 
 class _Knowledge(Frozen):

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from dsmc.base.scc import find_components
 from dsmc.frontend.lower.deadlines import Urgent, build_enabling_condition, find_urgent
-from dsmc.frontend.lower.inspection import are_monotonic, list_assignments
+from dsmc.frontend.lower.inspection import are_monotonic
 from dsmc.frontend.lower.step_proofs import prove_keeps_false, prove_makes_false
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -27,6 +27,7 @@ from dsmc.ir.names import SELF
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action
 from dsmc.ir.total import total
+from dsmc.ir.traversal import list_assignments
 
 
 class DeadlineCycles(NamedTuple):

@@ -24,7 +24,6 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
-from dsmc.frontend.lower.inspection import list_assignments
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.stuttering import always_changes
@@ -37,7 +36,7 @@ from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Fairness, Purpose, Temporal, Variable, map_action
-from dsmc.ir.traversal import rewrite_block
+from dsmc.ir.traversal import list_assignments, rewrite_block
 
 #: Set within a step once a certain thread has received a message; false between steps.
 _RECEIVED = internal(own("received"), t.BOOL, x.FALSE)

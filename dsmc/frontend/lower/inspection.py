@@ -1,7 +1,7 @@
 """Questions about the text of some code that several passes ask.
 
-Example: `if ok { tries += 1 }` has one assignment, whose direction is `Op.ADD`. The answers say nothing
-about whether a statement runs.
+Example: the direction of `tries += 1` is `Op.ADD`. The answers say nothing about
+whether a statement runs.
 """
 
 from __future__ import annotations
@@ -13,11 +13,6 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
-
-
-def list_assignments(block: s.Block) -> list[s.Assign]:
-    """Return the assignments to variables at any depth of a block."""
-    return [statement for statement in s.walk(block) if isinstance(statement, s.Assign)]
 
 
 def find_direction(assignment: s.Assign) -> Op | None:

@@ -16,6 +16,7 @@ from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import RoleCode
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import list_assignments
 
 #: Whether an update such as `+=` makes its variable larger (1) or smaller (-1).
 _DIRECTIONS = {Op.ADD: 1, Op.UNION: 1, Op.CONCAT: 1, Op.SUB: -1, Op.MINUS: -1}
@@ -54,10 +55,10 @@ def estimate_runs(code: RoleCode, guard: x.Expr, body: s.Block) -> float:
     guard = simplify(guard)
     if not may_hold(guard):
         return 0
-    all_writes = [write for block in list_routine_bodies(code) for write in _list_writes(block)]
+    all_writes = [write for block in list_routine_bodies(code) for write in list_assignments(block)]
 
     runs = math.inf
-    for write in _list_writes(body):
+    for write in list_assignments(body):
         if write.place.base not in x.walk(guard):
             continue
         related = [other for other in all_writes if other.place.base == write.place.base]
@@ -72,7 +73,7 @@ def estimate_runs(code: RoleCode, guard: x.Expr, body: s.Block) -> float:
 
 def advances(block: s.Block, places: set[x.Expr]) -> bool:
     """Return whether a block computes a new value for one of the places, without wrapping or alternating."""
-    for write in _list_writes(block):
+    for write in list_assignments(block):
         if write.place.value not in places or isinstance(write.value, x.Lit):
             continue
         wraps = any(isinstance(part, x.Apply) and part.op is Op.MOD for part in x.walk(write.value))
@@ -80,10 +81,6 @@ def advances(block: s.Block, places: set[x.Expr]) -> bool:
         if not wraps and not alternates:
             return True
     return False
-
-
-def _list_writes(block: s.Block) -> list[s.Assign]:
-    return [statement for statement in s.walk(block) if isinstance(statement, s.Assign)]
 
 
 def _apply_write(expr: x.Expr, write: s.Assign) -> x.Expr:

@@ -27,23 +27,14 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import conj, fields_of, implies, narrowed, quantify, ranging
-from dsmc.ir.channels import (
-    Send,
-    build_sweep,
-    classify_write,
-)
+from dsmc.ir.channels import Send, build_sweep, classify_write
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify, simplify_block
+from dsmc.ir.traversal import list_assignments
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy
 from dsmc.reduce.protocol.echoes import Echo, ReplyField, Store
-from dsmc.reduce.protocol.formulas import (
-    SOME,
-    count_combinations,
-    list_assignments,
-    loop_over,
-    unbound,
-)
+from dsmc.reduce.protocol.formulas import SOME, count_combinations, loop_over, unbound
 from dsmc.reduce.protocol.network import Network, Route, Step
 from dsmc.reduce.protocol.step_proofs import is_stable
 from dsmc.smt.abstraction import Prover

@@ -31,9 +31,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import of_property
 from dsmc.ir.build import any_of, conj, fields_of, implies, narrowed, quantify
-from dsmc.ir.channels import (
-    build_sweep,
-)
+from dsmc.ir.channels import build_sweep
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by

@@ -41,11 +41,6 @@ def evaluated(block: s.Block) -> list[x.Expr]:
     return expressions
 
 
-def list_assignments(block: s.Block) -> list[s.Assign]:
-    """Return the assignments in a block, at any depth."""
-    return [statement for statement in s.walk(block) if isinstance(statement, s.Assign)]
-
-
 def has_mark(block: s.Block, *kinds: str) -> bool:
     """Return whether the block has a mark of one of these kinds, at any depth."""
     marks = (statement for statement in s.walk(block) if isinstance(statement, s.Mark))

@@ -33,10 +33,11 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import any_of, assign, conj, default, implies, picks, ranging, read
+from dsmc.ir.traversal import list_assignments
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Refusal, Remedy, decline
 from dsmc.reduce.protocol.dead import strengthen_until_stable
-from dsmc.reduce.protocol.formulas import NONE, evaluated, list_assignments, may_block
+from dsmc.reduce.protocol.formulas import NONE, evaluated, may_block
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Network, Route, Step, blocks
 from dsmc.reduce.protocol.quorums import Collector, Quorum, list_collections, locate_quorum

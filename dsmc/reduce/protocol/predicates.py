@@ -19,7 +19,8 @@ from dsmc.ir import types as t
 from dsmc.ir.build import apply, conj, fields_of
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
-from dsmc.reduce.protocol.formulas import NONE, list_assignments, rewrite, unbound
+from dsmc.ir.traversal import list_assignments
+from dsmc.reduce.protocol.formulas import NONE, rewrite, unbound
 from dsmc.reduce.protocol.network import Network, Route
 
 if TYPE_CHECKING:

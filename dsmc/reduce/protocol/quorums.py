@@ -56,18 +56,11 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import list_assignments
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.errors import RangeErrors
-from dsmc.reduce.protocol.formulas import (
-    NONE,
-    SOME,
-    evaluated,
-    list_assignments,
-    loop_over,
-    rewrite,
-    unbound,
-)
+from dsmc.reduce.protocol.formulas import NONE, SOME, evaluated, loop_over, rewrite, unbound
 from dsmc.reduce.protocol.network import Network, Step, blocks
 from dsmc.reduce.protocol.step_proofs import never_ends_in
 

@@ -40,27 +40,15 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import reads
 from dsmc.ir.build import any_of, assign, conj, default, internal, me, picks, read
-from dsmc.ir.channels import (
-    Take,
-    classify_write,
-    is_queued,
-)
+from dsmc.ir.channels import Take, classify_write, is_queued
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import list_assignments, map_blocks
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.errors import RangeErrors
-from dsmc.reduce.protocol.formulas import (
-    NONE,
-    SOME,
-    evaluated,
-    has_mark,
-    inline_aliases,
-    list_assignments,
-    unbound,
-)
+from dsmc.reduce.protocol.formulas import NONE, SOME, evaluated, has_mark, inline_aliases, unbound
 from dsmc.reduce.protocol.network import Network, Route, Step, without_drop
 from dsmc.reduce.protocol.step_proofs import never_ends_in
 

@@ -43,9 +43,7 @@ from dsmc.ir.build import (
     picks,
     ranging,
 )
-from dsmc.ir.channels import (
-    build_take,
-)
+from dsmc.ir.channels import build_take
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block

@@ -28,9 +28,7 @@ from dsmc.ir.build import (
     exists,
     implies,
 )
-from dsmc.ir.channels import (
-    build_sweep,
-)
+from dsmc.ir.channels import build_sweep
 from dsmc.ir.names import own
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.formulas import (

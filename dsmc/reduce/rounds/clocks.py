@@ -20,10 +20,8 @@ from dsmc.ir.build import (
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.reduce.protocol.formulas import (
-    evaluated,
-    list_assignments,
-)
+from dsmc.ir.traversal import list_assignments
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Route, Step
 from dsmc.reduce.rounds.sharing import Component
 

@@ -30,10 +30,7 @@ from dsmc.ir.build import (
     any_of,
     build_head,
 )
-from dsmc.ir.channels import (
-    Send,
-    Take,
-)
+from dsmc.ir.channels import Send, Take
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.reduce.postponed import always_completes

@@ -38,11 +38,11 @@ from dsmc.ir.fresh import rename_locals
 from dsmc.ir.labels import label_variable
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import list_assignments, map_blocks
 from dsmc.ir.width import is_wide_integer
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
-from dsmc.reduce.protocol.formulas import evaluated, list_assignments
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.saturation.channels import (
     flatten,
     get_inbox,

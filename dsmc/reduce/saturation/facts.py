@@ -35,11 +35,7 @@ from dsmc.ir.build import (
     quantify,
     replace_part,
 )
-from dsmc.ir.channels import (
-    Send,
-    Sweep,
-    Take,
-)
+from dsmc.ir.channels import Send, Sweep, Take
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total

@@ -42,19 +42,16 @@ from dsmc.ir.build import (
     internal,
     read,
 )
-from dsmc.ir.channels import (
-    Send,
-    Sweep,
-)
+from dsmc.ir.channels import Send, Sweep
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.labels import label_variable
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.total import can_head_fail
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import list_assignments, map_blocks
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
-from dsmc.reduce.protocol.formulas import evaluated, list_assignments
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.saturation.busy import express_busy
 from dsmc.reduce.saturation.channels import (
     Use,

@@ -30,19 +30,13 @@ from dsmc.ir.build import (
     conj,
     replace_part,
 )
-from dsmc.ir.channels import (
-    Send,
-    Sweep,
-    Take,
-)
+from dsmc.ir.channels import Send, Sweep, Take
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
-from dsmc.reduce.protocol.formulas import (
-    list_assignments,
-    rewrite,
-)
+from dsmc.ir.traversal import list_assignments
+from dsmc.reduce.protocol.formulas import rewrite
 from dsmc.reduce.saturation.channels import Use, build_set_send, classify, map_uses
 from dsmc.reduce.saturation.facts import (
     REACHED,

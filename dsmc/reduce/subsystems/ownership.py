@@ -23,13 +23,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import inline_names, looked_at, reads
 from dsmc.ir.build import fields_of
-from dsmc.ir.channels import (
-    Send,
-    Sweep,
-    Take,
-    classify_write,
-    is_queued,
-)
+from dsmc.ir.channels import Send, Sweep, Take, classify_write, is_queued
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 

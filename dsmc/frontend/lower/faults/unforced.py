@@ -22,7 +22,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.lower.build import make_unfair, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition, block_faults, is_fault
-from dsmc.frontend.lower.inspection import find_direction, list_assignments
+from dsmc.frontend.lower.inspection import find_direction
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.stuttering import always_changes
 from dsmc.frontend.lower.trial import PASSED, build_trial, declare_passed
@@ -46,7 +46,7 @@ from dsmc.ir.system import (
     System,
     Temporal,
 )
-from dsmc.ir.traversal import map_blocks, rewrite_block
+from dsmc.ir.traversal import list_assignments, map_blocks, rewrite_block
 
 
 def unforce_faults(program: Program) -> Program:

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.faults.copies import ends_with_copies, has_fewer_copies
-from dsmc.frontend.lower.inspection import find_received_kind, list_assignments
+from dsmc.frontend.lower.inspection import find_received_kind
 from dsmc.frontend.lower.stuttering import always_writes
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -40,7 +40,7 @@ from dsmc.ir.names import FROM, PLACE, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, NetworkKind, Program
 from dsmc.ir.system import Action, Construct, Fairness, Variable
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import list_assignments, map_blocks
 
 _POSITION = t.Int(-(1 << 20), (1 << 31) - 1)
 #: Flips in a step that merges a message, so that the step changes the state as it does without a cap.

@@ -14,7 +14,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.lower.enabled import Precondition
 from dsmc.frontend.lower.flow import mutexes
-from dsmc.frontend.lower.inspection import find_synchronous_kinds, list_assignments
+from dsmc.frontend.lower.inspection import find_synchronous_kinds
 from dsmc.frontend.lower.procs import atomic, redirect_exits
 from dsmc.frontend.lower.requests.context import Context, is_step, list_certain
 from dsmc.frontend.lower.requests.paths import is_injected
@@ -27,7 +27,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
-from dsmc.ir.traversal import map_blocks, rewrite_block
+from dsmc.ir.traversal import list_assignments, map_blocks, rewrite_block
 
 #: Ends the code at a point where the branch has got under way.
 _PROCEEDS = s.Leave()
