@@ -59,9 +59,10 @@ def narrow_chain(trace: TraceData, replays: Replays) -> tuple[int, ...]:
     with suppress(Spent):
         for message in map(trace.message, trace.chain):
             receipt = message.ended
-            if receipt and replays.run(
-                receipt, change=(), rest=range(receipt + 1, trace.length + 1)
-            ):
+            if not receipt:
+                continue
+            later_steps = range(receipt + 1, trace.length + 1)
+            if replays.run(receipt, change=(), rest=later_steps):
                 needed.append(message.number)
     return tuple(needed)
 
@@ -216,9 +217,8 @@ def _list_deliveries(trace: TraceData, replays: Replays, message: Message) -> It
     Only the order among the receiver's own steps and the end of the message or run can matter.
     """
     last = trace.length if message.ended is None else message.ended
-    for number in (
-        step.number for step in reversed(trace.explained) if message.sent < step.number <= last
-    ):
+    in_flight = [step.number for step in trace.explained if message.sent < step.number <= last]
+    for number in reversed(in_flight):
         matters = number == last or trace.steps[number].lane == message.receiver
         if matters and (outcome := replays.run(number, [message], range(number, trace.length + 1))):
             yield outcome

@@ -125,9 +125,8 @@ class Decisions:
 
         if part.op is Op.NOT:
             context = context._replace(is_positive=not context.is_positive)
-        neutral = (
-            part.op is Op.AND
-        )  # the value with which an operand leaves the decision to the other
+        # With this value, an operand leaves the decision to the other.
+        neutral = part.op is Op.AND
         result = neutral == context.is_positive
         operands = []
         for operand in part.args:

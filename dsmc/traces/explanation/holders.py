@@ -35,9 +35,10 @@ def list_holders(world: World, block: s.Block, names: dict[str, Value]) -> list[
 
 def _flatten_scopes(block: s.Block) -> Iterator[s.Statement]:
     for statement in block:
-        yield from (
-            _flatten_scopes(statement.body) if isinstance(statement, s.Scoped) else (statement,)
-        )
+        if isinstance(statement, s.Scoped):
+            yield from _flatten_scopes(statement.body)
+        else:
+            yield statement
 
 
 def list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> Iterator[str]:
@@ -50,9 +51,8 @@ def list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> It
             for value in sorted(evaluate(held, world, names) - allowed):
                 node_type = held.type.of
                 node = value
-                while isinstance(
-                    node_type, t.Tuple
-                ):  # a thread is a tuple that begins with its node
+                # A thread is a tuple that begins with its node.
+                while isinstance(node_type, t.Tuple):
                     node_type = node_type.items[0]
                     node = field(node, 0, 0)
                 if isinstance(node_type, t.Role | t.NodeId):

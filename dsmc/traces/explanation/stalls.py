@@ -114,9 +114,8 @@ class _Run:
                 if is_global_tick(original.action):
                     return None
                 number += 1  # it has been taken early, or is disabled
-            elif leap := count_leaped(
-                original
-            ):  # a timer that the other steps have set may divide it
+            elif leap := count_leaped(original):
+                # A timer that the other steps have set may divide the leap.
                 waited = (waited + count_ticks(step)) % leap
                 if waited == 0:
                     number += 1

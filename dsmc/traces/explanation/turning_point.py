@@ -134,13 +134,10 @@ class _Search:
         """Return the successors of a state, and charge them to the budget. Raises `_UndecidedError`."""
         poll()
         self._seen.add(state)
-        expansion = expand(self._machine, state)
-        self._transitions_left -= (len(expansion.successors) + 1) * weigh_state(
-            self._machine, state
-        )
-        is_cut_off = self._machine.error in expansion.violated or not is_within(
-            self._machine, state
-        )
+        machine = self._machine
+        expansion = expand(machine, state)
+        self._transitions_left -= (len(expansion.successors) + 1) * weigh_state(machine, state)
+        is_cut_off = machine.error in expansion.violated or not is_within(machine, state)
         if is_cut_off or self._transitions_left < 0 or measure_work() > self._work_limit:
             raise _UndecidedError
         return expansion

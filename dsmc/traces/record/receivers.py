@@ -43,9 +43,8 @@ def name_receivers(system: System, origin: Origin, accesses: Iterable[Access]) -
         if isinstance(mark, s.Mark) and mark.kind in ("send", "receive"):
             _follow_message(stack, origin, mark, evaluation, world)
         elif len(stack) > 1:
-            lanes = _find_owners(system, evaluation, world) or _find_runners(
-                origin, evaluation, stack
-            )
+            owners = _find_owners(system, evaluation, world)
+            lanes = owners or _find_runners(origin, evaluation, stack)
             if lanes != {stack[0].lane}:
                 names = (Shown(NodeId(system.roles), lane) for lane in sorted(lanes))
                 evaluation = evaluation._replace(receiver=join(" or ", names))
