@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from functools import partial
 
 from dsmc.base.frozen import replace
 from dsmc.ir.descriptions import Sense
@@ -154,13 +155,16 @@ def describe_folded_rounds(trace: TraceData, fold: Repetition) -> tuple[Caption,
 
 
 def _join_titles(trace: TraceData, line: Caption, title: Caption) -> str:
-    """Return one line for both, or nothing if an arrow, a mark or a second value of a variable needs
-    the second to stand alone.
+    """Return one line for both, or nothing if an arrow, a mark, a label or a second value of a variable
+    needs the second to stand alone.
     """
     last, step = trace.steps[line.steps[-1]], trace.steps[title.steps[0]]
     if find_marked(trace) & {last.number, step.number} or line.style != title.style:
         return ""
     earlier_steps = trace.steps[line.steps[0] : step.number]
+    has_label = partial(captions.has_event_label, trace)
+    if has_label(step) and any(map(has_label, earlier_steps)):
+        return ""
     changed = {change.place for earlier in earlier_steps for change in earlier.changes}
     for change in step.changes:
         is_shown = step.is_summary or change not in step.incidental

@@ -7,8 +7,8 @@ import textwrap
 
 COLUMNS = 80
 _INDENT = "    "
-#: Quoted code, a vector of numbers, or the sign between a name and its value.
-_UNBROKEN = re.compile(r"`[^`]*`|\[[\d, ]+\]|(?<=\w): | = ")
+#: Quoted code, an equation, a vector of numbers, or the sign between a name and its value.
+_UNBROKEN = re.compile(r"`[^`]*`|(?<=`: )[-+*<>(),\w ]+ = -?\d+|\[[\d, ]+\]|(?<=\w): | = ")
 
 
 def wrap_caption(text: str, most_lines: int | None = None) -> list[str]:
@@ -26,5 +26,6 @@ def wrap_caption(text: str, most_lines: int | None = None) -> list[str]:
 
 def _glue(piece: re.Match[str]) -> str:
     """Hide the spaces of a short piece of text, so that it stays on one line."""
-    is_short = len(piece[0]) <= COLUMNS // 2
+    is_code = piece[0].startswith("`")
+    is_short = len(piece[0]) <= (COLUMNS // 2 if is_code else COLUMNS - len(_INDENT))
     return piece[0].replace(" ", "\0") if is_short else piece[0]
