@@ -196,6 +196,8 @@ class Growth(Frozen):
     factor: float
     is_exact: bool
     fault: str
+    #: The states with the `low` value, in the two searches that were compared.
+    low_states: int = 0
 
     @property
     def label(self) -> str:

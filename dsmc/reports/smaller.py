@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import textwrap
 from collections.abc import Container, Sequence
 from pathlib import PurePath
 
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
-from dsmc.checker.options import Report, SmallerInstance
+from dsmc.checker.options import Growth, Report, SmallerInstance
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.document import Cell, Document, Table, build_cell, outcome
@@ -16,7 +15,6 @@ from dsmc.traces.model import Trace
 
 _HEAD = "unknown for this instance; smaller instances, which prove nothing about it:"
 _UNFINISHED = "the requested instance is still being checked; a smaller one proves nothing about it"
-_WIDTH = 110
 
 
 def describe_instance(instance: SmallerInstance) -> list[str]:
@@ -63,14 +61,19 @@ def _list_rows(violations: Sequence[tuple[Result, SmallerInstance]]) -> list[tup
 def describe_instances(report: Report) -> list[str]:
     """Return the section with the verdicts of the smaller instances and the growth factors."""
     lines = [line for instance in report.smaller for line in describe_instance(instance)]
-    factors: list[str] = []
-    for growth in report.growth:
-        verb = "" if factors else " multiplies the states"
-        factors.append(f"{growth.label} {growth.step}{verb} by {growth.text}")
-    lines += textwrap.wrap(", ".join(factors), _WIDTH, subsequent_indent="  ")
+    lines += map(_describe_growth, report.growth)
     if report.unmeasured:
         lines.append(f"not measured: {', '.join(report.unmeasured)}")
     return [_HEAD, *(f"  {line}" for line in lines)]
+
+
+def _describe_growth(growth: Growth) -> str:
+    """Return a factor with its own counts, since the listed instances may differ in other values too."""
+    text = f"{growth.label} {growth.step} multiplies the states by {growth.text}"
+    if not growth.low_states:
+        return text
+    high_states = round(growth.low_states * growth.factor)
+    return f"{text}  ({growth.low_states:,} to {high_states:,}, all else being equal)"
 
 
 def add_smaller_violations(

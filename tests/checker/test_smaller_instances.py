@@ -1,6 +1,7 @@
 """An unknown result names smaller instances that were decided, and they prove nothing about it."""
 
 import json
+import re
 import shlex
 
 import pytest
@@ -85,6 +86,14 @@ def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(spec):
     assert factors == [("DIGITS", 5, True), ("SIDE", 1.5, True)]
     advice = report["explosion"]["advice"][0]
     assert advice == "lower DIGITS: from 1 to 2 it multiplies the states by 5"
+
+
+@pytest.mark.slow
+def test_a_factor_has_its_own_counts_and_no_advice_is_given_twice(spec):
+    output = run(spec(DIGITS + DEEP), *FLAGS).output
+    counts = re.search(r"DIGITS from 1 to 2 multiplies the states by 5  \((\d+) to (\d+),", output)
+    assert int(counts[2]) == 5 * int(counts[1])
+    assert "start from a decided instance" not in output
 
 
 def test_a_search_goes_on_after_a_proof_in_a_smaller_instance(spec, eager):
@@ -479,7 +488,7 @@ def test_the_list_of_attempts_is_not_advised_where_it_is_shown(spec, monkeypatch
     path = spec(DIGITS + DEEP)
     assert "--explain-reductions lists them" in run(path, *FLAGS).output
     explained = run(path, *FLAGS, "--explain-reductions").output
-    assert "attempts took" in explained
+    assert " attempts\n" in explained
     assert "lists them" not in explained
 
 

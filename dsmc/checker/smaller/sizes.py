@@ -27,6 +27,7 @@ class Factor(NamedTuple):
 
     is_exact: bool
     value: float
+    low_states: int = 0
 
 
 def compare_sizes(small: Size, large: Size) -> Factor | None:
@@ -39,7 +40,7 @@ def compare_sizes(small: Size, large: Size) -> Factor | None:
         larger = large_searches.get(method)
         if larger and smaller.complete and smaller.states:
             is_exact = large.is_finished and larger.complete
-            factors.append(Factor(is_exact, larger.states / smaller.states))
+            factors.append(Factor(is_exact, larger.states / smaller.states, smaller.states))
     return max(factors, default=None)
 
 

@@ -313,5 +313,11 @@ class Trials:
                 if factor and (factor.is_exact or factor.value >= _LEAST_BOUND):
                     low, high = dimension.values[point[n] : point[n] + 2]
                     yield Growth(
-                        dimension.name, low, high, factor.value, factor.is_exact, dimension.fault
+                        dimension.name,
+                        low,
+                        high,
+                        factor.value,
+                        factor.is_exact,
+                        dimension.fault,
+                        factor.low_states,
                     )

@@ -367,6 +367,8 @@ def _other_searches(report: Report, *, are_listed: bool) -> list[str]:
     ):
         return []
     hint = "" if are_listed else "; --explain-reductions lists them"
+    if report.time_spent:  # its line has the total already
+        return [f"{len(report.attempts)} attempts{hint}"]
     return [f"{len(report.attempts)} attempts took {total:.1f} s{hint}"]
 
 

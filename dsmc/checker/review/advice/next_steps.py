@@ -57,14 +57,17 @@ def list_next_steps(report: Report, options: Options) -> tuple[str, ...]:
     lowering = _advise_lowering(report, constants)
     # Only an explicit search takes a step for each tick.
     smaller = [*lowering, *durations] if is_symbolic(report) else [*durations, *lowering]
-    if decided := next((instance for instance in report.smaller if instance.is_decided), None):
-        smaller.append(
-            f"start from a decided instance, and raise one value at a time: {decided.flags}"
-        )
-    elif not lowering:
-        remedy = "fewer operations" if is_symbolic(report) else "smaller ranges"
-        smaller.append(f"use fewer nodes or faults, or {remedy} (-D sets a constant)")
+    if not lowering:
+        smaller.append(_advise_starting_small(report))
     return _choose_hints([same_instance, smaller, list(_advise_on_commands(report))])
+
+
+def _advise_starting_small(report: Report) -> str:
+    """Return how to get a smaller instance if no single value is known to help."""
+    if decided := next((instance for instance in report.smaller if instance.is_decided), None):
+        return f"start from a decided instance, and raise one value at a time: {decided.flags}"
+    remedy = "fewer operations" if is_symbolic(report) else "smaller ranges"
+    return f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
 
 
 def _choose_hints(kinds: list[list[str]]) -> tuple[str, ...]:
