@@ -17,6 +17,7 @@ from dsmc.traces.explanation.crashes import mark_interrupted
 from dsmc.traces.explanation.culprits import find_culprits
 from dsmc.traces.explanation.later_crashes import add_confirmed_losses
 from dsmc.traces.explanation.outdated import find_outdated
+from dsmc.traces.explanation.races import overtakes
 from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.resends import add_skipped_resends
 from dsmc.traces.explanation.reversals import find_decisions
@@ -24,7 +25,7 @@ from dsmc.traces.explanation.slow_threads import add_unreached_write
 from dsmc.traces.explanation.stalls import find_stall
 from dsmc.traces.explanation.turning_point import find_turning_point
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.data import AnyTrace
+from dsmc.traces.record.data import AnyTrace, TraceData
 from dsmc.traces.record.findings import Finding, Missed, Race, Reversal, TurningPoint, Unfinished
 
 
@@ -93,11 +94,13 @@ def _add_messages_and_races(
 ) -> AnyTrace:
     """Return the trace with its missed messages, failures and race.
 
-    A race takes the place of the missed messages, unless an anomaly `is_named` after them.
+    A race takes the place of the missed messages. If an anomaly `is_named` after them, only a race
+    that loses an update does: they would merely have made up for the loss.
     """
     singled_out = [finding.message for finding in deliveries.singled_out]
     culprits = find_culprits(replace(trace, missed=(*singled_out, *deliveries.blocked)), replays)
-    if is_named or not any(isinstance(culprit, Race) for culprit in culprits):
+    race = next((culprit for culprit in culprits if isinstance(culprit, Race)), None)
+    if race is None or (is_named and not _loses_update(trace, race)):
         findings = deliveries.singled_out or deliveries.ties
         missed = (*(finding.message for finding in findings), *deliveries.blocked)
         trace = _add(replace(trace, missed=missed), *findings)
@@ -105,6 +108,11 @@ def _add_messages_and_races(
     unrelated = tuple(n for n in trace.unrelated if n not in deliveries.helpful)
     in_flight = tuple(n for n in sorted(deliveries.helpful) if trace.message(n).ended is None)
     return _add(replace(trace, awaited=in_flight, unrelated=unrelated), *culprits)
+
+
+def _loses_update(trace: TraceData, race: Race) -> bool:
+    """Does an old message overwrite what a newer one has written?"""
+    return not race.late_reads and overtakes(trace, trace.steps[race.step], trace.steps[race.late])
 
 
 def _rank(trace: AnyTrace, ties: list[Missed]) -> AnyTrace:

@@ -19,10 +19,11 @@ from dsmc.traces.explanation.conflicts import Conflict, Footprints
 from dsmc.traces.explanation.moves import follow_moved_step
 from dsmc.traces.explanation.replays import Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.record.changes import Values
 from dsmc.traces.record.components import list_failures
 from dsmc.traces.record.data import Step, Thread, TraceData
 from dsmc.traces.record.findings import Absence, Failure, Obstacle, Race, TurningPoint
-from dsmc.traces.record.locations import describe_value, locate
+from dsmc.traces.record.locations import describe_value, locate, read_entry
 from dsmc.traces.record.phrases import list_terms
 
 #: The steps of a race are at most so far apart.
@@ -81,6 +82,15 @@ def has_faults(trace: TraceData) -> bool:
 def is_same_thread(one: Step, other: Step) -> bool:
     """Do both steps belong to one thread of one node?"""
     return one.thread is not None and (one.lane, one.thread) == (other.lane, other.thread)
+
+
+def overtakes(trace: TraceData, early: Step, late: Step) -> bool:
+    """Does the early step receive a newer message than the late one, of the same kind and sender?"""
+    if not (early.received and late.received):
+        return False
+    new = trace.message(early.received[0])
+    old = trace.message(late.received[0])
+    return old.sent < new.sent and old.kind == new.kind and old.sender == new.sender
 
 
 def list_leading(trace: TraceData, replays: Replays, number: int, start: int) -> list[int]:
@@ -157,11 +167,7 @@ class _Search:
 
     def _is_late_overwrite(self, pair: _Pair) -> bool:
         """Does a message overwrite what a newer one of its kind and sender has written?"""
-        if not (pair.early.received and pair.late.received):
-            return False
-        new = self._trace.message(pair.early.received[0])
-        old = self._trace.message(pair.late.received[0])
-        if old.sent >= new.sent or old.kind != new.kind or old.sender != new.sender:
+        if not overtakes(self._trace, pair.early, pair.late):
             return False
         return any(conflict.is_overwrite for conflict in self._list_conflicts(pair))
 
@@ -346,7 +352,15 @@ class _Search:
         ]
         if not remaining:
             return None
-        return _Swap(pair, moved, self._choose_conflict(pair, remaining), outcome)
+
+        chosen = self._choose_conflict(pair, remaining)
+        if self._writes_commute(pair, chosen, outcome):
+            # Prefer a variable in which the last writer wins, if there is one.
+            for conflict in self._list_conflicts(pair):
+                is_overwrite = conflict.is_overwrite and moved_step.has_conflict(conflict, written)
+                if is_overwrite and not self._writes_commute(pair, conflict, outcome):
+                    return _Swap(pair, moved, conflict, outcome)
+        return _Swap(pair, moved, chosen, outcome)
 
     def _is_worth_swapping(self, pair: _Pair, moved: list[int]) -> bool:
         """Can the `moved` steps come before the early one, and would that explain anything?"""
@@ -367,16 +381,33 @@ class _Search:
         acts_at_once = not (pair.early.thread or pair.early.sent)
         return not (only_reads and acts_at_once and len(moved) > 1)
 
+    def _find_state_after(self, pair: _Pair, outcome: Outcome) -> Values | None:
+        """Return the state of a swapped run after as many steps as lead to the end of the pair."""
+        states = outcome.paths[0].list_states()
+        length = pair.late.number - pair.early.number + 1
+        return self._replays.decode(states[length]) if length < len(states) else None
+
     def _only_mirrors(self, pair: _Pair, outcome: Outcome) -> bool:
         """Does the other order lead to the same state, but for the names of interchangeable nodes?"""
         assert self._trace.execution is not None
-        states = outcome.paths[0].list_states()
-        length = pair.late.number - pair.early.number + 1
-        if length >= len(states):
+        swapped = self._find_state_after(pair, outcome)
+        if swapped is None:
             return False
-        swapped = self._replays.decode(states[length])
         original = self._trace.states[pair.late.number]
         return are_mirror_images(self._trace.execution.system, swapped, original)
+
+    def _writes_commute(self, pair: _Pair, conflict: Conflict, outcome: Outcome) -> bool:
+        """Do two writes leave the same value in either order, as two increments do?"""
+        assert self._trace.execution is not None
+        if not conflict.is_overwrite or pair.early.number in outcome.skipped:
+            return False
+        swapped = self._find_state_after(pair, outcome)
+        if swapped is None:
+            return False
+        original = self._trace.states[pair.late.number]
+        variable = self._trace.execution.system.variable(conflict.location.variable)
+        keys = conflict.location.keys
+        return read_entry(variable, keys, swapped) == read_entry(variable, keys, original)
 
     def _confirm(self, swap: _Swap) -> Race | None:
         """Return the race if the swapped run goes on without the violation."""
