@@ -165,6 +165,8 @@ def _list_sources(
             if access.distance > 0 and is_copy:
                 if access.distance <= NEAR and _writes_state(system, access):
                     yield SourceValue(find_enclosing(part.span), part, _SPARE_ROOM)
+                elif access.distance <= NEAR and _sends_state(system, access):
+                    yield SourceValue(find_enclosing(part.span), part, NEAR)
                 continue
             has_arithmetic = part.strip_conversion().operation is not None
             distance = access.distance if has_arithmetic else access.distance + NEAR
@@ -208,6 +210,12 @@ def _writes_state(system: System, access: Access) -> bool:
     if access.target is None or not access.target.variable:
         return False
     return system.variable(access.target.variable).storage not in HIDDEN
+
+
+def _sends_state(system: System, access: Access) -> bool:
+    """Does an access fill a field of a message from a variable, rather than from a local name?"""
+    read = (system.variable(source.variable) for source in access.sources if source.variable)
+    return access.target is None and any(variable.storage not in HIDDEN for variable in read)
 
 
 def _reassigns_local(system: System, access: Access) -> bool:

@@ -11,7 +11,7 @@ from dsmc.ir import system as y
 from dsmc.ir.names import split_qualified
 from dsmc.traces.explanation.origins import Cause, Origin, list_origins
 from dsmc.traces.explanation.relevance import Criterion
-from dsmc.traces.explanation.steps import has_effects
+from dsmc.traces.explanation.steps import has_effects, is_sync
 from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.data import Change, Step, Thread, TraceData
@@ -72,7 +72,7 @@ class Reads:
         read: set[Location] = set()
         replaced: list[Location] = []
         for access in self._accesses[step.number]:
-            if access.distance == inf:
+            if access.distance == inf or is_sync(access):
                 continue
             for source in access.sources:
                 if source.variable and not any(target.contains(source) for target in replaced):

@@ -21,6 +21,8 @@ from dsmc.traces.record.timers import counts_down, is_tick
 from dsmc.traces.selection.labels import list_arrivals
 from dsmc.traces.selection.reads import Reads, locate_change
 
+_DURABLE = (y.Storage.STABLE, y.Storage.BUFFERED)
+
 
 def select_state(trace: AnyTrace, criterion: Criterion) -> AnyTrace:
     """Return the trace with the fields of each step that say how it bears on the property.
@@ -165,8 +167,10 @@ class _Changes:
         criterion = self._criterion
         if location.variable in criterion.value_sources:
             return True
-        if criterion.has_transactions:
-            # The bars explain the clients. The locks of a server may be what a transaction ignored.
+        is_durable = self._system.variable(location.variable).storage in _DURABLE
+        if criterion.has_transactions and not is_durable:
+            # The bars explain the clients, apart from their disks.
+            # The locks of a server may be what a transaction ignored.
             clients = {bar.lane for bar in self._trace.operations}
             if change.owner is None or change.owner in clients:
                 return False
@@ -190,7 +194,7 @@ class _Changes:
             states = self._trace.states[step.number - 1 : step.number + 1]
             for variable in self._system.variables:
                 owner = variable.owner
-                is_durable = variable.storage in (y.Storage.STABLE, y.Storage.BUFFERED)
+                is_durable = variable.storage in _DURABLE
                 if not (is_durable and owner and owner.name == self._trace.lanes[lane].role):
                     continue
                 location = Location(variable.name, (lane - owner.first,))

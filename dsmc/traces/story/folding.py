@@ -161,6 +161,10 @@ def _join_titles(trace: TraceData, line: Caption, title: Caption) -> str:
     last, step = trace.steps[line.steps[-1]], trace.steps[title.steps[0]]
     if find_marked(trace) & {last.number, step.number} or line.style != title.style:
         return ""
+    for omitted in trace.steps[last.number + 1 : step.number]:
+        if any(change.place and change.was for change in omitted.changes):
+            return ""  # the line would seem to list every write in its range of steps
+
     earlier_steps = trace.steps[line.steps[0] : step.number]
     has_label = partial(captions.has_event_label, trace)
     if has_label(step) and any(map(has_label, earlier_steps)):
