@@ -91,6 +91,8 @@ def _read_description(written: ast.Describe) -> Description:
     if _RESULT in words[3:] and _BECOMES not in words:
         without_middle = words[:2] + words[words.index(_RESULT) :]
         forms.append(without_middle)
+    elif _RESULT in words and _BECOMES in words:
+        forms += _shorten_conditional_write(words)
     without_outcome = list(takewhile(lambda word: word not in (_RESULT, _BECOMES), words))
     forms.append(without_outcome)
 
@@ -102,6 +104,14 @@ def _read_description(written: ast.Describe) -> Description:
         has_result=_RESULT in words,
         sense=_find_sense(written, verb),
     )
+
+
+def _shorten_conditional_write(words: list[Template]) -> list[list[Template]]:
+    """Return forms that keep the result: `put {} := {} if absent → {}` gives `put {} if … → {}`."""
+    becomes, result = words.index(_BECOMES), words.index(_RESULT)
+    condition = words[becomes + 2 : result]
+    ending = [*condition[:1], ("…",), *words[result:]]
+    return [words[:becomes] + ending, words[:1] + ending]
 
 
 def _find_sense(written: ast.Describe, verb: str) -> Sense:

@@ -90,7 +90,7 @@ def _view_header(trace: TraceData, story: Story) -> Data:
     reasons = [reason for reason in reasons if reason and reason not in details]
     return {
         "headline": trace.headline,
-        "anomaly": title if trace.diagnosis or trace.witness else "",
+        "anomaly": title if words.has_own_title(trace) else "",
         "doc": " ".join(trace.doc.split())[quoted:],
         "reasons": reasons,
         "details": [detail for detail in details if detail not in title],

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.traces.formats import Detail
-from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.phrases import equate
 from dsmc.traces.story.build import build_story
-from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, Marker, Story
+from dsmc.traces.story.captions import describe_crash
+from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, Marker, Story
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate, spell
 
@@ -15,7 +17,9 @@ from dsmc.traces.wording.values import abbreviate, spell
 def render_brief(trace: TraceData) -> str:
     """Return the text, ended by a newline."""
     story = build_story(trace, Detail.BRIEF)
-    heading = dict.fromkeys([story.title, story.context, trace.headline])
+    heading = [story.title, story.context]
+    if trace.diagnosis:  # the name of an anomaly does not say which property is violated
+        heading.append(trace.headline)
     lines = [*filter(None, heading), ""]
 
     steps = [step for row in story.rows for step in row.steps if step.number]
@@ -30,6 +34,7 @@ def render_brief(trace: TraceData) -> str:
     routes = [abbreviate(words.describe_route(trace.lanes, message)) for message in late]
     ending = [f"still in flight: {route}" for route in routes]
     ending += [caption.text for caption in story.end]
+    ending += [edge.because for edge in story.edges if edge.kind == RACE]
     ending += story.reasons
     if ending:
         lines += ["", *(f"  {line}" for line in ending)]
@@ -44,12 +49,31 @@ def _list_facts(trace: TraceData, story: Story, marker: Marker) -> Iterator[str]
         yield from summaries
         return
 
-    yield abbreviate(step.title)
+    crash = describe_crash(step)
+    yield abbreviate(_write_title(step, crash))
     yield from (abbreviate(event) for event in step.said if event not in step.stated)
     for tag in tags:
         is_event = any(tag.text == spell(event.text) for event in trace.tags) and step.said
-        if tag.emphasis in (ACTION, FAULT) or is_event:
+        if tag.emphasis in (ACTION, FAULT) or is_event or tag.text in _list_assigned(step):
             continue
         is_own = tag.lane in (None, marker.lane)
         yield tag.text if is_own else f"{story.name_lane(tag.lane)}: {tag.text}"
     yield from (abbreviate(sent) for sent in words.sends(trace, step) if sent not in step.stated)
+    if crash and step.is_interrupted:
+        yield crash
+
+
+def _write_title(step: Step, crash: str) -> str:
+    """Return the title of a step, given the words that say what its `crash` prevents, if any."""
+    if crash and not step.is_interrupted:
+        return crash
+    if crash and step.interrupted_in and not step.operations:
+        return step.interrupted_in  # the crash follows at the end of the line
+    return step.title
+
+
+def _list_assigned(step: Step) -> Iterator[str]:
+    """Yield the label `x = 1` if the title of a step is `x := 1`."""
+    for change in step.changes:
+        if step.plain_title == f"{change.name} := {change.now}":
+            yield spell(equate(change.name, abbreviate(change.now)))

@@ -65,10 +65,15 @@ def _measure(lines: Iterable[str]) -> int:
 def _write_block(story: Story, row: Row) -> list[str]:
     """Return the lines of a row. A fault and the decisive step have a coloured background."""
     title, *details = row.captions
-    lines = list(_write_arrows(story, title.messages))
     tags = [tag for tag in story.tags if tag.step in title.steps]
     later = {number for detail in details for number in detail.messages}
-    lines += _write_labels(story, [tag for tag in tags if story.find_delivery(tag) not in later])
+    immediate = [tag for tag in tags if story.find_delivery(tag) not in later]
+    lines: list[str] = []
+    for step in title.steps:
+        arriving = [n for n in title.messages if story.arrows[n].ended == step]
+        # A line for folded rounds has one step, and the arrows into all of the rounds.
+        lines += _write_arrows(story, arriving if len(title.steps) > 1 else title.messages)
+        lines += _write_labels(story, [tag for tag in immediate if tag.step == step])
     for detail in details:
         effects = [tag for tag in tags if story.find_delivery(tag) in detail.messages]
         lines += [*_write_arrows(story, detail.messages), *_write_labels(story, effects)]
@@ -84,6 +89,7 @@ def _write_end(story: Story) -> Iterator[str]:
         yield from _write_arrows(story, caption.messages)
     placed = {n for row in story.rows for caption in row.captions for n in caption.messages}
     placed.update(n for caption in story.late for n in caption.messages)
+    placed.update(n for arrow in story.arrows if not arrow.is_hidden for n in arrow.successors)
     stubs = (arrow.number for arrow in story.arrows if arrow.forms and arrow.number not in placed)
     yield from _write_arrows(story, stubs)
     yield from _write_labels(story, [tag for tag in story.tags if tag.step is None])
@@ -118,8 +124,9 @@ def _write_arrows(story: Story, numbers: Iterable[int]) -> Iterator[str]:
             remarks.append(arrow.forgery)
         meanwhile = story.steps[arrow.sent + 1 : arrow.ended]
         is_delayed = arrow.ended is None or arrow.emphasis in ("late", "missed")
-        if is_delayed or any(step.actor == arrow.source for step in meanwhile):
+        if is_delayed or arrow.successors or any(step.actor == arrow.source for step in meanwhile):
             remarks.append(f"sent in step {arrow.sent}")
+        remarks += [f"again in step {story.arrows[n].sent}" for n in arrow.successors]
 
         label = abbreviate(arrow.label)
         lines = [label if arrow.ended is None else f"{arrow.ended}. {label}"]

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.record.findings import Outdated
+from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import join
 from dsmc.traces.story.model import Arrow, Caption
 from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, RED
@@ -55,9 +56,19 @@ def list_arrows(
             emphasis=_emphasise(trace, m),
             is_hidden=m.number in hidden,
             forms=tuple(forms.get(m.number, ())),
+            successors=_list_successors(trace, trace.message(m.number)),
         )
         for m in messages
     )
+
+
+def _list_successors(trace: TraceData, message: Message) -> tuple[int, ...]:
+    """Return the messages that take the place of one from before a cycle when the cycle repeats."""
+    loop = trace.loop
+    if loop is None or message.sent > loop:
+        return ()
+    of_cycle = (other for other in trace.messages if other.sent > loop)
+    return tuple(other.number for other in of_cycle if arrives_in_cycle(other, [message], loop))
 
 
 def _join_calls(calls: Sequence[Message]) -> Message:

@@ -6,7 +6,7 @@ something, and the changes of state that are nearest to the violation.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterable, Iterator
 from itertools import takewhile
 
 from dsmc.base.frozen import replace
@@ -31,6 +31,7 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
     rows = [part for row in story.rows for part in row.list_parts()]
     names: list[Tag] = []
     values: list[Tag] = []
+    labelled: set[tuple[int | None, str]] = set()
     for row in rows:
         if row.number in texts.summaries:
             summary = join("; ", [caption.text for caption in row.captions])
@@ -38,20 +39,22 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
             continue
         for marker in row.steps:
             step = trace.steps[marker.number]
-            labels = list(_label_state(trace, texts, step, marker.lane))
+            changes = _select_changes(trace, texts, step)
+            changes += [c for c in _list_updates(trace, texts, step, labelled) if c not in changes]
+            labelled.update((change.owner, change.name) for change in changes)
+            labels = list(_label_state(trace, step, marker.lane, changes))
             if name := _name_step(trace, texts, step, has_values=bool(labels)):
                 tag = Tag(step.number, marker.lane, name, FAULT if marker.is_faulty else ACTION)
                 (labels if step.is_interrupted else names).append(tag)
             values += labels
 
-    has_headline = trace.witness is not None or trace.diagnosis is not None
     story = replace(
         story,
         detail=Detail.BRIEF,
         tags=(*names, *story.tags, *values),
         arrows=tuple(_label_stubs(story)),
         late=tuple(map(_erase, story.late)),
-        reasons=() if has_headline else story.reasons,
+        reasons=() if words.has_own_title(trace) else story.reasons,
     )
     needed = set(_list_needed_steps(story))
     kept = [row for row in rows if any(step.number in needed for step in row.steps)]
@@ -98,14 +101,16 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
     return title
 
 
-def _label_state(trace: TraceData, texts: Texts, step: Step, lane: int | None) -> Iterator[Tag]:
+def _label_state(
+    trace: TraceData, step: Step, lane: int | None, changes: Iterable[Change]
+) -> Iterator[Tag]:
     """Yield labels for what a step reads of the shared state, changes, emits and refines."""
     for read in step.reads:
         if not step.received and read.owner is None and not captions.has_event_label(trace, step):
             value = equate(read.name, abbreviate(read.now))
             yield Tag(step.number, lane, Phrase("reads ", value), STATE)
 
-    for change in _select_changes(trace, texts, step):
+    for change in changes:
         text: str = equate(change.name, abbreviate(change.now))
         if len(text) > LONGEST:
             text = min(text, abbreviate(words.brief(trace, change, change.owner)), key=len)
@@ -134,6 +139,18 @@ def _select_changes(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
     room = max(0, _MOST_CHANGES - len(tagged))
     nearest = sorted(related, key=distances.__getitem__)[:room]
     return [change for change in related if change in nearest or words.is_relevant(trace, change)]
+
+
+def _list_updates(
+    trace: TraceData, texts: Texts, step: Step, labelled: Container[tuple[int | None, str]]
+) -> Iterator[Change]:
+    """Yield the changes to a component that replace a value which is `labelled` on its lane."""
+    tagged = find_tagged(trace, texts, step)
+    for change in step.changes:
+        is_of_component = change.owner is not None and not trace.lanes[change.owner].role
+        is_news = change.was != change.now and change not in tagged
+        if is_of_component and is_news and (change.owner, change.name) in labelled:
+            yield change
 
 
 def _list_needed_steps(story: Story) -> Iterator[int | None]:

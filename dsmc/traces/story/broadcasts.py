@@ -151,7 +151,7 @@ class _Merger:
         return first.steps[0].time == later.steps[0].time
 
     def _collects(self, row: Row, handlers: Sequence[Row]) -> bool:
-        """Does a row receive the answer of one of the handlers? A fault keeps its own red circle."""
+        """Does a row receive the answer of one of the handlers? A fault keeps its own circle."""
         if row.steps[0].is_faulty:
             return False
         answers = (self._story.arrows[n] for handler in handlers for n in handler.steps[0].sent)

@@ -537,7 +537,7 @@ def colour_verdict(trace: TraceData) -> str:
 
 def describe_end(trace: TraceData) -> Iterator[Caption]:
     """Yield how the run ends, and the final values of the property. The headline may have both."""
-    has_headline = trace.witness is not None or trace.diagnosis is not None
+    has_headline = words.has_own_title(trace)
     ending = words.ending(trace) if trace.name else "current state"  # the explorer's own path
     topic = Topic.REPEAT if has_headline and trace.loop is None else Topic.VIOLATION
     yield Caption(ending, Style(colour_verdict(trace)), topic=topic)

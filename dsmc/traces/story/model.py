@@ -160,6 +160,8 @@ class Arrow(Frozen):
     is_hidden: bool
     #: The texts to try beside it, longest first.
     forms: tuple[str, ...]
+    #: If it enters a cycle, the equal messages that the cycle leaves in flight for its next pass.
+    successors: tuple[int, ...] = ()
 
 
 class Edge(Frozen):

@@ -174,7 +174,7 @@ class TimeAxis:
 
     def name_timer(self, countdown: Countdown) -> str:
         """The timer of a thread is named after the statement that starts it, if the trace has that step."""
-        if countdown.variable.purpose is not Purpose.TIMER:
+        if _is_declared(countdown):
             return countdown.change.name
         if not countdown.begun:
             return "wait"
@@ -184,7 +184,7 @@ class TimeAxis:
 
     def describe(self, countdown: Countdown) -> str:
         """Return the label of a countdown's bar."""
-        verb = " " if countdown.variable.purpose is Purpose.TIMER else " = "
+        verb = " = " if _is_declared(countdown) else " "
         text = fill("{}{}{}", self.name_timer(countdown), verb, str(countdown.ticks))
         if countdown.ended is not None and countdown.ending is Ending.EXPIRED:
             return fill("{}, until {}", text, self.labels[countdown.ended])

@@ -199,6 +199,11 @@ def title(trace: TraceData) -> str:
     return fill("{}{}: {}", where, outcome(trace), facts)
 
 
+def has_own_title(trace: TraceData) -> bool:
+    """Does the heading say more than the verdict: an anomaly, or the refuting values?"""
+    return trace.witness is not None or trace.diagnosis is not None
+
+
 def why(trace: TraceData) -> list[str]:
     """Why it is so, and which faults that needs."""
     covered = trace.witness.covers if trace.witness else 0
