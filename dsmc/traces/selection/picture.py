@@ -12,12 +12,14 @@ from math import inf
 from typing import NamedTuple, TypeAlias
 
 from dsmc.ir.system import Construct
-from dsmc.traces.record.data import Message, Need, Step, TraceData
+from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.data import Change, Message, Need, Step, TraceData
 from dsmc.traces.record.graph import NEAR, UNRELATED
 from dsmc.traces.record.phrases import Equation, list_parts
 from dsmc.traces.record.terms import Shown, Term
 from dsmc.traces.selection.bystanders import find_bystanders
 from dsmc.traces.selection.evaluations import ESSENTIAL
+from dsmc.traces.selection.reads import locate_change
 
 #: Distances for the layers that do not import the graph: what is close, and what hardly matters.
 CLOSE, REMOTE = NEAR, UNRELATED
@@ -97,6 +99,21 @@ def find_marked(trace: TraceData) -> set[int]:
     for need in list_required(trace):
         marked.update(need.steps[:1])
     return {number for number in marked if number is not None}
+
+
+def measure_change(trace: TraceData, step: Step, change: Change) -> float:
+    """Return the distance of a change from the violation. It is infinite if the slice never reads it."""
+    run = trace.execution
+    if run is None or run.graph is None or not run.accesses:
+        return 0
+    location = locate_change(run.system, change)
+    if location is None:
+        return step.distance
+    if reader := run.graph.find_reader(location, after=step.number):
+        return reader.distance
+    # What one replica has stored matters if another one's copy is read.
+    reader = run.graph.find_reader(Location(location.variable, ()), after=0)
+    return inf if reader is None or step.fault else reader.distance + 1
 
 
 # ---------------------------------------------------------------- lines

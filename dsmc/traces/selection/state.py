@@ -51,21 +51,6 @@ def select_state(trace: AnyTrace, criterion: Criterion) -> AnyTrace:
     return replace(trace.with_steps(steps), tags=(*trace.tags, *arrivals.values()))
 
 
-def measure_change(trace: TraceData, step: Step, change: Change) -> float:
-    """Return the distance of a change from the violation. It is infinite if the slice never reads it."""
-    run = trace.execution
-    if run is None or run.graph is None or not run.accesses:
-        return 0
-    location = locate_change(run.system, change)
-    if location is None:
-        return step.distance
-    if reader := run.graph.find_reader(location, after=step.number):
-        return reader.distance
-    # What one replica has stored matters if another one's copy is read.
-    reader = run.graph.find_reader(Location(location.variable, ()), after=0)
-    return inf if reader is None or step.fault else reader.distance + 1
-
-
 def _list_unrelated_messages(trace: TraceData, criterion: Criterion) -> Iterator[int]:
     """Yield the messages that Byzantine nodes drop, and those in flight that the property cannot see."""
     assert trace.execution is not None

@@ -35,8 +35,7 @@ from dsmc.traces.record.phrases import (
 )
 from dsmc.traces.record.terms import expand, is_zero
 from dsmc.traces.record.timers import Ending
-from dsmc.traces.selection.picture import CLOSE, REMOTE, find_outline
-from dsmc.traces.selection.state import measure_change
+from dsmc.traces.selection.picture import CLOSE, REMOTE, find_outline, measure_change
 from dsmc.traces.story.decisions import add_arithmetic_lines
 from dsmc.traces.story.excerpts import list_mentions
 from dsmc.traces.story.model import Caption, Topic
