@@ -25,7 +25,8 @@ _FLAGS = {
 
 def name_variable(variable: Variable) -> str | None:
     """Return the name without its role, process or instance; None if it tells a reader nothing."""
-    name, purpose = names.written(variable.short_name), variable.purpose
+    name = names.written(variable.short_name)
+    purpose = variable.purpose
     if variable.shown_at or (variable.is_in_component and not variable.is_hidden):
         return _STORED.get(purpose) or names.drop_instance(name, names.written(variable.subject))
     if variable.is_hidden or variable.storage is Storage.LOCAL or purpose is Purpose.COUNTER:

@@ -186,7 +186,8 @@ def _show_thread(system: System, counter: Variable, node: int, thread: int, stat
     """Return the position of a thread and its live locals, as in `line 11, n = 0`."""
 
     def read(variable: Variable) -> tuple[Type, Value]:
-        of, value = variable.type, state[variable.name]
+        of = variable.type
+        value = state[variable.name]
         for key in (node, thread) if count_threads(counter) > 1 else (node,):
             assert isinstance(of, t.Map)
             of, value = of.value, value[key]
@@ -203,7 +204,8 @@ def _show_thread(system: System, counter: Variable, node: int, thread: int, stat
 def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tuple[Data, str]]:
     """Yield the rows of the state panel with their values, in the same order for every state."""
     for variable, name in variables.items():
-        of, value = variable.type, state[variable.name]
+        of = variable.type
+        value = state[variable.name]
         entry: Data = {"lane": None, "group": "Shared", "storage": variable.storage.value}
         if variable.owner is not None:
             assert isinstance(of, t.Map)

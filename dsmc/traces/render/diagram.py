@@ -81,7 +81,8 @@ def draw_body(layout: Layout) -> Drawing:
         circles |= dict.fromkeys(heads, _measure_circle(row))
     arrows = Arrows(layout, circles)
     # The labels choose their places around straight arrows, and the real arrows then avoid them.
-    sketch, router = _build_router(layout, arrows), _build_router(layout, arrows)
+    sketch = _build_router(layout, arrows)
+    router = _build_router(layout, arrows)
     timers = bars.draw_timers(layout, sketch, router)
     stacks = _stack_tags(layout)
     if stacks:
@@ -154,9 +155,11 @@ def _draw_edges(layout: Layout) -> Iterator[Group]:
     """
     edges = sorted(layout.story.edges, key=lambda edge: abs(edge.source - edge.target))
     if layout.story.has_column:
-        opening, direction = layout.times_x - 6, 1
+        opening = layout.times_x - 6
+        direction = 1
     else:
-        opening, direction = layout.right, -1
+        opening = layout.right
+        direction = -1
     for place, edge in enumerate(edges):
         start, end = (layout.ys[n] + 3 * place for n in (edge.source, edge.target))
         colour = colour_edge(edge)
@@ -254,7 +257,8 @@ def _draw_row(layout: Layout, row: Row, previous: Row | None) -> Group:
 
 def _draw_end(layout: Layout) -> Iterator[Group]:
     """The final state, and for a lasso an arrow back to the start of its cycle."""
-    final, right = layout.final, layout.width - MARGIN
+    final = layout.final
+    right = layout.width - MARGIN
     rule = Curve(connect((MARGIN, final.top), (right, final.top)), PALE)
     yield Group("final", (rule, *layout.epilogue.texts, *final.texts))
     if (loop := layout.story.loop) is not None:

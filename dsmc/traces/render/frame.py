@@ -21,9 +21,11 @@ def place_lanes(names: Sequence[str], *, with_arrows: bool) -> tuple[list[float]
     head = max((_HEAD.measure(name) for name in names), default=0) + 16
     if with_arrows:
         share = 460 // max(1, len(names))
-        least_gap, least_edge = min(170, max(80, share)), 44
+        least_gap = min(170, max(80, share))
+        least_edge = 44
     else:
-        least_gap, least_edge = 60, 34
+        least_gap = 60
+        least_edge = 34
     gap = max(head + 10, least_gap)
     edge = max(head / 2, least_edge)
     xs = [MARGIN + 8 + edge + n * gap for n in range(len(names))]

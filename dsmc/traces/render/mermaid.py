@@ -132,7 +132,8 @@ def _write_arrows(story: Story, numbers: Iterable[int]) -> Iterator[str]:
         lines = [label if arrow.ended is None else f"{arrow.ended}. {label}"]
         if remarks:
             lines.append(f"({', '.join(remarks)})")
-        source, receiver = _identify(story, arrow.source), _identify(story, arrow.receiver)
+        source = _identify(story, arrow.source)
+        receiver = _identify(story, arrow.receiver)
         line = "->>" if arrow.fate == "received" else "--x"
         yield f"{source}{line}{receiver}: {_join(lines, _COLUMNS + 8)}"
 

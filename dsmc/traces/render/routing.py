@@ -41,7 +41,8 @@ class Router:
 
     def __init__(self, events: dict[Point, float], left: float, right: float) -> None:
         self._radii = events
-        self._left, self._right = left, right
+        self._left = left
+        self._right = right
         self._near: dict[Cell, set[Point]] = {}
         self._arrows: set[Cell] = set()
         self._reserved: set[Cell] = set()
@@ -52,7 +53,8 @@ class Router:
             self._add_event(point, radius)
 
     def _add_event(self, point: Point, radius: float) -> None:
-        (x, y), reach = point, radius + _CLEARANCE
+        x, y = point
+        reach = radius + _CLEARANCE
         for cell in _cover(x - reach, y - reach, 2 * reach, 2 * reach):
             self._near.setdefault(cell, set()).add(point)
 
@@ -148,7 +150,8 @@ class Router:
         also stands for the arrows in its `bundle`, so these may be close. Any arrow may be close to
         a label that `is_needed`.
         """
-        points, width = _sample(curve.points), style.measure(text)
+        points = _sample(curve.points)
+        width = style.measure(text)
         others = self._arrows.difference(map(_locate, points))
         for sibling in bundle:
             others.difference_update(map(_locate, _sample(sibling.points)))
@@ -215,7 +218,8 @@ def _list_detours(start: Point, end: Point) -> Iterator[tuple[Point, ...]]:
         yield ()
         length = math.hypot(dx, dy)
         for bend, part in product((14, -14, 28, -28, 44, -44), (0.5, 0.25, 0.75)):
-            x, y = x1 + dx * part - dy * bend / length, y1 + dy * part + dx * bend / length
+            x = x1 + dx * part - dy * bend / length
+            y = y1 + dy * part + dx * bend / length
             if min(x1, x2) < x < max(x1, x2) and min(y1, y2) <= y <= max(y1, y2):
                 yield ((x, y),)
     side = 1 if dx > 0 else -1
@@ -250,5 +254,6 @@ def _locate(point: Point) -> Cell:
 
 def _cover(x: float, y: float, width: float, height: float) -> Iterable[Cell]:
     poll()
-    (left, top), (right, bottom) = _locate((x, y)), _locate((x + width, y + height))
+    left, top = _locate((x, y))
+    right, bottom = _locate((x + width, y + height))
     return product(range(left, right + 1), range(top, bottom + 1))

@@ -83,7 +83,8 @@ class Stack:
         width = max(label.width for label in labels)
         height = sum(label.height for label in labels) - _GAP
         top = y - (PITCH - _GAP) / 2
-        on_left, on_right = self._lane_x - REACH - width, self._lane_x + REACH
+        on_left = self._lane_x - REACH - width
+        on_right = self._lane_x + REACH
         xs = (on_right, on_left) if side > 0 else (on_left, on_right)
         self._areas: list[Area] = [(x, top + dy, width, height) for dy in (0, 12, -12) for x in xs]
 

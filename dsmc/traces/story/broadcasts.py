@@ -174,7 +174,8 @@ class _Merger:
             for text in own:
                 nodes_by_text[text].append(self._story.name_lane(row.lane))
 
-        common, particular = [], []
+        common = []
+        particular = []
         for text, nodes in nodes_by_text.items():
             detail = details[text]
             if len(nodes) == len(rows) or detail.topic is Topic.ABSENCE:  # that names its node

@@ -505,7 +505,8 @@ def _describe_sending(
 
 
 def _describe_held(trace: TraceData, step: Step, message: Message) -> str:
-    sender, receiver = words.who(trace, message.source), words.who(trace, message.receiver)
+    sender = words.who(trace, message.source)
+    receiver = words.who(trace, message.receiver)
     origin = "" if message.source == step.lane else Phrase(" from ", sender)
     return fill("the partition holds back {}{} to {}", message.label, origin, receiver)
 
@@ -524,7 +525,8 @@ def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterato
             continue
         fate = "cut off" if (message.source, message.receiver) in cut else "still in flight"
         moved = lanes.move_message(message)
-        sender, receiver = lanes.tracks[moved.source].name, lanes.tracks[moved.receiver].name
+        sender = lanes.tracks[moved.source].name
+        receiver = lanes.tracks[moved.receiver].name
         text = fill("{} from {} to {} is {}", message.label, sender, receiver, fate)
         yield Caption(text, DETAIL, (number,), topic=Topic.REPEAT)
 

@@ -58,7 +58,8 @@ def fold_steps(
         if len(rows) <= ROWS + 1:
             break
         for place in reversed(range(2, len(rows))):
-            above, below = rows[place - 1][-1], rows[place][0]
+            above = rows[place - 1][-1]
+            below = rows[place][0]
             has_fault = words.is_faulty(trace, above) or words.is_faulty(trace, below)
             if has_fault == joins_faults and _may_join(trace, texts, above, below, alone):
                 rows[place - 1] += rows.pop(place)
@@ -158,7 +159,8 @@ def _join_titles(trace: TraceData, line: Caption, title: Caption) -> str:
     """Return one line for both, or nothing if an arrow, a mark, a label or a second value of a variable
     needs the second to stand alone.
     """
-    last, step = trace.steps[line.steps[-1]], trace.steps[title.steps[0]]
+    last = trace.steps[line.steps[-1]]
+    step = trace.steps[title.steps[0]]
     if find_marked(trace) & {last.number, step.number} or line.style != title.style:
         return ""
     for omitted in trace.steps[last.number + 1 : step.number]:

@@ -20,7 +20,9 @@ from dsmc.traces.selection.picture import find_marked
 from dsmc.traces.wording import words
 
 #: A fold hides at least so many rounds and steps, and a round has at most so many steps.
-_FEWEST_ROUNDS, _FEWEST_STEPS, _LONGEST_ROUND = 3, 6, 60
+_FEWEST_ROUNDS = 3
+_FEWEST_STEPS = 6
+_LONGEST_ROUND = 60
 #: A lasso with more steps draws each different one only once in its stem, and once in its cycle.
 _MOST_DRAWN = 30
 
@@ -101,7 +103,8 @@ def _fold_repeats(trace: TraceData, repeats: set[int], kept: set[int]) -> Iterat
     """Yield a fold for each series of repeated steps and ticks, within the stem or the cycle."""
     assert trace.execution is not None
     ticks = {n for n, step in enumerate(trace.execution.steps, 1) if is_tick(step)} - kept
-    free, loop = repeats | ticks, trace.loop or 0
+    free = repeats | ticks
+    loop = trace.loop or 0
     for _, group in groupby(range(trace.length + 1), lambda n: (n in free, n > loop)):
         if len(numbers := [n for n in group if n in repeats]) > 2:
             yield Repetition(0, range(numbers[0], numbers[-1] + 1))

@@ -142,7 +142,8 @@ def _restores_variables(trace: TraceData, run: Execution, steps: Round) -> bool:
 
 def _keeps_locals(trace: TraceData, run: Execution, steps: Round) -> bool:
     """Do some steps of one node leave its local names and loops as they were?"""
-    before, after = trace.states[steps[0].number - 1], trace.states[steps[-1].number]
+    before = trace.states[steps[0].number - 1]
+    after = trace.states[steps[-1].number]
     for v in run.system.variables:
         if v.owner and (v.storage is Storage.LOCAL or v.purpose is Purpose.LOOP):
             node = (steps[0].lane or 0) - v.owner.first
@@ -168,7 +169,8 @@ def _comes_back(trace: TraceData, run: Execution, steps: Round) -> bool:
             keys = [first.lane - counter.owner.first]
             if first.thread.parameter:
                 keys.append(first.thread.number)
-            before, after = trace.states[first.number - 1], trace.states[steps[-1].number]
+            before = trace.states[first.number - 1]
+            after = trace.states[steps[-1].number]
             move = describe_location(counter, keys, before, after)
             return move.was == move.now
     return True

@@ -6,11 +6,17 @@ import unicodedata
 
 from dsmc.base.frozen import Frozen
 
-INK, GREY, PALE, WHITE = "#1f2937", "#6b7280", "#c4c9d1", "#ffffff"
+INK = "#1f2937"
+GREY = "#6b7280"
+PALE = "#c4c9d1"
+WHITE = "#ffffff"
 #: Red marks the violation, and orange a trigger or a race. Blue is for evidence, and never for text.
-RED, ORANGE, BLUE = "#b91c1c", "#c26500", "#1d4ed8"
+RED = "#b91c1c"
+ORANGE = "#c26500"
+BLUE = "#1d4ed8"
 #: A goal that is reached, and the lanes with their steps.
-GREEN, SLATE = "#15803d", "#475569"
+GREEN = "#15803d"
+SLATE = "#475569"
 FONT = 11.0
 CHAR = 6.75  # width of a character at that size
 

@@ -91,13 +91,15 @@ def _summarise_steps(steps: Sequence[Step], sent: tuple[int, ...]) -> Step:
 
 def _shift_history(trace: AnyTrace, skipped: int) -> AnyTrace:
     """Renumber the tags and bars that reach into the tail, and drop the others."""
-    tags, bars = [], []
+    tags = []
+    bars = []
     for tag in trace.tags:
         if tag.step is None or tag.step > skipped:
             tags.append(replace(tag, step=tag.step and tag.step - skipped))
     for bar in trace.operations:
         if bar.ended is None or bar.ended > skipped:
-            begun, ended = max(bar.begun - skipped, 0), bar.ended and bar.ended - skipped
+            begun = max(bar.begun - skipped, 0)
+            ended = bar.ended and bar.ended - skipped
             bars.append(replace(bar, begun=begun, ended=ended))
     return replace(trace, tags=tuple(tags), operations=tuple(bars))
 
@@ -115,10 +117,12 @@ def _shift_citations(trace: AnyTrace, skipped: int) -> AnyTrace:
 
     trace = replace(trace, reasons=tuple(map(shift, trace.reasons)))
     if witness := trace.witness:
-        sentence, context = shift(witness.sentence), shift(witness.context)
+        sentence = shift(witness.sentence)
+        context = shift(witness.context)
         trace = replace(trace, witness=replace(witness, sentence=sentence, context=context))
     if diagnosis := trace.diagnosis:
-        sentence, details = shift(diagnosis.sentence), tuple(map(shift, diagnosis.details))
+        sentence = shift(diagnosis.sentence)
+        details = tuple(map(shift, diagnosis.details))
         trace = replace(trace, diagnosis=replace(diagnosis, sentence=sentence, details=details))
     if anomaly := trace.anomaly:
         edges = []

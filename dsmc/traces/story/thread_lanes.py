@@ -88,7 +88,8 @@ class ThreadLanes:
 
     def move_message(self, m: Message) -> Message:
         """Return a message between the lanes of the threads that send and receive it."""
-        sender, receiver = self._move(m.sender, m.sent), self._move(m.receiver, m.ended)
+        sender = self._move(m.sender, m.sent)
+        receiver = self._move(m.receiver, m.ended)
         return replace(m, sender=sender, receiver=receiver)
 
     def widen(self, nodes: Iterable[int]) -> Lanes:

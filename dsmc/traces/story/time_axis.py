@@ -75,7 +75,8 @@ class TimeAxis:
         """Return the countdowns that matter. One that is restarted in time matters only if the property
         or a `deciding` step reads it, or if restarts keep its timer from expiring.
         """
-        trace, run = self._trace, self._trace.execution
+        trace = self._trace
+        run = self._trace.execution
         if run is None or not self.key or has_drifting_clocks(run.system):
             return []
         countdowns = [c for c in list_countdowns(trace, run) if not trace.steps[c.begun].is_routine]
@@ -160,7 +161,8 @@ class TimeAxis:
             reset = self._find_reset(countdown)
             if reset is None:
                 continue
-            start, stop = times[countdown.begun], times[reset]
+            start = times[countdown.begun]
+            stop = times[reset]
             since = earlier.start if earlier is not None and earlier.stop == start else start
             series[timer] = range(since, stop)
             if stop == start:

@@ -34,7 +34,8 @@ def add_lanes(trace: AnyTrace) -> AnyTrace:
         return trace
     trace = replace(trace, lanes=(*trace.lanes, *(Lane(name, "") for name in lanes)))
 
-    steps, messages = [], list(trace.messages)
+    steps = []
+    messages = list(trace.messages)
     for step in trace.recorded:
         step = replace(
             step,
@@ -96,7 +97,8 @@ def _move(
 
 def _label_operation(operation: Operation) -> tuple[str, str]:
     """Return the verb of an operation, and the longest form of its description that fits."""
-    verb, values = operation.description.verb, select(operation.text, Shown)
+    verb = operation.description.verb
+    values = select(operation.text, Shown)
     for form in operation.description.forms:
         parts = [values[part] if isinstance(part, int) else part for part in form]
         if len(label := map_values(Phrase(*parts), _omit_simple_some)) <= _LONGEST_LABEL:
@@ -120,7 +122,8 @@ def simplify_messages(trace: TraceData) -> tuple[Message, ...]:
 
 
 def _simplify_message(message: Message) -> Message:
-    label, text = find_value(message.label), find_value(message.text)
+    label = find_value(message.label)
+    text = find_value(message.text)
     if label is None or text is None:
         return message
     _, kind = split_qualified(message.kind)

@@ -7,7 +7,9 @@ from dsmc.traces.explanation.computations import Computation, Operation
 from dsmc.traces.record.phrases import Phrase, fill, join, list_terms
 from dsmc.traces.wording.values import abbreviate
 
-_SUMS, _PRODUCTS, _FUNCTIONS = ("+", "-"), ("*", "div", "mod"), ("min", "max")
+_SUMS = ("+", "-")
+_PRODUCTS = ("*", "div", "mod")
+_FUNCTIONS = ("min", "max")
 _LONGEST_VALUES = 72
 
 

@@ -363,7 +363,8 @@ def _describe_definition(name: Span, definition: Computation, *, quotes: bool) -
 
 
 def _state_value(name: Span, definition: Computation, *, quotes: bool) -> str:
-    formula, value = write_formula(definition), Phrase(definition.value or "")
+    formula = write_formula(definition)
+    value = Phrase(definition.value or "")
     inputs = formula or _write_inputs(definition)
     values = fill("{} = {}", formula, value) if formula else fill("{} with {}", value, inputs)
     code = _quote_definition(definition) if quotes else ""
@@ -396,7 +397,8 @@ def _compare(test: Computation) -> str | None:
 
     Returns None for another expression.
     """
-    expr, syntax = test.expr, test.syntax
+    expr = test.expr
+    syntax = test.syntax
     if not isinstance(syntax, ast.Binary):
         return None
     if tuples := test.list_compared_tuples():
@@ -443,7 +445,8 @@ def _state_condition(
 
 
 def _describe_thread_test(test: branches.ThreadTest) -> str:
-    syntax, holds = test.syntax, test.holds
+    syntax = test.syntax
+    holds = test.holds
     if isinstance(syntax, ast.IfStatement):
         return _describe_if(syntax, holds) or f"enters the `{'if' if holds else 'else'}`"
     if holds:
@@ -508,7 +511,9 @@ def describe_reversal(reversal: Reversal) -> str:
 
 def _describe_switch(switch: Switch) -> str:
     """Say what a statement, handler or expression does where a switch decides its condition."""
-    owner, condition, holds = switch.owner, switch.condition.span, switch.holds
+    owner = switch.owner
+    condition = switch.condition.span
+    holds = switch.holds
     if isinstance(owner, s.If):
         blocks = (owner.then, owner.orelse) if holds else (owner.orelse, owner.then)
         taken, other = (quote_statements(block, condition) for block in blocks)

@@ -30,7 +30,8 @@ def _shorten(message: Term, others: Sequence[Term]) -> list[str]:
     """Return all fields, then those in which the other messages differ, then just enough of these."""
     if not message.items:
         return [message.head]
-    differing, needed = _list_differing(message, others), _list_needed(message, others)
+    differing = _list_differing(message, others)
+    needed = _list_needed(message, others)
     # Without such fields, the first one is better than none.
     terms = [_keep(message, kept or [0]) for kept in (range(len(message.items)), differing, needed)]
     if needed:

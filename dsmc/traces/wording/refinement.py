@@ -98,7 +98,8 @@ def _map_state(refines: y.Refinement, world: World) -> Iterator[object]:
 
 class _Explainer:
     def __init__(self, refines: y.Refinement) -> None:
-        self._refines, self._system = refines, refines.abstract
+        self._refines = refines
+        self._system = refines.abstract
         #: The first action found that would make the rejected step, with its false guard.
         self.obstacle = ""
         self._machine = PythonMachine(refines.abstract)
@@ -175,7 +176,8 @@ class _Explainer:
         return self._describe(self._name_values(view), (), allowed=False)
 
     def _name(self, step: TracedStep) -> str:
-        origin, roles = step.action.origin, dict(self._refines.roles)
+        origin = step.action.origin
+        roles = dict(self._refines.roles)
         labels = {name: Shown(retype(of, roles), value) for name, value, of in step.labels}
         node = Phrase(labels.pop(origin.node), " ") if origin.node in labels else ""
         chosen = [p.name for p in step.action.params if p.name in labels and not is_own(p.name)]
@@ -280,7 +282,8 @@ class _Explainer:
         obstacles: list[Fact | str]
         if attempt.untested:
             facts = Why(world).explain(attempt.untested[0], names)
-            lines, obstacles = describe_facts(facts), list(flatten(facts))
+            lines = describe_facts(facts)
+            obstacles = list(flatten(facts))
         else:
             obstacles = list_obstacles(self._system, world, step.action, names)
             lines = list(map(describe_fact, obstacles))

@@ -152,7 +152,8 @@ def _compare(name: str, was: Term, now: Term) -> str:
             return fill("{} loses {}", name, join(", ", lost))
         if not lost:
             return fill("{} gains {}", name, join(", ", gained))
-    kept, added = now.items[: len(was.items)], now.items[len(was.items) :]
+    kept = now.items[: len(was.items)]
+    added = now.items[len(was.items) :]
     if is_long and form in (Form.SEQUENCE, Form.MAP) and kept and kept == was.items:
         return fill("{} gains {}", name, join(", ", map(_show_item, added)))
     return fill("{}: {} → {}", name, was if old_length <= _LONG_CHANGE else "…", now)

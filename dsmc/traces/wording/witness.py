@@ -207,7 +207,8 @@ def _describe_members(
 
 
 def _describe_condition(condition: Condition) -> str:
-    values, e = _list_values(condition, condition.operands), condition.expr
+    values = _list_values(condition, condition.operands)
+    e = condition.expr
     if values and isinstance(e, x.Apply) and (sentence := _describe_comparison(condition, e)):
         return sentence
     code = _quote_if_long(_substitute(condition, condition.code))
@@ -332,7 +333,8 @@ def _state(condition: Condition, operand: Operand) -> str:
     if isinstance(syntax := find_expression(operand.expr.span), ast.Opened):
         code = replace_spans(code, {syntax.span._replace(start=syntax.span.end - 1): ""})
     code = _substitute(condition, code)
-    value, term = show_operand(operand), expand(operand.value)
+    value = show_operand(operand)
+    term = expand(operand.value)
     if term.form is Form.SOME and term.items[0].term.form not in (Form.SOME, Form.NONE):
         value = Phrase(term.items[0].term)
     return "" if code == value else fill("{} is {}", _quote_if_long(code), value)
@@ -349,7 +351,8 @@ def _quote_if_long(code: str) -> str:
 
 def _substitute(condition: Condition, code: str) -> str:
     """Return some code of a condition with values in place of bound names."""
-    kept, uses = _find_kept(condition), _find_values(condition, code).items()
+    kept = _find_kept(condition)
+    uses = _find_values(condition, code).items()
     return replace_spans(code, {span: value for span, (name, value) in uses if name not in kept})
 
 
@@ -379,7 +382,8 @@ def _find_values(condition: Condition, code: str) -> dict[Span, tuple[str, Part]
     """Return the bound names in some code of a condition, and the variables of an implicit `self`,
     each with what the evaluation has read at its span.
     """
-    names, uses = condition.names, list_names(code)
+    names = condition.names
+    uses = list_names(code)
     values: dict[Span, Part] = {}
     for e in x.walk(condition.expr):
         match e:
