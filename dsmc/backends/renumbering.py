@@ -20,12 +20,15 @@ class Renumbering:
     def __init__(self, machine: PythonMachine, runs: Iterable[Run]) -> None:
         states = {s for run in runs for s in run.path}
         observers = machine.system.observers
+        #: For each observer, the event and the earlier state that lead to each state of the runs.
         self._origins = []
         for observer in observers:
             # The observer of a history that no code records has no variable.
             numbers = (machine.decode(state).get(observer.variable, INITIAL) for state in states)
             self._origins.append(numbered(observer).list_origins(numbers))
+        #: For each observer, why it could not decide a history, if that happened.
         self._reasons = [numbered(observer).why for observer in observers]
+        #: For each observer's variable, the new number of each state. `adopt` fills it.
         self._numbers: dict[str, dict[int, int]] = {}
 
     def as_data(self) -> list[Any]:

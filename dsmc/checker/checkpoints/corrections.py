@@ -320,19 +320,21 @@ def _infers_refusals(job: Job, system: System) -> bool:
 def _may_cut_before_hook(job: Job, system: System) -> bool:
     """Can a crash interrupt a hook that begins with a loop, a `match` or a call?"""
 
-    def is_affected(node: Node) -> bool:
+    def begins_with_control_flow(node: Node) -> bool:
         match node:
             case ast.CallStatement(ast.Call(ast.Name())) | ast.MatchStatement():
                 return True
             case ast.ForStatement() | ast.WhileStatement():
                 return True
             case ast.Block(items):
-                return any(map(is_affected, items[:1]))
-        return any(map(is_affected, children(node)))
+                return bool(items) and begins_with_control_flow(items[0])
+        return any(map(begins_with_control_flow, children(node)))
 
     hooks = (node for node in _list_nodes(job) if isinstance(node, ast.Hook))
     is_cut = any(action.origin.whole for action in system.actions)
-    return is_cut and any(hook.event != "crash" and is_affected(hook.body) for hook in hooks)
+    return is_cut and any(
+        hook.event != "crash" and begins_with_control_flow(hook.body) for hook in hooks
+    )
 
 
 def _compares_constructor(job: Job, _: System) -> bool:

@@ -171,12 +171,15 @@ class SideChecks:
         side = replace(self._variant.select(group), deadline=deadline, label=f"{names} alone")
         other = self._decide(side)
         statistics = other.reported.evidence.statistics
+        # Another turn can pay only if leaving out the other properties made the system smaller.
         deserves_more_work = (
             statistics.cause is Cause.ABANDONED and deadline.is_smaller and work < math.inf
         )
         if not deserves_more_work:
             self._finished.add(group)
-        if self._adopt(self._qualify_error_proof(other, group), Relation.REFINEMENT).entries:
+
+        adopted = self._adopt(self._qualify_error_proof(other, group), Relation.REFINEMENT)
+        if adopted.entries:
             self._notes.append(
                 f"{names}: checked without the other properties, {statistics.states:,} states"
             )

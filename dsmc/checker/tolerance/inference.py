@@ -28,15 +28,17 @@ def list_implied(lattice: Lattice, point: Point, result: Result) -> Iterator[Poi
     """Yield the points that must have the same verdict as this one, including itself."""
     if result.verdict is Verdict.UNKNOWN:
         return iter([point])
-    has_run = (result.verdict is Verdict.HOLDS) == is_witness(result.prop)
+    holds = result.verdict is Verdict.HOLDS
+    has_run = holds if is_witness(result.prop) else not holds
     trace = None if _may_omit_loss(result.prop) else result.trace
     used = _count_used(lattice, point, trace) if trace else point
     ranges = []
     for axis, level, least in zip(lattice.axes, point, used, strict=True):
         lowest, highest = _find_comparable(result.prop, axis, level)
-        ranges.append(
-            range(max(lowest, least), highest + 1) if has_run else range(lowest, level + 1)
-        )
+        if has_run:  # the run exists under every budget that covers its faults
+            ranges.append(range(max(lowest, least), highest + 1))
+        else:  # a smaller budget adds no run
+            ranges.append(range(lowest, level + 1))
     return product(*ranges)
 
 

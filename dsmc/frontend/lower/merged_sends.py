@@ -102,7 +102,11 @@ def _is_unlimited_throw(action: Action, budgets: Container[str]) -> bool:
 
 
 def _add_fair_throws(program: Program, budgets: Container[str]) -> Iterator[Action]:
-    """Let a throw satisfy its thread's fairness, but only where the thread could move without it."""
+    """Yield all actions, and a weakly fair copy of each throw that spends no budget.
+
+    The copy counts as a step of its thread. It is enabled only where the thread has another step, so
+    fairness never forces a call to fail.
+    """
     numbers = count(1)
     taken = names_of(program.actions)
     fresh = Fresh(action.body for action in program.actions)

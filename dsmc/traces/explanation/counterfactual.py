@@ -81,16 +81,20 @@ def find_missed(trace: TraceData, replays: Replays) -> Deliveries:
             if suspects and message not in tests.cures and _try_unblocked(trace, replays, message):
                 blocked.append(message.number)
 
-    # The helpful messages fall into three ranks, of which only the best is marked.
+    # Only the best of three ranks is marked. First: suspected or lost, or the only broadcast.
     cures = list(tests.cures.values())
     is_only_broadcast = len(tests.broadcasts) == 1
     singled_out = []
     for message, cure in tests.cures.items():
         if suspects or message.fate == "lost" or (is_only_broadcast and not cure.derails):
             singled_out.append(cure.finding)
+
+    # Second: overtaken by another message.
     if not singled_out:
         overtaken = [cure for cure in cures if cure.lateness is Lateness.OVERTAKEN]
         singled_out = _select_nearest(overtaken)
+
+    # Third: too late for a timeout, or otherwise related to the violation.
     ties = []
     if not singled_out and not has_faults(trace):
         related = [c for c in cures if c.lateness is Lateness.TIMED_OUT or c.distance < UNRELATED]

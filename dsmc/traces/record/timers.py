@@ -108,11 +108,14 @@ def _list_countdowns_of_entry(
     """Yield the countdowns of one entry. A timer that a crash resets stands still until the restart."""
     running: Countdown | None = None
     for number, ticks in enumerate(ticks_left):
-        if number and counts_down(run.steps[number - 1]):
-            if running and not ticks:
+        is_tick = number > 0 and counts_down(run.steps[number - 1])
+        if is_tick:
+            if running and ticks == 0:
                 yield running._replace(ended=number, ending=Ending.EXPIRED)
                 running = None
             continue
+
+        # Any other step matters only if it sets the timer or restarts a node.
         step = trace.steps[number]
         is_set = number == 0 or ticks != ticks_left[number - 1]
         if not (is_set or step.restarted):
@@ -126,7 +129,8 @@ def _list_countdowns_of_entry(
                 ended=number, ending=Ending.RESTARTED if is_ticking else Ending.CANCELLED
             )
             running = None
-        if is_ticking and not running and (is_set or change.owner in step.restarted):
+        may_start = is_set or change.owner in step.restarted
+        if may_start and is_ticking and not running:
             running = Countdown(variable, change, ticks, number)
     if running:
         yield running

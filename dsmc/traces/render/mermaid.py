@@ -85,13 +85,15 @@ def _write_block(story: Story, row: Row) -> list[str]:
 
 
 def _write_end(story: Story) -> Iterator[str]:
+    """Yield what follows the last row: the remaining arrows, the final labels and the conclusion."""
     for caption in story.late:
         yield from _write_arrows(story, caption.messages)
     placed = {n for row in story.rows for caption in row.captions for n in caption.messages}
     placed.update(n for caption in story.late for n in caption.messages)
     placed.update(n for arrow in story.arrows if not arrow.is_hidden for n in arrow.successors)
-    stubs = (arrow.number for arrow in story.arrows if arrow.forms and arrow.number not in placed)
-    yield from _write_arrows(story, stubs)
+    labelled = (arrow.number for arrow in story.arrows if arrow.forms)
+    yield from _write_arrows(story, (number for number in labelled if number not in placed))
+
     yield from _write_labels(story, [tag for tag in story.tags if tag.step is None])
     texts = [edge.because for edge in story.edges]
     texts += [caption.text for caption in story.end]

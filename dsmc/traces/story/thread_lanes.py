@@ -151,5 +151,6 @@ def _list_racing(threads: Iterable[Thread | None], is_stuck: bool) -> list[Threa
     """
     turns = [thread for thread, _ in groupby(filter(None, threads))]
     distinct = sorted(set(turns), key=lambda thread: (thread.process, thread.number))
-    turns_without_race = 1 if is_stuck else len({thread.process for thread in distinct})
-    return distinct if len(turns) > turns_without_race else []
+    share_code = len({thread.process for thread in distinct}) < len(distinct)
+    is_interrupted = len(turns) > len(distinct) or (is_stuck and len(distinct) > 1)
+    return distinct if share_code or is_interrupted else []

@@ -168,9 +168,10 @@ class Beginning:
         if fits:
             return True
         latest_start = max(gap.until for gap in gaps)
-        if self._split.spans[id].first > latest_start + self._longest_reach:
+        is_early = self._split.spans[id].first <= latest_start + self._longest_reach
+        if not is_early:
             return False
-        if fits is None:
+        if fits is None:  # the search gave up
             return True
         # If the clocks are ignored, a log may have begun at any time.
         return skew is None and bool(self._fits(id, self._list_gaps(id, margin=math.inf)))

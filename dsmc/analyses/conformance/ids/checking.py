@@ -471,11 +471,11 @@ class _Check:
 
     def _describe_merged(self, steps: Sequence[RawStep]) -> LogReport:
         """Return the report on a run that emits the lines of all ids."""
-        ends = list(self._split.whole.ends)
+        line_counts = list(self._split.whole.ends)
         if self._split.own_node >= 0:
-            # The node is not silent: its lines are in the lanes of the ids.
-            ends[self._split.own_node] = 1
-        report = self._single.describe_steps(self._report, steps, tuple(ends))
+            # This node's lines were moved to the ids. A count of 0 would report it as silent.
+            line_counts[self._split.own_node] = 1
+        report = self._single.describe_steps(self._report, steps, tuple(line_counts))
         assumptions = (*self._list_assumptions(), *report.assumptions)
         return replace(report, violations=self._find_violations(), assumptions=assumptions)
 

@@ -163,6 +163,7 @@ class Renamer:
         if cached and cached.names.isdisjoint(self._host.entries):
             return cached.member
 
+        # `rewrite` adds each name that it looks up in the role to this set.
         self._host_lookups = set()
         renamed = self.rewrite(member)
         if self._host_lookups.isdisjoint(self._host.entries):
