@@ -150,11 +150,9 @@ def _write_lattices(tolerance: Tolerance, pictures: Pictures) -> list[str]:
 def _list_runs(tolerance: Tolerance) -> Iterator[SimpleNamespace]:
     """Yield the traces of each smallest budget as a report, whose job is named after their folder."""
     for point in dict.fromkeys(point for p in tolerance.profiles for point in p.smallest):
-        budget = "_".join(
-            re.findall(r"\w+", tolerance.lattice.describe(point).replace("at most", ""))
-        )
-        job = replace(
-            tolerance.job, name=f"{tolerance.job.name or tolerance.system.title}/{budget[:200]}"
-        )
+        description = tolerance.lattice.describe(point).replace("at most", "")
+        budget = "_".join(re.findall(r"\w+", description))
+        model = tolerance.job.name or tolerance.system.title
+        job = replace(tolerance.job, name=f"{model}/{budget[:200]}")
         results = [p.evidence[point].result for p in tolerance.profiles if point in p.smallest]
         yield SimpleNamespace(job=job, system=tolerance.system, results=results)

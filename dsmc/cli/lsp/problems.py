@@ -44,9 +44,8 @@ def diagnose_in(document: Document, job: Job) -> list[Diagnostic]:
     if job.path != document.path:
         own = {name for own_job in document.jobs for name in list_file_names(own_job)}
         return [problem for problem in problems if problem.span.source.name in own]
-    needs_users = any(
-        problem.code in ("D201", "D401") for problem in problems
-    )  # a name or a value is missing
+    # These codes say that a name or a value is missing, which a user of the file may supply.
+    needs_users = any(problem.code in ("D201", "D401") for problem in problems)
     return [] if needs_users and document.contexts and not job.name else list(problems)
 
 

@@ -44,9 +44,8 @@ def _format_counts(trial: Found) -> tuple[str, str]:
     if trial.report is None:
         return "", ""
     statistics = trial.report.statistics
-    return _mark_difference(
-        f"{statistics.states:,}", trial, "states"
-    ), f"{statistics.seconds + statistics.preparation:.2f}"
+    states = _mark_difference(f"{statistics.states:,}", trial, "states")
+    return states, f"{statistics.seconds + statistics.preparation:.2f}"
 
 
 def _mark_difference(cell: str, trial: Found, what: str) -> str:
