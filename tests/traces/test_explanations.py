@@ -16,7 +16,8 @@ from dsmc.traces.record.phrases import Phrase
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.replay import replay
 from dsmc.traces.runs.validate import validate
-from dsmc.traces.story.captions import describe_state, describe_traffic
+from dsmc.traces.story.captions import describe_state
+from dsmc.traces.story.message_captions import describe_traffic
 from dsmc.traces.story.styles import ORANGE
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording.labels import list_labels

@@ -26,6 +26,7 @@ from dsmc.traces.story.folding import (
     spell_caption,
 )
 from dsmc.traces.story.footer import list_notes, list_reasons
+from dsmc.traces.story.message_captions import describe_late
 from dsmc.traces.story.model import (
     RACE,
     TIMER_LOOKS,
@@ -178,7 +179,7 @@ def _assemble(
         edges=tuple(_list_edges(trace)),
         anomaly=trace.anomaly,
         loop=None if trace.stays else trace.loop,
-        late=tuple(captions.describe_late(trace, texts, lanes)),
+        late=tuple(describe_late(trace, texts, lanes)),
         end=tuple(captions.describe_end(trace)),
         reasons=tuple(words.why(trace)),
         has_turning_point=bool(trace.turning_point),

@@ -1,8 +1,8 @@
-"""Everything that a diagram can say beside a step. `column` selects from it by topic."""
+"""What a diagram can say beside a step, apart from its messages. `column` selects from it by topic."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator
 from itertools import groupby
 
 from dsmc.base.frozen import replace
@@ -10,10 +10,9 @@ from dsmc.base.plurals import many
 from dsmc.traces.explanation.origins import Cause, find_origin
 from dsmc.traces.record.code import write_code
 from dsmc.traces.record.components import is_operation
-from dsmc.traces.record.data import Change, Message, Step, TraceData
+from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.findings import Reversal
 from dsmc.traces.record.locations import locate
-from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import (
     Arguments,
     Code,
@@ -41,11 +40,9 @@ from dsmc.traces.story.excerpts import list_mentions
 from dsmc.traces.story.model import Caption, Topic
 from dsmc.traces.story.styles import GREEN, GREY, INK, ORANGE, RED, Style
 from dsmc.traces.story.texts import Texts
-from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 from dsmc.traces.wording.absences import CRASHES
 from dsmc.traces.wording.causes import write_caption
-from dsmc.traces.wording.labels import LONGEST
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import is_relevant
 
@@ -53,7 +50,6 @@ DETAIL = Style("#4b5563")
 TRIGGER = Style(ORANGE)
 VIOLATION = Style(RED)
 START = "initial state"
-_FATES = {"received": "delivered", "lost": "lost", "dropped": "dropped", "in flight": "undelivered"}
 
 
 def describe_omitted(
@@ -91,8 +87,8 @@ def _is_idle_write(step: Step, change: Change) -> bool:
     return not any(change.place.name in list_mentions(source) for source in step.sources)
 
 
-def _list_operations(trace: TraceData, step: Step) -> list[int]:
-    """The messages to and from the lanes of components. The step's title describes them."""
+def list_operations(trace: TraceData, step: Step) -> list[int]:
+    """Return the messages to and from the lanes of components. The step's title describes them."""
     return [n for n in step.sent if is_operation(trace, trace.message(n))]
 
 
@@ -110,7 +106,7 @@ def describe_step(
     yield from _describe_changes(trace, texts, step, [*tagged, *stated])
     yield from _describe_causes(trace, step)
     if not step.is_interrupted:  # a crash inside a step comes after its messages
-        yield from _describe_absences(texts, step)
+        yield from describe_absences(texts, step)
     if step.number == trace.decisive and trace.turning_point:
         text = Phrase("from here on, ", trace.turning_point)
         yield Caption(text, VIOLATION, topic=Topic.VIOLATION)
@@ -135,7 +131,7 @@ def _caption_title(trace: TraceData, texts: Texts, step: Step, title: str) -> Ca
     earlier = [n for n in step.received if trace.message(n).sent != step.number]
     forged = [n for n in step.received if trace.message(n).forger is not None]
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
-    arrows = (*earlier, *forged, *lost, *_list_operations(trace, step))
+    arrows = (*earlier, *forged, *lost, *list_operations(trace, step))
 
     is_crash_explained = texts.is_picture and describe_crash(step)
     if is_crash_explained and step.interrupted_in and not step.operations:
@@ -277,7 +273,7 @@ def rank_change(trace: TraceData, step: Step, change: Change) -> float:
     return distance if has_other_effect else min(distance, REMOTE)
 
 
-def _describe_absences(texts: Texts, step: Step) -> Iterator[Caption]:
+def describe_absences(texts: Texts, step: Step) -> Iterator[Caption]:
     """Yield what fails to happen. If that is only the arrival of a message, its arrow shows it."""
     for absence in step.absences:
         text = abbreviate(texts.relabel(_shorten_crash(step, absence) or absence))
@@ -437,98 +433,6 @@ def describe_state(trace: TraceData, *, final: bool, with_zeros: bool = True) ->
             lines = {f"{role}.*": lines.popitem()[1]}
         for node, line in lines.items():
             yield Caption(join(": ", [node, line]), DETAIL, topic=Topic.CHANGE)
-
-
-def describe_traffic(
-    trace: TraceData, texts: Texts, step: Step, hidden: Collection[int] = ()
-) -> Iterator[Caption]:
-    """Yield what a step sends, then the earlier messages that it drops, and what its crash prevents."""
-    for copies in _group_sent(trace, texts, step, hidden):
-        yield _describe_sending(trace, texts, step, copies)
-    for number, since in texts.held.items():
-        if since == step.number:
-            text = _describe_held(trace, step, texts.messages[number])
-            yield Caption(text, DETAIL, (number,), topic=Topic.REPEAT)
-    for number in step.dropped:
-        message = texts.messages[number]
-        if message.sent != step.number and number not in hidden:
-            yield Caption(words.drop(trace, message), DETAIL, (number,), topic=Topic.REPEAT)
-    if step.is_interrupted:
-        yield from _describe_absences(texts, step)
-
-
-def _group_sent(
-    trace: TraceData, texts: Texts, step: Step, hidden: Collection[int]
-) -> list[list[Message]]:
-    """Return the drawn messages of a step, by broadcast. One that ends within the step stands alone."""
-    omitted = {*hidden, *texts.held, *_list_operations(trace, step)}
-    groups: list[list[Message]] = []
-    for number in words.list_sent(trace, step):
-        message = texts.messages[number]
-        ends_here = message.ended == step.number
-        is_duplicate = message.copy_of is not None and not ends_here
-        if number in omitted or message.forger is not None or is_duplicate:
-            continue
-        can_join = groups and not ends_here and groups[-1][0].ended != step.number
-        if can_join and message.is_sent_with(groups[-1][0]):
-            groups[-1].append(message)
-        else:
-            groups.append([message])
-    return groups
-
-
-def _describe_sending(
-    trace: TraceData, texts: Texts, step: Step, copies: Sequence[Message]
-) -> Caption:
-    """Return the line for a broadcast. It is a repeat unless no arrow or title has the message."""
-    first = copies[0]
-    if first.ended == step.number:
-        arrows: tuple[int, ...] = (first.number,)
-        is_repeat = len(abbreviate(first.label)) <= LONGEST
-    else:
-        arrows = ()
-        late = {*trace.missed, *trace.awaited}
-        is_repeat = any(copy.ended is not None or copy.number in late for copy in copies)
-
-    receivers = [words.who(trace, copy.receiver) for copy in copies]
-    fates = [_name_fate(trace, copy) for copy in copies]
-    text = words.sending(trace, step, first.sender, first.label, receivers)
-    if text in map(texts.relabel, step.stated):
-        text = ""
-    elif len(set(fates)) > 1:
-        receivers = [fill("{} ({})", *pair) for pair in zip(receivers, fates, strict=True)]
-        text = words.sending(trace, step, first.sender, first.label, receivers)
-    elif first.fate != "received":
-        text = fill("{} ({}{})", text, "all " if len(copies) > 1 else "", fates[0])
-    topic = Topic.REPEAT if is_repeat or not text else Topic.TRAFFIC
-    return Caption(text, DETAIL, arrows, topic=topic, distance=CLOSE)
-
-
-def _describe_held(trace: TraceData, step: Step, message: Message) -> str:
-    sender = words.who(trace, message.source)
-    receiver = words.who(trace, message.receiver)
-    origin = "" if message.source == step.lane else Phrase(" from ", sender)
-    return fill("the partition holds back {}{} to {}", message.label, origin, receiver)
-
-
-def _name_fate(trace: TraceData, m: Message) -> str:
-    is_later = arrives_in_cycle(trace.message(m.number), trace.messages, trace.loop)
-    return "delivered in a later cycle" if is_later else _FATES[m.fate]
-
-
-def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Caption]:
-    """Yield the messages in flight that could have avoided the violation."""
-    cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
-    for number in dict.fromkeys((*trace.missed, *trace.awaited)):
-        message = texts.messages[number]
-        if message.ended is not None:
-            continue
-        fate = "cut off" if (message.source, message.receiver) in cut else "still in flight"
-        moved = lanes.move_message(message)
-        sender = lanes.tracks[moved.source].name
-        receiver = lanes.tracks[moved.receiver].name
-        text = fill("{} from {} to {} is {}", message.label, sender, receiver, fate)
-        yield Caption(text, DETAIL, (number,), topic=Topic.REPEAT)
 
 
 def colour_verdict(trace: TraceData) -> str:

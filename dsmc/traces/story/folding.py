@@ -13,6 +13,7 @@ from dsmc.traces.record.timers import list_ticking
 from dsmc.traces.selection.picture import Omit, find_marked
 from dsmc.traces.story import captions
 from dsmc.traces.story.column import drop_repeats
+from dsmc.traces.story.message_captions import describe_traffic
 from dsmc.traces.story.model import Caption, Topic
 from dsmc.traces.story.repetitions import Repetition, describe_repetition, list_net_changes
 from dsmc.traces.story.rounds import Series
@@ -114,7 +115,7 @@ def describe_row(
     for step in row:
         own = [
             *captions.describe_step(trace, texts, step, find_tagged(trace, texts, step)),
-            *captions.describe_traffic(trace, texts, step, hidden),
+            *describe_traffic(trace, texts, step, hidden),
         ]
         if texts.is_picture:
             own = [spell_caption(caption) for caption in drop_repeats(own)]
