@@ -14,7 +14,6 @@ from typing import TypeAlias
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.fault_analysis.fewer import Clauses, Group, groups, lessened
 from dsmc.checker.fault_analysis.words import (
-    NO_FAULT,
     describe_failures,
     describe_instance_need,
     list_fault_steps,
@@ -31,6 +30,7 @@ from dsmc.ir.faults import DRIFT
 from dsmc.ir.protocol import Program
 from dsmc.traces.model import Need, Trace
 from dsmc.traces.record.components import list_component_faults
+from dsmc.traces.record.data import NO_FAULT
 
 #: The result of each selected property, under the name that it has with all faults.
 Answer: TypeAlias = Mapping[str, Result | KindResult]

@@ -23,6 +23,7 @@ from dsmc.ir.names import is_within
 from dsmc.ir.show import show
 from dsmc.traces.model import Message, Need, Step, Trace
 from dsmc.traces.record.components import describe_operations, list_component_faults, list_failures
+from dsmc.traces.record.data import NO_FAULT
 from dsmc.traces.wording.titles import throws
 
 #: What a node is after a fault that does not stop it.
@@ -30,8 +31,6 @@ _TURNED = {BYZANTINE: "byzantine", SLOW: "slow"}
 _LOSSES = list_faults(Trait.REMOVES | Trait.ALTERS)
 #: The `Need.fault` of the steps that run an `emit fault`.
 COMPONENT = "component"
-#: There may be faults, but the run has none.
-NO_FAULT = Need("", (), 0, Verdict.VIOLATED.value, "needs no fault")
 
 
 def need_of(trace: Trace, group: Group, most: int, result: Result | KindResult) -> Need:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.traces.record.data import Need, TraceData
+from dsmc.traces.record.data import NO_FAULT, Need, TraceData
 from dsmc.traces.record.findings import Reversal
 from dsmc.traces.record.phrases import Phrase, StepRef, fill, join
 from dsmc.traces.selection.picture import Omit
@@ -24,7 +24,7 @@ def list_reasons(trace: TraceData, texts: Texts) -> Iterator[str]:
         if reason not in captioned:
             yield texts.relabel(reason)
     for need in trace.needs:
-        if need.steps or need.fault:  # a run without faults shows by itself that it needs none
+        if need != NO_FAULT:  # a run without faults shows by itself that it needs none
             yield _describe_need(trace, need)
 
 
