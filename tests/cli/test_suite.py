@@ -74,7 +74,8 @@ def test_workers_give_the_same_results(file):
 
     def observe(jobs):
         result = run("-j", jobs, "--json", "--out", jobs, "--sarif", f"{jobs}/log.sarif")
-        data = [{**one, "statistics": 0, "attempts": 0} for one in json.loads(result.stdout)]
+        without_times = dict.fromkeys(["statistics", "attempts", "time_spent"])
+        data = [one | without_times for one in json.loads(result.stdout)]
         files = {path.relative_to(jobs): path.read_bytes() for path in Path(jobs).rglob("*.*")}
         return result.exit_code, result.stderr, data, files
 
