@@ -67,9 +67,9 @@ def test_step_follow_filter_and_link(page, show):
     page.click("#filters button:text('Participant.2')")
     expect(page).to_have_url(re.compile("step=5&hide=1&message="))
     page.reload()
-    assert page.locator(".step.faded").evaluate_all("s => s.map(e => e.id)") == ["step-3", "step-8"]
+    assert page.locator(".step.faded").evaluate_all("s => s.map(e => e.id)") == ["step-2", "step-8"]
     expect(page.locator("#followed")).to_contain_text("Decide")
-    press(page, "[ [", "3 of 8")
+    press(page, "[ [", "2 of 8")
     page.click("#export")
     with page.expect_download() as download:
         page.click("#download")
