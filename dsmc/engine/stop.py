@@ -10,6 +10,9 @@ from dsmc.base.limits import LimitReached
 
 NO_TRACE = "a violation or witness exists, but the search stopped before it found the trace"
 CUT_OFF = "a range error cut off some runs"
+#: These begin the notes that warn of work which a later check cannot resume.
+CHECKPOINT_UNSAVED = "the last checkpoint could not be written"
+RESULT_UNSAVED = "a result could not be saved"
 
 
 class Cause(enum.Enum):

@@ -1,5 +1,7 @@
 """The levels of detail, `--quiet`, and the wrapping of long lines."""
 
+import errno
+import os
 import re
 from functools import cache
 from xml.etree import ElementTree as ET
@@ -131,6 +133,20 @@ def test_quiet_prints_only_headlines_verdicts_and_warnings(spec):
 
     idle = "message Put\nrole A { var n: 0..1; on Put { n := 1 } }\ninvariant p { A.n == 0 }"
     assert re.search("handler never ran|warning", run(spec(idle), "--quiet").output)
+
+
+@pytest.mark.slow
+def test_quiet_still_warns_that_a_checkpoint_was_not_written(spec, tmp_path, monkeypatch):
+    path = spec("var n: 0..999\naction up when n < 999 { n += 1 }\ninvariant p { n < 900 }")
+    options = ["--quiet", "--checkpoint", str(tmp_path / "saved")]
+    run(path, *options, "--max-states", "100")
+
+    def fail(_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(os, "fsync", fail)
+    result = run(path, *options, "--resume", "--max-states", "200")
+    assert "the last checkpoint could not be written: No space left" in result.stdout
 
 
 @pytest.mark.slow

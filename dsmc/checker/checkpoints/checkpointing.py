@@ -47,7 +47,7 @@ from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Hunt, Reason
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.progress import Progress, SliceProgress, Watcher, list_milestones
-from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
+from dsmc.engine.stop import NO_TRACE, RESULT_UNSAVED, RESUMABLE, Abandoned, Cause, cause_of
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
@@ -534,7 +534,7 @@ class CheckFolder:
         try:
             write_entry(entry, machine, outcome, milestones, label, labels)
         except OSError as error:
-            self._notes.append(f"a result could not be saved: {error.strerror or error}: {entry}")
+            self._notes.append(f"{RESULT_UNSAVED}: {error.strerror or error}: {entry}")
 
 
 def _replay_progress(outcome: Outcome, milestones: tuple[Progress, ...], watch: Watcher) -> None:

@@ -20,7 +20,7 @@ from dsmc.checker.expectations import is_ruled_out, list_unmentioned
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.unused import describe_unused
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
-from dsmc.engine.stop import Cause
+from dsmc.engine.stop import CHECKPOINT_UNSAVED, RESULT_UNSAVED, Cause
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
@@ -109,7 +109,9 @@ def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
     notes, used = _unused_handlers(report), report.statistics.reductions
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
     for note in sorted(filter(None, report.notes), key=lambda note: is_unknown and note == used):
-        if note != used:
+        if note.startswith((CHECKPOINT_UNSAVED, RESULT_UNSAVED)):
+            notes.append(click.style(note, fg="yellow"))
+        elif note != used:
             notes.append(note)
         elif lists_attempts:
             notes += _list_reductions(used)

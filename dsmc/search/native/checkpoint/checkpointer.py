@@ -20,7 +20,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.progress import Progress
-from dsmc.engine.stop import RESUMABLE, Cause, cause_of
+from dsmc.engine.stop import CHECKPOINT_UNSAVED, RESUMABLE, Cause, cause_of
 from dsmc.ir.history import UNDECIDED
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.native.binding import Event, Extent, Search
@@ -364,5 +364,5 @@ class Checkpointer:
         if self._migration is not None:
             notes.append(self._migration.describe())
         if self._write_error:
-            notes.append(f"the last checkpoint could not be written: {self._write_error}")
+            notes.append(f"{CHECKPOINT_UNSAVED}: {self._write_error}")
         return tuple(notes)
