@@ -28,7 +28,7 @@ from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children
 from dsmc.frontend.unpartitioned import list_unpartitioned
-from dsmc.ir.faults import SERVERS
+from dsmc.ir.faults import PAUSE, SERVERS
 from dsmc.ir.names import written
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.show import show
@@ -74,6 +74,8 @@ class Configuration(Frozen):
     disk: tuple[str, ...] = ()
     #: The nodes, components and variables that both sides of every partition reach.
     unpartitioned: tuple[str, ...] = ()
+    #: The roles for which the fault `pause` is declared.
+    pausing_roles: frozenset[str] = frozenset()
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -141,11 +143,13 @@ class Configuration(Frozen):
         if not self.punctual:
             return ""
         threads = ", ".join(self.list_punctual())
-        pauses = ", ".join(f"`pause {role}`" for role in dict(self.punctual))
+        roles = [role for role in dict(self.punctual) if role not in self.pausing_roles]
+        pauses = ", ".join(f"`pause {role}`" for role in roles)
+        remedy = f"allow {pauses} or write `not punctual`" if pauses else "write `not punctual`"
         several = len(self.punctual) > 1
         return (
             f"{threads} (time passes only while {'they wait' if several else 'it waits'}, or a node"
-            f" is paused, slow or down; to drop this assumption, allow {pauses} or write `not punctual`)"
+            f" is paused, slow or down; to drop this assumption, {remedy})"
         )
 
     def __str__(self) -> str:
@@ -163,6 +167,7 @@ def evaluate_configuration(job: Job) -> Configuration:
     configuration = read_configuration(job, evaluate_constants(job))
     if program := checked.program:
         threads = list_punctual_threads(program)
+        pauses = (fault for fault in program.faults if fault.name == PAUSE)
         configuration = replace(
             configuration,
             majorities=tuple(_list_majorities(program)),
@@ -170,6 +175,7 @@ def evaluate_configuration(job: Job) -> Configuration:
             inferences=list_inferences(program, program.promises),
             disk=tuple(describe_disk_assumptions(program)),
             unpartitioned=list_unpartitioned(program),
+            pausing_roles=frozenset(fault.role.name for fault in pauses if fault.role),
         )
         if any(SERVERS in fault.flags for fault in program.faults):
             nodes = find_cap_topology(program).name_nodes()

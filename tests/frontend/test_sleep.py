@@ -153,6 +153,11 @@ def test_the_report_states_the_assumption(checked):
     assert "allow `pause A`" in basis.configuration.describe()["punctual"]
 
 
+def test_the_report_does_not_advise_a_pause_that_is_declared(checked):
+    basis = get_basis(checked("role A { process { sleep 1 } }\nfaults { pause A at most 1 }"))
+    assert "this assumption, write `not punctual`" in basis.configuration.describe()["punctual"]
+
+
 @pytest.mark.parametrize(
     "text",
     [

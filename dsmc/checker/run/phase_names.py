@@ -24,7 +24,7 @@ _SEARCHES = {
     Reason.LIVENESS: LIVENESS,
     Reason.QUIESCENCE: LIVENESS,
     Reason.SHORTEST_TRACE: "shortening a trace",
-    Reason.RANGE_ERROR: "confirming a range error",
+    Reason.RANGE_ERROR: "checking for range errors",
 }
 
 
