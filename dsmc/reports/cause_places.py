@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.results import Result
@@ -11,6 +11,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import Assertion, Construct, Kind
 from dsmc.reports.cases import Cause
 from dsmc.reports.library_places import find_use
+from dsmc.traces.explanation.unexecuted import is_stated_write
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Obstacle, Outdated, Reversal
 from dsmc.traces.record.graph import NEAR
@@ -55,6 +56,13 @@ def _list_tested_causes(trace: TraceData) -> Iterator[Cause]:
 
 def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
     """Yield the writes that crashes prevent or erase. An unsent message has no place to mark."""
+    # These come first, because a log exists to repair the other losses.
+    for step in trace.steps:
+        lost = [value.place for value in step.unsynced if value.was != value.now]
+        names = [place.name for place in lost if place]
+        if names and (write := _find_erased_write(trace, step, names)):
+            yield Cause(write, f"The crash in step {step.number} erases this unsynced write.")
+
     for absence in select_absences(trace):
         if absence.obstacle is Obstacle.CRASH and absence.code.text:
             node = trace.lanes[absence.lane].name
@@ -62,22 +70,26 @@ def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
             yield Cause(absence.code, text)
 
     for step in trace.steps:
-        if step.erases and (write := _find_erased_write(trace, step)):
+        if step.erases and (write := _find_erased_write(trace, step, step.erases)):
             yield Cause(write, f"The crash in step {step.number} erases this volatile write.")
 
 
-def _find_erased_write(trace: TraceData, crash: Step) -> Span | None:
-    """Return the assignment of an interrupted step whose loss bears most directly on the violation."""
+def _find_erased_write(trace: TraceData, crash: Step, names: Container[str]) -> Span | None:
+    """Of a step's assignments to some variables, return the one that bears most on the violation."""
     assert trace.execution is not None
     graph = trace.execution.get_graph()
+    system = trace.execution.system
+    last_writes = {}
+    for access in graph.accesses.get(crash.number, ()):
+        if access.target and is_stated_write(system, access.target.variable, access.span):
+            last_writes[access.target] = access.span
+
     distances = {}
-    for access in graph.accesses[crash.number]:
-        if not (access.target and access.target.variable and access.span.text):
-            continue
-        variable = trace.execution.system.variable(access.target.variable)
-        reader = graph.find_reader(access.target, after=crash.number)
-        if variable.short_name in crash.erases and reader and reader.distance <= NEAR:
-            distances[access.span] = reader.distance
+    for target, span in last_writes.items():
+        variable = system.variable(target.variable)
+        reader = graph.find_reader(target, after=crash.number)
+        if variable.short_name in names and reader and reader.distance <= NEAR:
+            distances[span] = reader.distance
     return min(distances, key=distances.__getitem__, default=None)
 
 

@@ -49,6 +49,8 @@ SPECS = {
     "push": PUSH % ("send Push(cell) to R.3", "{ if v > cell { cell := v } }"),
     "torn writes": """role W { buffered x: map<0..1, 0..9>; on start { x := [0: 7, 1: 8] } }
         faults { restart W with torn writes }\ninvariant p { W.x[0] <= W.x[1] }""",
+    "forgotten sync": """role W { buffered x: bool; stable y: 0..2; on start { x := true; y := 1; y := 2 } }
+        faults { restart W }\ninvariant p { W.y == 1 implies W.x }""",
     "count": "var s: set<0..4> = {1, 2}\ninvariant p { count(i for i in 0..4 if i in s) < 2 }",
     "exists": "var s: set<0..4> = {}\ninvariant p { exists i in 0..4: i in s }",
     "locks": """var a: mutex\nvar b: mutex\nrole A { process { lock a { lock b { skip } } } }

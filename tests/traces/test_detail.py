@@ -89,6 +89,12 @@ def test_a_brief_trace_has_the_anomaly_and_the_fault_but_no_code(format):
 
 
 @pytest.mark.slow
+def test_a_brief_text_shows_that_time_passes():
+    (trace,) = list_traces(COUNTER.replace("noise := true", "sleep 3"))
+    assert re.search(r"-- t=3 --\n.*n :?= 1", trace.render("text", "brief"))
+
+
+@pytest.mark.slow
 def test_five_lanes_fit_into_1000_pixels_and_arrows_keep_their_clocks():
     (trace,) = list_traces(CHAIN)
     svg = trace.render("svg", "brief")

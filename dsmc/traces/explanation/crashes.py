@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
 from dsmc.backends.python.machine import TracedStep
@@ -15,22 +15,24 @@ from dsmc.ir.names import split_qualified
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.steps import Test
 from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.record.accesses import Access, Location, Values
 from dsmc.traces.record.code import write_span, write_statement, write_title
 from dsmc.traces.record.components import describe_operations, list_operations
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
+from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.threads import find_thread, name_node
 
 
 def mark_interrupted(trace: AnyTrace, replays: Replays) -> AnyTrace:
     """Return the trace with what each crash cuts short.
 
-    A crash inside a step erases that step's volatile writes. Any other crash prevents the statements
-    that the threads of its node were about to run.
+    A crash inside a step erases that step's volatile and unsynced writes. Any other crash prevents the
+    statements that the threads of its node were about to run.
     """
     steps = []
     for step in trace.recorded[1:]:
         if step.is_interrupted:
-            steps.append(replace(step, erases=_list_erased(trace, step)))
+            steps.append(_mark_lost_writes(trace, step))
         elif step.crashed:
             with suppress(Spent):
                 prevented = list_prevented_steps(trace, replays, step)
@@ -52,24 +54,53 @@ def list_prevented_steps(trace: TraceData, replays: Replays, crash: Step) -> Ite
             yield pending
 
 
-def _list_erased(trace: TraceData, step: Step) -> tuple[str, ...]:
-    """Return the volatile variables that a step assigns before its node goes down, if they are read later."""
+def _mark_lost_writes(trace: TraceData, step: Step) -> Step:
+    """Return an interrupted step with those of its writes that its crash undoes, and that are read later.
+
+    A comparison of the states before and after the step does not show them.
+    """
     assert trace.execution is not None
+    system = trace.execution.system
     graph = trace.execution.get_graph()
-    names = []
-    for access in graph.accesses.get(step.number, ()):
+    after = trace.states[step.number]
+    targets, at_crash = _follow_until_crash(system, graph.accesses.get(step.number, ()))
+
+    erased = []
+    unsynced = []
+    for target in targets:
+        variable = system.variable(target.variable)
+        component, _ = split_qualified(variable.short_name)
+        is_own = variable.purpose is y.Purpose.DECLARED and not (variable.is_hidden or component)
+        if not is_own or not graph.is_read(target, after=step.number):
+            continue
+        loss = describe_location(variable, target.keys, at_crash or after, after)
+        if loss.owner not in step.crashed:
+            continue  # the receiver of a synchronous message keeps its write
+        if variable.storage is y.Storage.VOLATILE:
+            erased.append(variable.short_name)
+        elif variable.storage is y.Storage.BUFFERED and loss.was != loss.now:
+            unsynced.append(loss)
+
+    step = replace(step, erases=tuple(dict.fromkeys(erased)))
+    # A crash with torn writes lists all unsynced values already.
+    return step if step.unsynced else replace(step, unsynced=tuple(unsynced))
+
+
+def _follow_until_crash(
+    system: y.System, accesses: Iterable[Access]
+) -> tuple[list[Location], Values | None]:
+    """Return what a step assigns before its node goes down, and the state at that point if it is known."""
+    targets: list[Location] = []
+    for access in accesses:
         target = access.target
         if not (target and target.variable and target.keys):
             continue
-        variable = trace.execution.system.variable(target.variable)
+        variable = system.variable(target.variable)
         if (variable.purpose, variable.subject) == (y.Purpose.STATUS, "up"):
-            break
-        component, _ = split_qualified(variable.short_name)
-        is_own = variable.purpose is y.Purpose.DECLARED and not (variable.is_hidden or component)
-        is_lost = variable.storage is y.Storage.VOLATILE
-        if is_own and is_lost and graph.is_read(target, after=step.number):
-            names.append(variable.short_name)
-    return tuple(dict.fromkeys(names))
+            return targets, access.evaluation.state if access.evaluation else None
+        if target not in targets:
+            targets.append(target)
+    return targets, None
 
 
 def describe_pending(trace: TraceData, pending: TracedStep, number: int) -> str:

@@ -285,6 +285,7 @@ class StepFaults(Frozen):
     #: Of a crash: the statements that the node's threads were about to run.
     prevents: tuple[str, ...] = ()
     #: Of a crash with torn writes: each unsynced value, and what the disk has in its place.
+    #: Of another interrupted step: the same for its own writes that are lost, and are read later.
     unsynced: tuple[Change, ...] = ()
 
 

@@ -8,7 +8,7 @@ from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import equate
 from dsmc.traces.story.build import build_story
-from dsmc.traces.story.captions import describe_crash
+from dsmc.traces.story.captions import describe_crash, describe_losses
 from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, Marker, Story
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate, spell
@@ -24,7 +24,11 @@ def render_brief(trace: TraceData) -> str:
 
     steps = [step for row in story.rows for step in row.steps if step.number]
     width = max((len(story.name_lane(step.lane)) for step in steps), default=0)
+    time = story.steps[0].time
     for step in (story.steps[0], *steps):
+        if step.time != time:
+            time = step.time
+            lines.append(f"       -- {time} --")
         mark = "!" if step.is_faulty and step.number else " "
         actor = story.name_lane(step.lane)
         facts = "; ".join(_list_facts(trace, story, step))
@@ -61,6 +65,8 @@ def _list_facts(trace: TraceData, story: Story, marker: Marker) -> Iterator[str]
     yield from (abbreviate(sent) for sent in words.sends(trace, step) if sent not in step.stated)
     if crash and step.is_interrupted:
         yield crash
+    if losses := describe_losses(step):
+        yield losses
 
 
 def _write_title(step: Step, crash: str) -> str:

@@ -287,6 +287,15 @@ def describe_crash(step: Step) -> str:
     return next(filter(None, crashes), "")
 
 
+def describe_losses(step: Step) -> str:
+    """Return `loses …`, if a step makes writes that it then loses in its crash."""
+    own = (write for write in step.unsynced if write.owner == step.lane)
+    unsynced = [write.name for write in own if write.was != write.now]
+    if unsynced and step.is_interrupted:
+        return Phrase("loses unsynced ", join(", ", unsynced))
+    return Phrase("loses volatile ", join(", ", step.erases)) if step.erases else ""
+
+
 def _shorten_crash(step: Step, absence: str) -> str:
     """Return an absence from its verb on, if it is about a crash of the acting node; else nothing."""
     parts = list_parts(absence)

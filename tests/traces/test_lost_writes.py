@@ -1,0 +1,66 @@
+"""A step that a crash interrupts names the writes that it loses."""
+
+import pytest
+
+from dsmc.checker.api import Options, check, load
+from dsmc.reports.cause_places import locate_cause
+
+BANK = """message Put
+role Client { start { send Put to Db } }
+role Db {
+  buffered log: %s
+  var row: bool = false
+  stable committed: bool = false
+  on Put {
+    %s
+    row := true
+    committed := true
+    send Put to Client
+  }
+  on restart { row := %s }
+}
+faults { restart Db at most 1 }
+quiescent kept { Db.committed implies Db.row }
+"""
+
+
+def find_violation(path):
+    (job,) = load(path)
+    return job, check(job, Options(("kept",), engine="python")).result("kept")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("parts", "loss"),
+    [
+        (("bool", "log := true", "log"), "log = true is lost; the disk has false"),
+        (("map<0..1, bool>", "log[1] := true", "log[1]"), "log[1] = true is lost"),
+        (("seq<0..1, 1>", "log := [1]", "log != []"), "log = [1] is lost; the disk has []"),
+        (("0..2", "log := 1; sync log; log := 2", "log == 2"), "log = 2 is lost; the disk has 1"),
+    ],
+    ids=["value", "entry", "sequence", "after a sync"],
+)
+def test_a_forgotten_sync_is_visible_and_its_write_is_marked(spec, parts, loss):
+    job, result = find_violation(spec(BANK % parts))
+    assert f"unsynced {loss}" in result.shown.render()
+    assert "loses unsynced log" in result.shown.render("svg", "brief")
+    span, _ = locate_cause(job, result)
+    assert span.text == parts[1].split("; ")[-1]
+
+
+@pytest.mark.slow
+def test_a_synced_write_is_not_called_lost(spec):
+    _, result = find_violation(spec(BANK % ("bool", "log := true; sync log", "not log")))
+    assert any(step.is_interrupted for step in result.shown.steps)
+    assert "unsynced" not in result.shown.render()
+
+
+@pytest.mark.slow
+def test_the_receiver_of_a_synchronous_message_loses_nothing(spec):
+    text = """message Put synchronous
+        role A { stable sent: bool; on start { send Put to B; sent := true } }
+        role B { volatile got: bool; on Put { got := true } }
+        faults { crash A }
+        quiescent kept { B.got implies A.sent }"""
+    _, result = find_violation(spec(text))
+    assert [step.erases for step in result.shown.steps if step.is_interrupted] == [()]
