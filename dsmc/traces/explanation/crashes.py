@@ -15,7 +15,8 @@ from dsmc.ir.names import split_qualified
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.steps import Test
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.accesses import Access, Location, Values
+from dsmc.traces.record.accesses import Access, Location
+from dsmc.traces.record.changes import Values
 from dsmc.traces.record.code import write_span, write_statement, write_title
 from dsmc.traces.record.components import describe_operations, list_operations
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
@@ -97,7 +98,7 @@ def _follow_until_crash(
             continue
         variable = system.variable(target.variable)
         if (variable.purpose, variable.subject) == (y.Purpose.STATUS, "up"):
-            return targets, access.evaluation.state if access.evaluation else None
+            return targets, dict(access.evaluation.state) if access.evaluation else None
         if target not in targets:
             targets.append(target)
     return targets, None
