@@ -46,7 +46,7 @@ def test_side_work_keeps_the_time_of_its_own_searches(monkeypatch):
 def test_every_unknown_result_accounts_for_its_time(spec, options, activity):
     report = check(*load(spec(COUNTERS)), options)
     assert activity in as_data(report)["time_spent"]
-    assert re.search(r"time: \d+\.\d\d s, with \d+\.\d\d s \w+ing", report_text(report))
+    assert re.search(r"time: \d+\.\d\d s, with \d+\.\d\d s [a-z ]+ing", report_text(report))
 
 
 @pytest.mark.parametrize("first", [False, True])

@@ -191,5 +191,5 @@ def test_mermaid_draws_a_summary_with_awkward_names():
         assert page.locator(".language-mermaid > svg").count() == 3
         drawn = " ".join(page.locator("svg text").all_text_contents())
         assert page.locator("b, i, a").count() == 0
-    for text in ("End", "Note(rect: {true})", "<b>a</b>;", "$$x$$", "forever"):
+    for text in ("End", "Note({true})", "<b>a</b>;", "$$x$$", "forever"):
         assert text in drawn
