@@ -4,9 +4,11 @@ import random
 from itertools import product
 
 import pytest
+from click.testing import CliRunner
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.cli import main
 from dsmc.histories.isolation.anomalies import ANOMALIES
 from dsmc.histories.isolation.levels import LEVELS, implied
 from dsmc.ir import types as t
@@ -185,6 +187,14 @@ def monitor_all(system, name):
     return add_monitors(system, numbers, false_alarms).system
 
 
+def continues_after_restart(action, events):
+    """Return whether a node has begun a transaction before its restart, and none since."""
+    (node,) = action.params[0].domain.value
+    wanted = [f"Peer.open({node},)", f"Peer.restart~({node},)"]
+    taken = [name for name, _ in events if name in wanted]
+    return taken[-2:] == wanted and action.name != wanted[0]
+
+
 @pytest.mark.parametrize("name", CLIENTS)
 def test_random_events_violate_no_guarantee_without_an_alarm(name):
     """Clients do anything at all. A walk avoids alarms, so that it gets deep."""
@@ -205,6 +215,8 @@ def test_random_events_violate_no_guarantee_without_an_alarm(name):
             )
             for one, other in rng.sample(steps, min(1, len(steps))):
                 history = (*events, (action.name, [event.values for event in one.events]))
+                if other.target is None and continues_after_restart(action, events):
+                    continue  # the observers take over, as the next test shows
                 assert (one.target is None) == (other.target is None), history
                 if one.target is None:
                     continue
@@ -222,6 +234,32 @@ def test_random_events_violate_no_guarantee_without_an_alarm(name):
                     if not is_doomed(cheap, other.target) or rng.random() < 0.2:
                         here, there, events = one.target, other.target, history
     assert alarms
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("selection", [[], ["--property", "serializable"]])
+@pytest.mark.parametrize(
+    ("operations", "verdict"),
+    [
+        ("h.read(0, 0); h.write(0, self.index + 1)", "violated"),
+        ("h.read(0, 1)", "violated"),
+        ("h.write(0, self.index + 1)", "holds"),
+        ("h.read(0, 0)", "holds"),
+    ],
+)
+def test_a_commit_after_a_restart_is_left_to_the_observers(spec, operations, verdict, selection):
+    path = spec(f"""history h: transactions<0..0, 0..2> = 0
+role Peer[2] {{
+  stable phase: 0..2 = 0
+  action work when phase == 0 {{ atomic {{ h.begin; {operations}; phase := 1 }} }}
+  on restart {{ if phase == 1 {{ atomic {{ h.commit; phase := 2 }} }} }}
+}}
+faults {{ restart Peer at most 2 }}
+guarantee serializable(h)""")
+    result = CliRunner().invoke(main, ["check", str(path), "--always-reduce", *selection])
+    assert f"serializable  {verdict}" in result.stdout
+    assert "no_range_error  violated" not in result.stdout
+    assert result.exit_code == (verdict == "violated")
 
 
 def test_refusing_a_write_that_was_read_rings_the_alarm():
