@@ -22,7 +22,7 @@ help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
 	@echo "make test            run the quick tests (about two minutes)"
 	@echo "make test-slow       run the other tests and models"
-	@echo "make test-all        run both (up to 90 minutes on two cores)"
+	@echo "make test-all        run both (up to two hours on two cores)"
 	@echo "make test-ci         run what CI runs after the quick tests [SHARE=n]"
 	@echo "make test-changed    run the tests nearest to your change, for ten CPU minutes [BASE=commit]"
 	@echo "make test-map        record what each test reaches, and choose the quick tests [TESTS=paths]"

@@ -3,7 +3,7 @@
 import heapq
 
 #: The recorded CPU seconds of all quick tests. Collecting the tests and filling caches add to them.
-BUDGET = 75.0
+BUDGET = 100.0
 
 
 def choose_quick(entries, functions, budget=BUDGET):
