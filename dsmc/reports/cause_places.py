@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Iterator, Mapping
 
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.results import Result
@@ -12,9 +12,11 @@ from dsmc.ir.system import Assertion, Construct, Kind
 from dsmc.reports.cases import Cause
 from dsmc.reports.library_places import find_use
 from dsmc.traces.explanation.unexecuted import is_stated_write
+from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Obstacle, Outdated, Reversal
 from dsmc.traces.record.graph import NEAR
+from dsmc.traces.record.locations import locate
 from dsmc.traces.selection.absences import select_absences
 
 
@@ -58,9 +60,7 @@ def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
     """Yield the writes that crashes prevent or erase. An unsent message has no place to mark."""
     # These come first, because a log exists to repair the other losses.
     for step in trace.steps:
-        lost = [value.place for value in step.unsynced if value.was != value.now]
-        names = [place.name for place in lost if place]
-        if names and (write := _find_erased_write(trace, step, names)):
+        if step.unsynced and (write := _find_unsynced_write(trace, step)):
             yield Cause(write, f"The crash in step {step.number} erases this unsynced write.")
 
     for absence in select_absences(trace):
@@ -70,27 +70,57 @@ def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
             yield Cause(absence.code, text)
 
     for step in trace.steps:
-        if step.erases and (write := _find_erased_write(trace, step, step.erases)):
+        if step.erases and (write := _find_volatile_write(trace, step)):
             yield Cause(write, f"The crash in step {step.number} erases this volatile write.")
 
 
-def _find_erased_write(trace: TraceData, crash: Step, names: Container[str]) -> Span | None:
-    """Of a step's assignments to some variables, return the one that bears most on the violation."""
+def _list_last_writes(trace: TraceData, step: Step) -> dict[Location, Span]:
+    """Return the last assignment of a step to each location, in the order in which they run."""
+    assert trace.execution is not None
+    system = trace.execution.system
+    writes: dict[Location, Span] = {}
+    for access in trace.execution.get_graph().accesses.get(step.number, ()):
+        if access.target and is_stated_write(system, access.target.variable, access.span):
+            writes.pop(access.target, None)
+            writes[access.target] = access.span
+    return writes
+
+
+def _find_unsynced_write(trace: TraceData, crash: Step) -> Span | None:
+    """Return an assignment of a step that does not reach the disk."""
+    writes = {}
+    for value in crash.unsynced:
+        if value.place is None or value.was == value.now:
+            continue
+        lost = locate(value.place)
+        for target, span in _list_last_writes(trace, crash).items():
+            if target.overlaps(lost):
+                writes[lost] = span  # an earlier one may have been synced
+    return _choose_nearest(trace, crash, writes)
+
+
+def _find_volatile_write(trace: TraceData, crash: Step) -> Span | None:
+    """Return an assignment of a step to a variable that its crash resets."""
+    assert trace.execution is not None
+    system = trace.execution.system
+    writes = {
+        target: span
+        for target, span in _list_last_writes(trace, crash).items()
+        if system.variable(target.variable).short_name in crash.erases
+    }
+    return _choose_nearest(trace, crash, writes)
+
+
+def _choose_nearest(trace: TraceData, step: Step, writes: Mapping[Location, Span]) -> Span | None:
+    """Of some assignments of a step, return the one that bears most on the violation."""
     assert trace.execution is not None
     graph = trace.execution.get_graph()
-    system = trace.execution.system
-    last_writes = {}
-    for access in graph.accesses.get(crash.number, ()):
-        if access.target and is_stated_write(system, access.target.variable, access.span):
-            last_writes[access.target] = access.span
-
     distances = {}
-    for target, span in last_writes.items():
-        variable = system.variable(target.variable)
-        reader = graph.find_reader(target, after=crash.number)
-        if variable.short_name in names and reader and reader.distance <= NEAR:
-            distances[span] = reader.distance
-    return min(distances, key=distances.__getitem__, default=None)
+    for target in writes:
+        reader = graph.find_reader(target, after=step.number)
+        if reader and reader.distance <= NEAR:
+            distances[target] = reader.distance
+    return writes[min(distances, key=distances.__getitem__)] if distances else None
 
 
 def _list_culprits(trace: TraceData) -> Iterator[Cause]:

@@ -95,6 +95,20 @@ def test_a_brief_text_shows_that_time_passes():
 
 
 @pytest.mark.slow
+def test_a_brief_text_says_whose_drifting_clock_it_shows():
+    (trace,) = list_traces("""message M
+        role A {
+          clock now: 0..3 drift at most 1
+          var sent: bool
+          action go when now == 2 and not sent { sent := true; send M to B }
+        }
+        role B { on M { send M to C } }
+        role C { clock now: 0..3 drift at most 1; var early: bool; on M { early := now < 2 } }
+        invariant p { not C.early }""")
+    assert re.findall("-- (.*) --", trace.render("text", "brief")) == ["now=2 at A", "now=1 at C"]
+
+
+@pytest.mark.slow
 def test_five_lanes_fit_into_1000_pixels_and_arrows_keep_their_clocks():
     (trace,) = list_traces(CHAIN)
     svg = trace.render("svg", "brief")

@@ -43,7 +43,8 @@ def find_violation(path):
 def test_a_forgotten_sync_is_visible_and_its_write_is_marked(spec, parts, loss):
     job, result = find_violation(spec(BANK % parts))
     assert f"unsynced {loss}" in result.shown.render()
-    assert "loses unsynced log" in result.shown.render("svg", "brief")
+    assert "loses an unsynced write to log" in result.shown.render("text", "brief")
+    assert "loses an unsynced write" in result.shown.render("svg", "brief")
     span, _ = locate_cause(job, result)
     assert span.text == parts[1].split("; ")[-1]
 
@@ -64,3 +65,40 @@ def test_the_receiver_of_a_synchronous_message_loses_nothing(spec):
         quiescent kept { B.got implies A.sent }"""
     _, result = find_violation(spec(text))
     assert [step.erases for step in result.shown.steps if step.is_interrupted] == [()]
+
+
+WRITER = """role W {
+  buffered x: map<0..1, 0..9>
+  var flag: bool
+  stable stage: 0..2
+  on start { %s; stage := 1; stage := 2 }
+}
+faults { restart W at most 1 %s }
+invariant kept { W.stage == 1 implies %s }
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("writes", "fault"),
+    [
+        ("x[0] := 7; x[1] := 8", "with torn writes"),
+        ("x[0] := 7; sync x; x[1] := 8", ""),
+        ("x := [0: 7, 1: 0]; sync x; x[1] := 8", ""),
+        ("x[1] := 1; x := [0: 7, 1: 0]; sync x; x[1] := 8", ""),
+    ],
+)
+def test_a_write_that_survives_is_not_marked(spec, writes, fault):
+    job, result = find_violation(spec(WRITER % (writes, fault, "W.x[0] <= W.x[1]")))
+    span, _ = locate_cause(job, result)
+    assert span.text == "x[1] := 8"
+    assert result.shown.render().count(" is lost") == 1
+
+
+@pytest.mark.slow
+def test_a_loss_that_nothing_reads_does_not_hide_the_one_that_matters(spec):
+    text = WRITER % ("x[0] := 7; flag := true", "with torn writes", "W.flag")
+    _, result = find_violation(spec(text))
+    brief = result.shown.render("text", "brief")
+    assert "loses volatile flag" in brief
+    assert "unsynced" not in brief

@@ -110,7 +110,7 @@ def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
     for note in sorted(filter(None, report.notes), key=lambda note: is_unknown and note == used):
         if note.startswith((CHECKPOINT_UNSAVED, RESULT_UNSAVED)):
-            notes.append(click.style(note, fg="yellow"))
+            notes.append(click.style(note, fg="yellow"))  # `--quiet` keeps coloured notes
         elif note != used:
             notes.append(note)
         elif lists_attempts:

@@ -99,7 +99,8 @@ def _follow_until_crash(
         variable = system.variable(target.variable)
         if (variable.purpose, variable.subject) == (y.Purpose.STATUS, "up"):
             return targets, dict(access.evaluation.state) if access.evaluation else None
-        if target not in targets:
+        if not any(earlier.contains(target) for earlier in targets):
+            targets = [earlier for earlier in targets if not target.contains(earlier)]
             targets.append(target)
     return targets, None
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import equate
+from dsmc.traces.record.timers import has_drifting_clocks
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.captions import describe_crash, describe_losses
 from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, Marker, Story
@@ -24,13 +25,15 @@ def render_brief(trace: TraceData) -> str:
 
     steps = [step for row in story.rows for step in row.steps if step.number]
     width = max((len(story.name_lane(step.lane)) for step in steps), default=0)
-    time = story.steps[0].time
+    do_clocks_drift = trace.execution is not None and has_drifting_clocks(trace.execution.system)
+    last_time = story.steps[0].time
     for step in (story.steps[0], *steps):
-        if step.time != time:
-            time = step.time
+        actor = story.name_lane(step.lane)
+        time = f"{step.time} at {actor}" if do_clocks_drift else step.time
+        if step.time and time != last_time:
+            last_time = time
             lines.append(f"       -- {time} --")
         mark = "!" if step.is_faulty and step.number else " "
-        actor = story.name_lane(step.lane)
         facts = "; ".join(_list_facts(trace, story, step))
         lines.append(f"{step.number:>4} {mark} {actor:<{width}}  {facts}")
 
@@ -65,7 +68,7 @@ def _list_facts(trace: TraceData, story: Story, marker: Marker) -> Iterator[str]
     yield from (abbreviate(sent) for sent in words.sends(trace, step) if sent not in step.stated)
     if crash and step.is_interrupted:
         yield crash
-    if losses := describe_losses(step):
+    if losses := describe_losses(trace, step):
         yield losses
 
 

@@ -47,7 +47,7 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
                 tag = Tag(step.number, marker.lane, name, FAULT if marker.is_faulty else ACTION)
                 (labels if step.is_interrupted else names).append(tag)
             values += labels
-            if losses := captions.describe_losses(step):
+            if losses := captions.describe_losses(trace, step):
                 values.append(Tag(step.number, marker.lane, losses, FAULT))
 
     story = replace(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from itertools import groupby
+from math import inf
 
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
@@ -287,12 +288,13 @@ def describe_crash(step: Step) -> str:
     return next(filter(None, crashes), "")
 
 
-def describe_losses(step: Step) -> str:
-    """Return `loses …`, if a step makes writes that it then loses in its crash."""
+def describe_losses(trace: TraceData, step: Step) -> str:
+    """Return `loses …`, if the crash that interrupts a step undoes writes that are read later."""
     own = (write for write in step.unsynced if write.owner == step.lane)
-    unsynced = [write.name for write in own if write.was != write.now]
+    lost = (write for write in own if write.was != write.now)
+    unsynced = [write.name for write in lost if measure_change(trace, step, write) < inf]
     if unsynced and step.is_interrupted:
-        return Phrase("loses unsynced ", join(", ", unsynced))
+        return Phrase("loses an unsynced write to ", join(", ", unsynced))
     return Phrase("loses volatile ", join(", ", step.erases)) if step.erases else ""
 
 
