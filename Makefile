@@ -132,6 +132,7 @@ bench: $(DEV)
 
 bench-release: $(DEV)
 	$(BIN)/python -m bench.field
+	$(BIN)/python -m bench.growth.reach
 	$(BIN)/python -m bench.ladder --budget 150 --only '^(protocol|larger|production)'
 	$(BIN)/python -m bench.ladder --budget 60 --only '^spin'
 	$(BIN)/python -m bench.peers --limit 60

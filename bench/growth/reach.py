@@ -11,7 +11,7 @@ from typing import NamedTuple
 from bench.growth.timing import Timing, time_check
 from bench.peers.asked import page_parser
 from bench.peers.machine import Others, heading
-from bench.peers.page import put, render_section, table
+from bench.peers.page import MAIN_PAGE, put, render_section, table
 
 _COLUMNS = ("design", "what grows", "largest size", "CPU seconds", "next size")
 _NOTES = """\
@@ -69,6 +69,7 @@ def main() -> int:
     parser = page_parser("bench.growth.reach", "Find the largest sizes that are verified in time.")
     parser.add_argument("--limit", type=int, default=60, help="CPU seconds per check")
     parser.add_argument("--sizes", type=int, default=8, help="the most sizes to try in a row")
+    parser.set_defaults(output=MAIN_PAGE)
     args = parser.parse_args()
     dimensions = [
         dimension
