@@ -51,5 +51,7 @@ def get_text_options() -> TextOptions:
     """Return how the current command prints its reports."""
     from dsmc.reports.text import TextOptions
 
-    width = shutil.get_terminal_size().columns if sys.stdout.isatty() else None
+    # The pseudo-terminal of a CI job may have no width. Its lines stay whole, as in a pipe.
+    columns = shutil.get_terminal_size(fallback=(0, 0)).columns
+    width = columns if columns and sys.stdout.isatty() else None
     return TextOptions(get_detail(), bool(_get_stored("quiet")), width)

@@ -12,6 +12,7 @@ from click.testing import CliRunner
 
 from dsmc.checker.api import Options, check, load
 from dsmc.cli import main
+from dsmc.cli.detail import get_text_options
 from dsmc.reports.wrapping import wrap_lines
 from dsmc.traces.formats import Detail
 from dsmc.traces.story.build import build_story
@@ -190,3 +191,11 @@ def test_colours_take_no_room_and_no_word_is_split():
     line = f"  p  {click.style('violated', fg='red')} in 4 steps\n"
     assert wrap_lines(line, 24) == line
     assert wrap_lines("in a/very/long/path.svg", 10) == "in\n  a/very/long/path.svg"
+
+
+@pytest.mark.parametrize(("columns", "width"), [(60, 60), (0, None)])
+def test_lines_wrap_only_if_the_terminal_has_a_width(monkeypatch, columns, width):
+    monkeypatch.delenv("COLUMNS", raising=False)
+    monkeypatch.setattr("sys.stdout.isatty", lambda: True)
+    monkeypatch.setattr(os, "get_terminal_size", lambda _: os.terminal_size((columns, 0)))
+    assert get_text_options().width == width
