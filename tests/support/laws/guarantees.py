@@ -19,7 +19,7 @@ from tests.support.laws.budgets import list_limits
 from tests.support.laws.extras import ENDLESS_HISTORY
 from tests.support.laws.faults import join_lines, list_lines
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
-from tests.support.laws.subject import PLAIN, list_verdicts
+from tests.support.laws.subject import MAX_STATES, PLAIN, list_verdicts
 from tests.support.meaning.outcome import describe_rejection
 
 #: How many cells of a table are confirmed, and how many guarantees that follow from one.
@@ -54,7 +54,9 @@ def _judge_guarantee(subject, history, title, faults=None, keyword="guarantee"):
 
 def _judge_declared(subject, text, history, title, faults):
     """Return the worst verdict on the parts of a guarantee that a text declares."""
-    verdicts = list_verdicts(subject.check(text, faults=faults))
+    # Some observers keep the whole history. If that is endless, each state costs more than the last.
+    states = min(MAX_STATES, 200 + 100 * subject.report.statistics.states)
+    verdicts = list_verdicts(subject.check(text, faults=faults, states=states))
     names = _find_promise(subject.load(text), history, title).list_names()
     parts = [verdicts[part] for part in names if part in verdicts]
     return min(parts, key=("violated", "unknown", "holds").index)

@@ -121,12 +121,13 @@ class Subject:
         (job,) = load(self.write(text), Overrides(tuple(constants), faults))
         return job
 
-    def check(self, text=None, *, constants=(), faults=None):
+    def check(self, text=None, *, constants=(), faults=None, states=MAX_STATES):
         """Return the plain check of a text under `-D` and `--faults`. Raises `Mistakes`."""
-        key = (self.text if text is None else text, tuple(constants), faults)
+        key = (self.text if text is None else text, tuple(constants), faults, states)
         if key not in self._reports:
             job = self.load(text, constants=constants, faults=faults)
-            self._reports[key] = check_program(strip_model(job), program_of(job), PLAIN)
+            options = replace(PLAIN, limits=Limits(states=states))
+            self._reports[key] = check_program(strip_model(job), program_of(job), options)
         return self._reports[key]
 
 
