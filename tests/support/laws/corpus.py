@@ -26,7 +26,14 @@ ORIGINS = ("shipped", "stored", "generated")
 _WITH_EXTRAS = 0.7
 _GENERATED_STATES = 300
 #: The shapes for laws that hardly ever apply to other specs, by the last two digits of a seed.
-_RARE_SHAPES = {21: "availability", 71: "availability", 41: "timed calls", 91: "punctual"}
+_RARE_SHAPES = {
+    21: "availability",
+    71: "availability",
+    41: "timed calls",
+    91: "punctual",
+    31: "sleepers",
+    81: "sleepers",
+}
 
 
 def read_specs(path, label=None):
