@@ -26,6 +26,7 @@ class Extra:
 
 _STOPS = ("[restart|restart|crash|outage] ROLE at most [1|1|2][| between steps]",)
 #: Its operations never end, so that the observers of most guarantees have too many states.
+#: A spec of the corpus may give its history this name for the same reason.
 ENDLESS_HISTORY = "marks"
 EXTRAS = {
     "a step that only records an event": Extra(
