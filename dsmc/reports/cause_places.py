@@ -88,12 +88,13 @@ def _list_last_writes(trace: TraceData, step: Step) -> dict[Location, Span]:
 
 def _find_unsynced_write(trace: TraceData, crash: Step) -> Span | None:
     """Return an assignment of a step that does not reach the disk."""
+    last_writes = _list_last_writes(trace, crash)
     writes = {}
     for value in crash.unsynced:
         if value.place is None or value.was == value.now:
             continue
         lost = locate(value.place)
-        for target, span in _list_last_writes(trace, crash).items():
+        for target, span in last_writes.items():
             if target.overlaps(lost):
                 writes[lost] = span  # an earlier one may have been synced
     return _choose_nearest(trace, crash, writes)
