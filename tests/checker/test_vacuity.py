@@ -55,14 +55,14 @@ EXPECTED = {
     "this_version": "",
     "branches": "",
     "branch": "in part vacuously: `x < 3` was never false",
-    "twice": "but vacuously: `x == 2` was never true",
+    "twice": "but vacuously: `x == 2` was never true under the conditions before it",
     "named": "but vacuously: `y == 4` was never true",
-    "step": "but vacuously: `old(x) == 3` was never true",
+    "step": "but vacuously: `old(x) == 3` was never true in a step",
     "stepped": "",
     # The first state is no target of a step.
-    "last": "but vacuously: `x == 0` was never true",
+    "last": "but vacuously: `x == 0` was never true in a step",
     "rests": "",
-    "rests_elsewhere": "but vacuously: `x == 1` was never true",
+    "rests_elsewhere": "but vacuously: `x == 1` was never true in a quiescent state",
 }
 WAYS = {
     "python": Options(engine="python"),

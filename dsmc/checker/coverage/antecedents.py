@@ -66,9 +66,12 @@ class Claim(Frozen):
     antecedents: tuple[Antecedent | Trigger, ...]
 
 
-def claims(e: x.Expr) -> tuple[Claim, ...]:
-    """The claims of a condition. One that is true whatever the state is none."""
-    return tuple(_claim(way) for way in _ways(e, ()))
+def claims(e: x.Expr, where: str = "") -> tuple[Claim, ...]:
+    """The claims of a condition. One that is true whatever the state is none.
+
+    If the condition is not evaluated in every state, `where` ends each sentence with the place.
+    """
+    return tuple(_claim(way, where) for way in _ways(e, ()))
 
 
 def of_formula(formula: f.Formula) -> tuple[Claim, ...]:
@@ -184,14 +187,18 @@ def _none(fold: x.Fold) -> str:
     return f"`{join_lines(whole).rstrip('(: ')}` always had an empty domain"
 
 
-def _claim(way: Way) -> Claim:
+def _claim(way: Way, where: str = "") -> Claim:
     """What never comes about by the types alone is told as well; what always does is not."""
     found: list[Antecedent] = []
+    context = ""
     for end, premise in enumerate(way, start=1):
         if not isinstance(premise, Named):
             holds = simplify(_together(way[:end]))
             if holds != x.TRUE and (not found or holds != found[-1].holds):
-                found.append(Antecedent(holds, premise.never))
+                never = " ".join(filter(None, (premise.never, where, context)))
+                found.append(Antecedent(holds, never))
+                if isinstance(premise, Condition):
+                    context = "under the conditions before it"
     return Claim(tuple(found))
 
 

@@ -30,6 +30,8 @@ from dsmc.ir.temporal import Not
 _Asking: TypeAlias = y.Invariant | y.Transition | y.Quiescent | y.Temporal
 
 _AT_REST = Antecedent(x.TRUE, "no quiescent state is reachable")
+#: Where the probes of a kind of property look. An antecedent may well be true elsewhere.
+_EVALUATED_IN: dict[type, str] = {y.Quiescent: "in a quiescent state", y.Transition: "in a step"}
 #: The form of a probe that speaks of whole runs: nobody has written it.
 PROBE = ""
 _SAYS_NOTHING = "it is true regardless of the state"
@@ -172,7 +174,7 @@ class _Prober:
         self, prop: y.Invariant | y.Transition | y.Quiescent
     ) -> Iterator[tuple[Asked, ...]]:
         first = (_AT_REST,) if isinstance(prop, y.Quiescent) else ()
-        for claim in claims(prop.shown or prop.expr):
+        for claim in claims(prop.shown or prop.expr, _EVALUATED_IN.get(type(prop), "")):
             yield tuple(self._asked(prop, a) for a in (*first, *claim.antecedents))
 
     def _triggers(self, prop: y.Temporal, claim: Claim) -> tuple[Asked, ...]:
