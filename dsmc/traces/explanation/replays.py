@@ -27,6 +27,7 @@ from dsmc.traces.record.findings import Alternative
 from dsmc.traces.record.following import Follower, Path, encode_arguments, extend_paths
 from dsmc.traces.record.messages import takes_message
 from dsmc.traces.record.threads import find_thread, name_node
+from dsmc.traces.runs.lasso import is_broken
 from dsmc.traces.runs.ticks import (
     Schedule,
     Wait,
@@ -137,12 +138,17 @@ class Replays:
         return replace(schedule, order=schedule.order[number - first :])
 
     def _set_goal(self, states: Sequence[dict[str, Value]]) -> None:
-        """For a lasso, tell the continuation which condition a changed run must reach."""
+        """For a lasso, tell the continuation which condition a changed run must reach.
+
+        In another system, the same steps may satisfy the formula. There is no goal then.
+        """
         system = self._machine.system
         prop = system.properties[self._property_number]
         loop = self._trace.loop
         if isinstance(prop, y.Temporal) and loop is not None:
-            self.continuation.goal = find_goal(system, prop.shown or prop.formula, states, loop)
+            formula = prop.shown or prop.formula
+            if is_broken(system, formula, states, loop):
+                self.continuation.goal = find_goal(system, formula, states, loop)
 
     def can_test(self) -> bool:
         """Return whether a replay can tell that the violation is gone, and set `is_livelock`.
