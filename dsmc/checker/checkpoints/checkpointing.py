@@ -359,7 +359,7 @@ class CheckFolder:
         if self._is_repeated(label) or not label.task:
             return
         for path, result in work.results.items():
-            if result.rests_on_unchecked_states:
+            if result.rests_on_unchecked_states or result.may_lack_self_loops:
                 continue
             is_same = result.task == label.task and not result.is_ours
             if is_same and self._is_valid(result.corrections, result.switches):
@@ -504,6 +504,8 @@ class CheckFolder:
             if path not in work.results:
                 continue
             result = work.results[path]
+            if result.may_lack_self_loops:
+                continue
             searched = part.system if part else machine.system
             if searched.observers and result.rests_on_unchecked_states:
                 continue

@@ -14,7 +14,7 @@ from itertools import product
 from dsmc.backends.c.codegen.support import list_expressions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
-from dsmc.checker.checkpoints import lost_paths, overflows, spellings
+from dsmc.checker.checkpoints import lost_paths, lost_self_loops, overflows, spellings
 from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
 from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
@@ -646,7 +646,7 @@ CORRECTIONS: tuple[Correction, ...] = (
 
 def list_names() -> tuple[str, ...]:
     """Return what new work stores: the names of all corrections."""
-    return tuple(correction.name for correction in CORRECTIONS)
+    return (*(correction.name for correction in CORRECTIONS), lost_self_loops.NAME)
 
 
 def list_corrections(job: Job, system: System, known: Collection[str] = ()) -> list[Correction]:

@@ -11,6 +11,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.renumbering import Renumbering
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.cache.findings import as_data, from_data
+from dsmc.checker.checkpoints import lost_self_loops
 from dsmc.checker.checkpoints.corrections import FAILED_OBSERVER
 from dsmc.checker.findings import Findings, Outcome
 from dsmc.checker.ledger import Proved, RunFound
@@ -41,6 +42,8 @@ class Summary(Frozen):
     #: See `Provenance.task` and `inherited.label_properties`.
     task: str
     labels: tuple[str, ...]
+    #: Whether its liveness graph may have been incomplete. Such a result is never used.
+    may_lack_self_loops: bool
 
     @property
     def rests_on_unchecked_states(self) -> bool:
@@ -95,6 +98,7 @@ def summarise_entry(path: Path, data: JsonObject) -> Summary:
             corrections=_list_corrections(data),
             task=task,
             labels=load_names(data["properties"]),
+            may_lack_self_loops=lost_self_loops.may_affect(data),
         )
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None

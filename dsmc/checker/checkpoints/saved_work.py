@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from dsmc.checker.checkpoints import lost_self_loops
 from dsmc.checker.checkpoints.corrections import FAILED_OBSERVER, Correction, list_names, select_for
 from dsmc.checker.checkpoints.journal import summarise_entry
 from dsmc.checker.checkpoints.saved_library import Library, read_library
@@ -98,6 +99,8 @@ class SavedWork:
         texts = [correction.text for correction in missing]
         if any(result.rests_on_unchecked_states for result in self.results.values()):
             texts.append(FAILED_OBSERVER.text)
+        if any(result.may_lack_self_loops for result in self.results.values()):
+            texts.append(lost_self_loops.TEXT)
         if self.released:
             return self.released.list_corrections(system, switches) + texts
         return texts

@@ -6,7 +6,8 @@
 
 void dsmc_keep_self_loops(search *s)
 {
-	s->workers[0].c.self_loops = 1;
+	s->self_loops = 1;
+	configure_workers(s);
 }
 
 static int is_on_cycle(const graph *g, const u32 *component, u64 node)

@@ -78,6 +78,12 @@ static int open_workers(search *s, u32 threads)
 	return 1;
 }
 
+void configure_workers(search *s)
+{
+	for (u32 i = 0; i < s->threads; i++)
+		s->workers[i].c.self_loops = s->self_loops;
+}
+
 /* What the first worker was told is now known to all. */
 static void share_answers(search *s)
 {
@@ -101,6 +107,7 @@ int dsmc_adopt(search *s, u32 threads)
 	table_spare(&s->nodes, BATCH * threads);
 	if (threads > s->threads && !open_workers(s, threads))
 		return 0;
+	configure_workers(s);
 	if (s->threads > 1 && !s->workers->c.memory->shared)
 		share_answers(s);
 	return 1;

@@ -143,6 +143,7 @@ struct search {
 	u32 hashed;              /* are keys fingerprints, and states kept as records? */
 	u32 stores_forms;        /* is the canonical form stored in place of the state that was found? */
 	u32 renews_forms;        /* may the forms that are about to be restored be other ones? */
+	u32 self_loops;          /* do liveness graphs keep the steps that change nothing? */
 	u32 word_nodes;          /* words of a state that are nodes */
 	u32 cells, slots;        /* of the tree of a state */
 	u32 *slot_of;            /* each cell, then each inner node */
@@ -329,6 +330,8 @@ u32 fold_whole(worker *w, const box *b);
 void close_copies(search *s);
 
 /* search.c */
+/* Give each worker the settings of the search. Call it when they change, and when workers are added. */
+void configure_workers(search *s);
 /* Why the search has stopped. */
 int why(search *s);
 /* Commit the pairs of so many nodes, or of as many as can be numbered. False: no memory. */

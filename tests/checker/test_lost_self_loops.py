@@ -1,0 +1,66 @@
+"""Every thread keeps the self-loops of a reduced graph, and proofs that may lack them are not resumed.
+
+Each checkpoint in `DATA` was written with two threads by the release in its name, or else by 494818c6.
+Never regenerate them. Formats 1 and 2 store no results.
+"""
+
+import shutil
+
+import pytest
+
+from dsmc import Options, Overrides, Reductions, check, load
+from dsmc.base.frozen import replace
+from dsmc.checker.checkpoints import lost_self_loops
+from dsmc.reduce.plan import at_once
+from tests.project.test_reduced_checkpoints import has_note
+from tests.support.common import ROOT, words
+
+pytestmark = pytest.mark.required
+
+DATA = ROOT / "tests/data/lost_self_loops"
+OPTIONS = Options(engine="c", hunt=False, handler_coverage=False)
+REDUCED = at_once(Reductions(quiescence=False))
+RECALLED = "the phases that had finished"
+
+
+@pytest.fixture
+def resume(tmp_path):
+    shutil.copytree(DATA, tmp_path, dirs_exist_ok=True)
+
+    def run(spec, folder, constants=(), **changes):
+        (job,) = load(tmp_path / spec, Overrides(constants))
+        saved = replace(OPTIONS, engine="auto", checkpoint=str(tmp_path / folder), resume=True)
+        return check(job, replace(saved, threads=1, compiler="tcc", **changes))
+
+    return run
+
+
+@pytest.mark.usefixtures("impatient")
+def test_every_worker_keeps_a_hidden_loop():
+    (job,) = load(DATA / "catch_up.dsm")
+    report = check(job, replace(OPTIONS, threads=2, reductions=REDUCED))
+    assert words(report) == {"rejoins": "violated"}
+
+
+@pytest.mark.parametrize("release", ["246d402c", "c78c0539", "494818c6"])
+def test_a_false_proof_is_not_resumed(resume, release):
+    report = resume("catch_up.dsm", release)
+    assert words(report) == {"rejoins": "violated"}
+    assert has_note(report, lost_self_loops.TEXT)
+
+
+@pytest.mark.parametrize(
+    ("folder", "constants", "reductions"),
+    [("unreduced", (), Reductions.none()), ("small", ("N=9",), REDUCED)],
+    ids=["unreduced", "small"],
+)
+def test_an_unaffected_proof_is_kept(resume, folder, constants, reductions):
+    report = resume("counters.dsm", folder, constants, reductions=reductions)
+    assert words(report) == {"ends": "holds"}
+    assert has_note(report, RECALLED)
+    assert not has_note(report, "not used")
+
+
+def test_a_proof_of_this_version_is_kept(resume):
+    assert resume("counters.dsm", "new", reductions=REDUCED).statistics.states == 900
+    assert has_note(resume("counters.dsm", "new", reductions=REDUCED), RECALLED)
