@@ -23,8 +23,6 @@ typedef struct entry {
 #define DROPPED (~0ull)
 /* A new region is tried for a union with so many of the latest ones. */
 #define MOST_TRIES 64
-/* The time limit is checked after so many states. */
-#define COVER_POLL 256
 
 static inline entry *get_entry(const search *s, u64 number)
 {

@@ -7,11 +7,7 @@
 
 #define NOBODY (~0u) /* the label of a step that nobody is owed */
 #define NONE (~0u)
-#define MEMO 256
-#define WORTH_A_LOOK 64   /* between two looks at the clock */
-#define TOGETHER 16       /* nodes that are expanded before the first of their successors is looked up */
 #define REST 0            /* of the part that matters: the node that stands for all others */
-#define FEW 16            /* steps from a state that are compared one by one */
 
 /* The steps from state `s` are at the places from `first[s]` to `first[s + 1]` of `target` and `label`;
  * a step that changes nothing is none of them, unless the system is reduced. */

@@ -6,9 +6,6 @@
  */
 #include "observe.h"
 
-#define FIRST_ROOM 256
-#define MOST_OWN (1u << 16) /* answers that a thread keeps beside the shared ones */
-
 static u64 hash_of(u64 head, const u64 *words, u32 count)
 {
 	u64 h = head * 0x9e3779b97f4a7c15ull;

@@ -4,6 +4,7 @@
 
 #include "model.h"
 #include "platform.h"
+#include "thresholds.h"
 
 /* Asks an observer: the number of what it remembers after an event; ~0: the event cannot be. */
 typedef u32 (*asked)(u32 which, u32 event, const u64 *words, u32 count);

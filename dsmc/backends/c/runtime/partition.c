@@ -6,7 +6,6 @@
 #include "search.h"
 #include "values.h"
 
-#define RECENT (1u << 16) /* words in a thread's cache of routed states */
 #define FLAT_WORDS 16     /* a flat state has at most this many words, no boxes and no symmetry */
 
 /* What one thread sends. */

@@ -138,8 +138,8 @@ search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_state
 	s->states.lent = 1;
 	s->states.reserved = s->state_addresses.bytes / sizeof(u64);
 	u32 bits = !s->alone ? 64 : m->bits < 8 ? 8 : m->bits;
-	if (plan_tree(s) && s->pairs && s->states.at && table_open(&s->set, 1 << 12, bits, 0, spare)
-	    && table_open(&s->nodes, 1 << 10, 64, 1, spare) && fit_pairs(s)
+	if (plan_tree(s) && s->pairs && s->states.at && table_open(&s->set, FIRST_STATES, bits, 0, spare)
+	    && table_open(&s->nodes, FIRST_NODES, 64, 1, spare) && fit_pairs(s)
 	    && dsmc_adopt(s, threads))
 		return s;
 	dsmc_close(s);

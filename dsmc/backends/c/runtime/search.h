@@ -7,25 +7,11 @@
 #include "platform.h"
 #include "table.h"
 
-#ifndef BATCH /* tests have smaller ones: there a small search meets as much as a large one */
-#define BATCH 1024        /* successors that are collected before their room is used again */
-#define UNIT 256          /* states that a worker takes at once */
-#define PARALLEL 4096     /* levels of so many states are worth several threads */
-#define PAGE (1u << 13)   /* words that are put into a file at once: whole pages of the system's */
-#endif
-#define BLOCK (16 * PAGE) /* words of that file whose memory is given back at once */
-#define MANY (16 * BATCH) /* successors of one state that are put into the set before it has been expanded */
 #define MOST_THREADS 64
 #define SOON 0.1          /* seconds until it is asked again whether all is over */
-#define FLIGHT 32         /* successors whose places are on their way from memory */
-#define CACHE_BITS 13     /* of an index into a worker's cache of nodes */
-#define AHEAD 8           /* states ahead whose parts are asked for */
-#define GROUP 64          /* successors whose keys are computed together: one bit of a word for each */
 #define LEAF_BITS 28      /* of narrow elements in one leaf of a box */
 #define INLINE (7u << 29) /* the number of every node is less */
-#define COMMIT (1u << 17) /* words of a reserved list that are committed ahead */
 #define STACK (8ull << 20) /* bytes of a thread's stack, until `dsmc_thread_stack` is called */
-#define CHUNK (1u << 18)  /* bytes of room for boxes */
 
 /* Nobody outside calls what this declares, so that the compiler may put it where it is called. */
 #ifndef __TINYC__

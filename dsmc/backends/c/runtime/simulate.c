@@ -29,7 +29,7 @@ static void more_successors(ctx *c)
 {
 	walk *w = (walk *)c;
 	u64 used = (u64)(c->out - w->out);
-	if (w->room >= MANY && w->is_over && w->is_over())
+	if (w->room >= WALK_POLL && w->is_over && w->is_over())
 		GO_BACK(&w->back);
 	w->out = grown(w, w->out, 2 * w->room * stride(w) * sizeof(u64));
 	w->candidate = grown(w, w->candidate, 2 * w->room * sizeof(u32));

@@ -10,13 +10,8 @@
 #include "observe.h"
 #include "platform.h"
 
-#define CHUNK (1u << 18) /* bytes of room for boxes */
-#define MANY (1u << 16)  /* successors of a state after which it is asked whether all is over */
 #define CHANGES 3        /* how often the PCT scheduler changes its mind in a run */
 #define SCALES 5         /* a fault waits for up to the depth of a run, halved fewer times than this */
-#ifndef PLACES           /* tests have fewer: there a short run meets as much as a long one */
-#define PLACES 256       /* of the table of a path that is short */
-#endif
 
 /* Room for boxes, the last chunk first. */
 typedef struct chunk {

@@ -1,7 +1,5 @@
 #include "table.h"
 
-#define MANY_NUMBERS (1u << 16) /* numbers that are expected, and not only room for more */
-
 /* Where it is large, in large pages: these are found with fewer steps. */
 static void *room_open(room *r, u64 bytes)
 {
@@ -85,7 +83,7 @@ int table_open(table *t, u64 expected, u32 bits, int valued, u32 spare)
 	t->bits = bits;
 	t->valued = (u32)valued;
 	t->spare = spare;
-	if (!subs_open(t, (expected / SUBS * 2 + 4 * (u64)spare) / numbers_in_line(t) + 8, 0))
+	if (!subs_open(t, (expected / SUBS * 2 + 4 * (u64)spare) / numbers_in_line(t) + EXTRA_LINES, 0))
 		return 0;
 	for (u32 i = 0; i < SUBS && expected >= MANY_NUMBERS; i++)
 		ask_for_pages(t, i);

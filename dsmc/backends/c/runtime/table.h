@@ -17,13 +17,13 @@
 
 #include "model.h"
 #include "platform.h"
+#include "thresholds.h"
 #include "values.h"
 
 #define LINE 8 /* numbers in a line of the cache */
 #define VALUED_LINE 5 /* in a line of a table of values, which follow them: a lookup reads one line */
 #define NARROW_LINE 16 /* in a line of a narrow table */
 #define MOST_REST 26 /* bits of the rest of a number: those left count up to 62 lines */
-#define SUB_BITS 4
 #define SUBS (1 << SUB_BITS)
 #define SUB_SHIFT (64 - SUB_BITS)
 

@@ -248,8 +248,8 @@ int open_worker(worker *w, search *s)
 	w->c.flags = w->flags[STEP];
 	w->c.wanted = s->wanted;
 	w->c.precision = s->workers[0].c.precision;
-	w->c.room = 64;
-	w->c.choice = allocate(2 * 64 * sizeof(u32));
+	w->c.room = FIRST_CHOICES;
+	w->c.choice = allocate(2 * FIRST_CHOICES * sizeof(u32));
 	w->c.depth = padded(m->functions + 1, sizeof(u32));
 	w->c.memory = allocate_zeroed(1, sizeof(memory));
 	w->c.rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking));

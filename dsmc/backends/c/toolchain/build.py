@@ -39,10 +39,11 @@ PARTS = (
     "partition.c", "boxes.c", "tree.c", "cover.c", "whole.c",
 )  # fmt: skip
 _PLATFORM = ("model.h", "compiler.h", "platform.h", "platform_posix.h", "platform_windows.h")
-_HEADERS = (*_PLATFORM, "values.h", "observe.h", "table.h", "search.h", "shapes.h", "live.h")
+_COMMON = (*_PLATFORM, "thresholds.h", "values.h", "observe.h")
+_HEADERS = (*_COMMON, "table.h", "search.h", "shapes.h", "live.h")
 #: Those of what takes random runs.
 SIMULATION = ("path.c", "simulate.c", "observe.c")
-_SIMULATION_HEADERS = (*_PLATFORM, "values.h", "observe.h", "simulate.h")
+_SIMULATION_HEADERS = (*_COMMON, "simulate.h")
 #: The search is compiled once for a machine; models are compiled while somebody waits.
 SEARCH_FLAGS = ("-O3", "-march=native", "-std=gnu11", "-pthread")
 MODEL_FLAGS = ("-O1", "-march=native", "-std=gnu11", "-fno-strict-aliasing", "-w")

@@ -1,0 +1,120 @@
+/* The sizes at which the runtime starts threads, grows a table or changes its method.
+ *
+ * They affect only speed and memory. Tests lower each with `-DNAME=VALUE`, so that a search of 50 states
+ * runs the same code as one of millions. A new one needs a value in `tests/support/miniature.py`.
+ */
+#ifndef DSMC_THRESHOLDS_H
+#define DSMC_THRESHOLDS_H
+
+/* ---- Threads */
+
+#ifndef UNIT
+#define UNIT 256 /* states that a worker takes at once */
+#endif
+#ifndef PARALLEL
+#define PARALLEL 4096 /* states from which a level is expanded by several threads */
+#endif
+#ifndef SHARE
+#define SHARE 512 /* nodes of a liveness graph that each thread expands in one round */
+#endif
+
+/* ---- Successors */
+
+#ifndef BATCH
+#define BATCH 1024 /* successors that are collected before their memory is used again */
+#endif
+#ifndef MANY
+#define MANY (16 * BATCH) /* successors of one state that are stored before its expansion ends */
+#endif
+#ifndef GROUP
+#define GROUP 64 /* successors whose keys are computed together; at most the bits of a word */
+#endif
+#ifndef FLIGHT
+#define FLIGHT 32 /* successors whose places in the table are being prefetched */
+#endif
+#ifndef AHEAD
+#define AHEAD 8 /* states ahead whose parts are prefetched */
+#endif
+#ifndef FIRST_CHOICES
+#define FIRST_CHOICES 64 /* choices in one step for which a worker has room at first */
+#endif
+
+/* ---- Tables */
+
+#ifndef FIRST_STATES
+#define FIRST_STATES (1 << 12) /* states for which the visited set has room at first */
+#endif
+#ifndef FIRST_NODES
+#define FIRST_NODES (1 << 10) /* the same for the nodes of tree compression */
+#endif
+#ifndef SUB_BITS
+#define SUB_BITS 4 /* bits of a hash that select a part of a table */
+#endif
+#ifndef EXTRA_LINES
+#define EXTRA_LINES 8 /* cache lines that each part has beyond its expected need */
+#endif
+#ifndef MANY_NUMBERS
+#define MANY_NUMBERS (1u << 16) /* expected entries from which a table gets its pages at once */
+#endif
+#ifndef CACHE_BITS
+#define CACHE_BITS 13 /* bits of an index into a worker's cache of nodes */
+#endif
+#ifndef RECENT
+#define RECENT (1u << 16) /* words in a thread's cache of the states that it sent to other machines */
+#endif
+
+/* ---- Memory */
+
+#ifndef CHUNK
+#define CHUNK (1u << 18) /* bytes that are allocated at once for boxes */
+#endif
+#ifndef COMMIT
+#define COMMIT (1u << 17) /* words of a reserved list that are committed ahead */
+#endif
+#ifndef PAGE
+#define PAGE (1u << 13) /* words that are spilled to a file at once; whole pages of the system */
+#endif
+#ifndef BLOCK
+#define BLOCK (16 * PAGE) /* words of that file whose memory is released at once */
+#endif
+
+/* ---- Liveness graphs */
+
+#ifndef FIRST_STEPS
+#define FIRST_STEPS 4 /* steps for each state for which a graph has room at first */
+#endif
+#ifndef TOGETHER
+#define TOGETHER 16 /* nodes that are expanded before the first of their successors is looked up */
+#endif
+#ifndef FEW
+#define FEW 16 /* steps from one state that are searched linearly for duplicates */
+#endif
+#ifndef MEMO
+#define MEMO 256 /* entries in the cache of fairness labels */
+#endif
+#ifndef WORTH_A_LOOK
+#define WORTH_A_LOOK 64 /* groups of nodes between two checks of the time limit */
+#endif
+
+/* ---- Observers and zones */
+
+#ifndef FIRST_ROOM
+#define FIRST_ROOM 256 /* answers of observers for which a table has room at first */
+#endif
+#ifndef MOST_OWN
+#define MOST_OWN (1u << 16) /* answers that a thread keeps beside the shared ones */
+#endif
+#ifndef COVER_POLL
+#define COVER_POLL 256 /* states that are tested for subsumption between two checks of the time limit */
+#endif
+
+/* ---- Random runs */
+
+#ifndef PLACES
+#define PLACES 256 /* entries that the table of a run's states has at first */
+#endif
+#ifndef WALK_POLL
+#define WALK_POLL (1u << 16) /* successors of one state after which the time limit is checked */
+#endif
+
+#endif
