@@ -229,6 +229,9 @@ class Origin(Node):
     hosts: tuple[str, ...] = ()
     #: Is it a `shared` step that does the same whichever node takes it?
     is_server_step: bool = False
+    #: Of a step that takes one copy from a backlog and leaves the message in flight: the kind of the real
+    #: step for which it stands. A declared `duplicate` has none (see `lower.faults.copies`).
+    copy_of: Kind | None = None
 
     @property
     def holds_time(self) -> bool:
@@ -274,6 +277,13 @@ class Param(Node):
     where: Expr = TRUE
 
 
+class Supply(enum.Enum):
+    """Something finite that an abstraction does not count (see `lower.backlogs`)."""
+
+    BACKLOG = enum.auto()  # the copies in flight of the message that a step receives
+    LOSSES = enum.auto()  # the budgets of `lose`
+
+
 class Action(Node):
     """One atomic step for each choice of parameters that satisfies the guard.
 
@@ -294,6 +304,8 @@ class Action(Node):
     doc: str = ""
     key: tuple[str, ...] = ()
     owed: str = ""
+    #: What each of its steps uses up, although the state does not show it.
+    drains: Supply | None = None
 
 
 class EventDecl(Node):
@@ -530,6 +542,8 @@ class System(Frozen):
     expanded: Expr = TRUE
     #: Whether a search goes on although messages with a delay bound pile up for ever.
     ignores_piles: bool = False
+    #: Whether the edges of its liveness graph say which supplies they drain and which messages they send.
+    has_backlogs: bool = False
 
     @property
     def title(self) -> str:

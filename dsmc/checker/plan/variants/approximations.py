@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
 from dsmc.checker.plan.variants.decisions import Variant
-from dsmc.frontend.lower.faults.copies import JOINED
+from dsmc.frontend.lower.faults.copies import BACKLOG, JOINED
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
 from dsmc.ir.access import find_observed_channels
@@ -93,7 +93,7 @@ def list_duplicable(program: Program) -> frozenset[str]:
 
 
 def with_copies(
-    program: Program, kinds: Iterable[str], flags: frozenset[str] = frozenset()
+    program: Program, kinds: Iterable[str], flags: frozenset[str] = frozenset({BACKLOG})
 ) -> Program:
     """Allow unlimited duplication of some message kinds in a program."""
     new = sorted(set(kinds) - list_duplicable(program))

@@ -22,6 +22,8 @@ from dsmc.ir.system import Action, Fairness, Kind
 
 #: A flag of the fault: nothing is duplicated, but what is sent joins what is like it all the same.
 JOINED = "joined"
+#: A flag of the fault: an abstraction has added it, and each duplicate stands for a copy that was sent.
+BACKLOG = "backlog"
 
 
 def any_number(program: Program, fault: Fault) -> Program:
@@ -138,6 +140,8 @@ def _again(action: Action, fault: Fault, holding: set[str], taken: set[str]) -> 
     body = (copied, *(st for st in action.body if st not in less))
     whole = action.origin.whole and f"{action.origin.whole}_{own('again')}"
     origin = replace(action.origin, kind=Kind.FAULT, fault="duplicate", whole=whole)
+    if BACKLOG in fault.flags:
+        origin = replace(origin, copy_of=action.origin.kind)
     name = unique(f"{action.name}_{own('again')}", taken)
     return [replace(action, name=name, body=body, origin=origin, fairness=Fairness.NONE)]
 
