@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
 
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
@@ -76,6 +77,18 @@ class Configuration(Frozen):
     unpartitioned: tuple[str, ...] = ()
     #: The roles for which the fault `pause` is declared.
     pausing_roles: frozenset[str] = frozenset()
+    #: What limits the runs that are explored, such as `explore while`.
+    bounds: tuple[Caveat, ...] = ()
+
+    def list_caveats(self) -> list[Caveat]:
+        """Return the bounds, and the lines of `describe` that the user has not written but relies on."""
+        assumed = {UNPARTITIONED: ", ".join(self.unpartitioned)}
+        assumed.update(self._describe_assumptions())
+        for inference in self.inferences:
+            assumed.update(_describe_inference(inference))
+        assumed |= {"disk": "; ".join(self.disk), "punctual": self._describe_punctual()}
+        lines = (f"{name}: {text}" for name, text in assumed.items() if text)
+        return [*self.bounds, *(Caveat(CaveatKind.ASSUMPTION, line) for line in lines)]
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -158,7 +171,8 @@ class Configuration(Frozen):
         parts.pop("nodes", None)
         parts.pop("disk", None)
         parts.pop(UNPARTITIONED, None)
-        return "; ".join(f"{name}: {text}" for name, text in parts.items())
+        lines = [f"{name}: {text}" for name, text in parts.items()]
+        return "; ".join([*lines, *self.bounds])
 
 
 def evaluate_configuration(job: Job) -> Configuration:
@@ -260,7 +274,14 @@ def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Con
         detector=detectors[-1].kind if detectors else "",
         has_roles=any(isinstance(item, ast.Role) for item in items),
         defaults=frozenset(defaults),
+        bounds=tuple(_list_bounds(job, items)),
     )
+
+
+def _list_bounds(job: Job, items: list[ast.Declaration]) -> Iterator[Caveat]:
+    for item in (*items, *job.instance.explore):
+        if isinstance(item, ast.Explore):
+            yield Caveat(CaveatKind.BOUND, f"within `{quote(item.condition)}`", span=item.span)
 
 
 def list_fault_clauses(job: Job) -> list[ast.FaultClause]:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
+from dsmc.base.caveats import Caveat, select_caveats
 from dsmc.base.diagnostics import Diagnostic, did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.configuration import Configuration
@@ -280,6 +281,15 @@ class Report(Frozen):
         return [found[name] for name in unknown if name in found]
 
     @property
+    def caveats(self) -> tuple[Caveat, ...]:
+        """All that qualifies the verdicts, apart from the coded `warnings`."""
+        of_results = (caveat for result in self.results for caveat in result.caveats)
+        dead_code = self.unused_handlers.list_caveats() if self.unused_handlers else ()
+        return select_caveats(
+            (*of_results, *dead_code, *self.notes, *self.configuration.list_caveats())
+        )
+
+    @property
     def skips_range_errors(self) -> bool:
         """Whether the check ended once the spec's own properties were decided, so one may remain."""
         return any(result.verdict is Verdict.UNKNOWN for result in self.omitted)
@@ -325,10 +335,13 @@ class Report(Frozen):
             *(f"{r.name}: {r.word}{f' ({r.note})' if r.note else ''}" for r in self.results),
             f"states: {self.statistics.states:,}{f' (stopped: {stopped})' if stopped else ''}",
             *(f"{name}: {text}" for name, text in self.configuration.describe().items()),
+            *self.caveats,
             *map(str, self.warnings),
             *(f"expected: {s.expected}; found: {s.found}" for s in self.surprises),
         ]
-        return "\n  ".join([": ".join(filter(None, (self.system.title, self.job.name))), *lines])
+        return "\n  ".join(
+            [": ".join(filter(None, (self.system.title, self.job.name))), *dict.fromkeys(lines)]
+        )
 
 
 def count_most_states(reported: Statistics, attempts: Iterable[LogEntry]) -> int:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 from typing import TYPE_CHECKING, NamedTuple
 
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.plurals import many
@@ -42,6 +43,21 @@ class Excuse(Frozen):
     statement: str = ""
     #: The code of the warning that reports it, if one does.
     warning: str = ""
+    #: The word with which a model accepts it, as in `expect atomicity excuses atomic_commit_ac5`.
+    name: str = ""
+    #: Whether the statement declares other faults or steps, rather than a further property.
+    changes_model: bool = False
+    #: The violation of the stricter reading. Only a strict check keeps it.
+    counterexample: Result | None = None
+
+    def describe(self) -> str:
+        """Return a line such as "excuses a run in which …; `guarantee …` forbids that"."""
+        if self.warning:
+            return f"excuses {self.run}; see warning {self.warning}"
+        if not self.statement:
+            return f"excuses {self.run}; state the requirement with `eventually always`"
+        effect = "exposes that" if self.changes_model else "forbids that"
+        return f"excuses {self.run}; `{self.statement}` {effect}"
 
 
 class Result(Frozen):
@@ -84,6 +100,28 @@ class Result(Frozen):
     #: For a property that holds, what it has excused, and a note if the search for that was cut short.
     excuses: tuple[Excuse, ...] = ()
     excuse_doubt: str = ""
+    #: For a property that holds, the parts of its `note` that limit the proof.
+    assumptions: tuple[str, ...] = ()
+
+    @property
+    def caveats(self) -> tuple[Caveat, ...]:
+        """What qualifies this verdict alone."""
+        caveats = []
+
+        def add(kind: CaveatKind, text: str, warning: str = "") -> None:
+            caveats.append(Caveat(kind, text, self.name, self.prop.span, warning))
+
+        if self.vacuity:
+            add(CaveatKind.VACUITY, f"{self.name} holds, {self.vacuity.text}")
+        if self.vacuity_doubt:
+            add(CaveatKind.INCOMPLETE_REVIEW, explain_vacuity_doubt(self.name, self.vacuity_doubt))
+        for excuse in self.excuses:
+            add(CaveatKind.EXCUSE, f"{self.name} holds, but {excuse.describe()}", excuse.warning)
+        if self.excuse_doubt:
+            add(CaveatKind.INCOMPLETE_REVIEW, f"{self.name} holds, but {self.excuse_doubt}")
+        for assumption in self.assumptions:
+            add(CaveatKind.ASSUMPTION, f"{self.name} {self.word} ({assumption})")
+        return tuple(caveats)
 
     @property
     def is_qualified(self) -> bool:
@@ -137,9 +175,10 @@ class Result(Frozen):
         return self.own or name_verdict(self.prop, self.verdict)
 
 
-def explain_vacuity_doubt(name: str, doubt: str) -> str:
+def explain_vacuity_doubt(name: str, doubt: str) -> Caveat:
     """Return the note on a property whose test for vacuity has no result."""
-    return f"it is unknown whether {name} holds vacuously: {doubt}"
+    text = f"it is unknown whether {name} holds vacuously: {doubt}"
+    return Caveat(CaveatKind.INCOMPLETE_REVIEW, text, name)
 
 
 class Counterexample(NamedTuple):

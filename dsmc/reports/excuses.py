@@ -9,19 +9,14 @@ from dsmc.checker.results import Excuse, Result
 
 def list_excuse_lines(result: Result) -> list[str]:
     """Return the lines below a verdict. They leave out what a warning says already."""
-    lines = [describe_excuse(excuse) for excuse in result.excuses if not excuse.warning]
+    lines = [excuse.describe() for excuse in result.excuses if not excuse.warning]
     if result.excuse_doubt:
         lines.append(result.excuse_doubt)
     return lines
 
 
-def describe_excuse(excuse: Excuse) -> str:
-    """Return a line such as "excuses a run in which …; `guarantee …` forbids that"."""
-    if not excuse.statement:
-        return f"excuses {excuse.run}; state the requirement with `eventually always`"
-    is_guarantee = excuse.statement.startswith(("guarantee ", "no "))
-    effect = "forbids that" if is_guarantee else "exposes that"
-    return f"excuses {excuse.run}; `{excuse.statement}` {effect}"
+#: The released name.
+describe_excuse = Excuse.describe
 
 
 def excuses_as_data(result: Result) -> dict[str, Any]:

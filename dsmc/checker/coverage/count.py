@@ -8,6 +8,7 @@ from typing import Any
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 from dsmc.checker.coverage.instrument import Guard, Instrumented, instrumented
@@ -46,6 +47,14 @@ class Passed(Frozen):
     never: tuple[Point, ...]
     certain: bool
     why: str = ""
+
+    def list_caveats(self) -> list[Caveat]:
+        """Return a caveat for each point, all of which are handlers."""
+        kind = CaveatKind.DEAD_CODE if self.certain else CaveatKind.INCOMPLETE_REVIEW
+        what = "never ran" if self.certain else f"never ran in a partial search ({self.why})"
+        return [
+            Caveat(kind, f"handler {what}: {point.cite()}", span=point.span) for point in self.never
+        ]
 
 
 def coverage(program: Program, limits: Limits, watch: Watcher | None = None) -> Coverage:

@@ -38,6 +38,11 @@ class Point(Frozen):
     name: str
     span: Span
 
+    def cite(self) -> str:
+        """Return the name, with the file and the line if it has any."""
+        file = self.span.source.name
+        return f"{self.name} ({file}:{self.span.line})" if file else self.name
+
 
 class Marked(Frozen):
     """A program whose marks are the numbers of points."""

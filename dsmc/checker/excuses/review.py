@@ -112,7 +112,14 @@ class _Review:
 
             if answer.is_violated:
                 run = stated.reading.describe_run(answer.clause)
-                self._excuses[name].append(Excuse(run, statement, warning.code if warning else ""))
+                code = warning.code if warning else ""
+                changes_model = stated.reading.premise in (
+                    Premise.HEALING,
+                    Premise.UNDECLARED_STEPS,
+                )
+                self._excuses[name].append(
+                    Excuse(run, statement, code, changes_model=changes_model)
+                )
                 self._doubts.pop(name, None)
                 return
             if answer.is_endless and not self._has_progress_part(promise):
