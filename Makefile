@@ -16,7 +16,7 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow test-all test-ci test-changed test-map check format golden bench bench-release bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
+.PHONY: help demo test test-slow test-all test-ci test-changed test-times check format golden bench bench-release bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
@@ -24,8 +24,8 @@ help:
 	@echo "make test-slow       run the other tests and models"
 	@echo "make test-all        run both (up to two hours on two cores)"
 	@echo "make test-ci         run what CI runs after the quick tests [SHARE=n]"
-	@echo "make test-changed    run the tests nearest to your change, for ten CPU minutes [BASE=commit]"
-	@echo "make test-map        record what each test reaches, and choose the quick tests [TESTS=paths]"
+	@echo "make test-changed    run the tests of the packages that you changed, for ten CPU minutes [BASE=commit]"
+	@echo "make test-times      record the CPU time of each test, for the budget of CI [TESTS=paths]"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
 	@echo "make golden          regenerate counterexamples/ and tests/golden/"
@@ -83,8 +83,8 @@ test-ci: $(DEV)
 test-changed: $(DEV)
 	$(PYTEST) --tier changed $(BASE:%=--base %)
 
-test-map: $(DEV)
-	$(BIN)/python -m tests.support.selection.record $(TESTS)
+test-times: $(DEV)
+	$(PYTEST) --tier all --record-times $(TESTS)
 
 check: $(DEV)
 	$(BIN)/ruff format --check .
@@ -175,7 +175,7 @@ test-minimums:
 	$(PYTHON) -m tests.support.minimums > $(OLD)/pins.txt
 	$(OLD)/bin/pip install --quiet --no-compile $$(grep -v import-linter $(OLD)/pins.txt)
 	$(OLD)/bin/pip install --quiet --no-deps --no-build-isolation --editable .
-	$(OLD)/bin/python -m pytest --tier all $$(cat tests/support/minimums.txt)
+	$(OLD)/bin/python -m pytest $$(cat tests/support/minimums.txt)
 	$(OLD)/bin/pip install --quiet --no-compile $$(grep import-linter $(OLD)/pins.txt)
 	$(OLD)/bin/ruff check .
 	$(OLD)/bin/mypy --cache-dir $(OLD)/mypy --follow-imports skip dsmc/base/escaping.py
@@ -183,7 +183,7 @@ test-minimums:
 
 test-platforms: $(DEV)
 	$(BIN)/python -m tests.platforms.tools
-	$(BIN)/python -m pytest --tier all tests/platforms
+	$(BIN)/python -m pytest tests/platforms
 
 wheel: $(DEV)
 	$(BIN)/python -m pip wheel --quiet --no-deps --wheel-dir dist .

@@ -471,6 +471,8 @@ INVARIANTS = {
     ),
 }
 
+#: Every fault that a release had. CI plants each of them for every commit.
+RELEASED = HISTORICAL | FALSE_PROOFS
 #: The faults that are also left to generated specs, which takes far longer than a named test.
 SAMPLE = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC | DELAYS | INVARIANTS
 SAMPLE |= MERGING

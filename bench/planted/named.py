@@ -69,7 +69,7 @@ class _Runner:
 def list_caught(names: Sequence[str]) -> list[str]:
     """Return the faults whose named tests fail when they are planted."""
     files = sorted({FAULTS[name].test.partition("::")[0] for name in names})
-    options = ["--tier=all", "--tb=no", "-q", "--disable-warnings"]
+    options = ["--tb=no", "-q", "--disable-warnings"]
     options += ["-p", "no:cacheprovider", "-p", "no:pytest-lsp"]
     runner = _Runner(names)
     pytest.main([*options, *files], plugins=[runner])

@@ -8,6 +8,8 @@ from dsmc.checker.api import load
 from dsmc.cli.viewer.workspace import Workspace
 from dsmc.frontend.project import Overrides
 
+pytestmark = pytest.mark.quick
+
 COUNTER = """
 var n: 0..2 in 0..1
 var open: bool = true

@@ -21,6 +21,8 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 from tests.support.laws.views import compare_state_machine
 
+pytestmark = pytest.mark.quick
+
 COMMIT = ROOT / "specs/guide/atomic_commit.dsm"
 #: No random walk is long enough to reach `finish`.
 DEEP = """role A {

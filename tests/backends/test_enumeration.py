@@ -6,6 +6,8 @@ import dsmc
 from dsmc.ir import types as t
 from tests.support.common import size
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(("kinds", "bound"), [(1, 3), (4, 1), (3, 3), (2, 0)])
 def test_the_size_of_a_bag_type_counts_its_values(kinds, bound):

@@ -13,7 +13,7 @@ from dsmc import Options, SpecError, check, load
 from dsmc.checker.api import Report
 from tests.support.common import words
 
-pytestmark = pytest.mark.verdicts
+pytestmark = [pytest.mark.quick, pytest.mark.verdicts]
 
 SPEC = """spec ranges
 var few: set<0..2> = {0, 1}

@@ -24,6 +24,8 @@ from tests.support.common import ROOT
 from tests.support.processes import lives, until
 from tests.support.toolchain import forget, isolate_toolchain
 
+pytestmark = pytest.mark.quick
+
 COMPILER = build.compiler()[0]
 RUNTIME = build.search_text()
 TEXT = "int answer(void) { return 42; }"
@@ -227,7 +229,7 @@ def test_the_user_can_retry(mock_cc, tmp_path, monkeypatch, option):
         (CRASHES, r"crashed in its self-test \(SIGSEGV\)"),
     ],
 )
-@pytest.mark.smoke
+@pytest.mark.quick
 def test_faulty_code_is_neither_loaded_nor_kept(mock_cc, cache, children, fault, reason):
     mock_cc(fault)
     for flags in (build.MODEL_FLAGS, ("-O0",)):

@@ -9,6 +9,8 @@ from dsmc.ir.system import Action, System
 from tests.support import agreement
 from tests.support.common import system_of
 
+pytestmark = pytest.mark.quick
+
 
 def action_of(system: System, name: str) -> Action:
     return next(action for action in system.actions if action.name == name)

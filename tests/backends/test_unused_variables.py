@@ -16,6 +16,8 @@ from dsmc.search.goal import Goal
 from tests.support.common import system_of
 from tests.support.generator.shapes import designs
 
+pytestmark = pytest.mark.quick
+
 COUNTER = """component Counter {
   shared var spare: map<bool, -3..4>
   shared var n: 0..99 = 0

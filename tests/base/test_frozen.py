@@ -13,6 +13,8 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from tests.support.common import system_of
 
+pytestmark = pytest.mark.quick
+
 SPEC = "spec cached\nvar n: 0..9 = 0\naction up(p in 0..9) when p == n + 1 { n := p }\n"
 
 

@@ -14,6 +14,8 @@ import pytest
 from dsmc.base import limits, resources
 from dsmc.base.limits import Interrupts, LimitReached, enforce, overtime, poll
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture(autouse=True)
 def no_slack(monkeypatch):

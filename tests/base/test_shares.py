@@ -6,6 +6,8 @@ import pytest
 
 from dsmc.base.shares import Capacity, Share, divide_nodes
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.mark.parametrize(
     ("memory", "counts", "size"),

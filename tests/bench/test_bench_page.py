@@ -18,6 +18,8 @@ from bench.peers.page import MAIN_PAGE, digits, put, table
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import Tier
 
+pytestmark = pytest.mark.quick
+
 PAGES = sorted(MAIN_PAGE.parent.glob("*/RESULTS.md"))
 
 

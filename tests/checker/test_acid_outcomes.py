@@ -12,6 +12,8 @@ from dsmc.histories.verdict import Undecided
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from tests.support.common import words
 
+pytestmark = pytest.mark.quick
+
 #: The store crashes in a transaction that writes both keys. Another node can act after the restart.
 CRASHED = """history tx: transactions<1..2, 0..2> = 0
 message Go

@@ -141,7 +141,7 @@ SEPARATED = {
     "wfr_overtaken": ["writes_follow_reads", "monotonic_writes"],
 }
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.required
 
 
 def load_design(name, *, is_fixed=False):

@@ -37,6 +37,8 @@ from dsmc.search.result import Exhausted, SearchResult, Store, Unfinished
 from tests.support.common import ROOT, system_of
 from tests.support.generator import load_text
 
+pytestmark = pytest.mark.quick
+
 SYSTEM = system_of("var x: bool\naction flip { x := not x }\ninvariant a { x }\nreachable b { x }")
 NAMES = dict(enumerate(prop.name for prop in SYSTEM.properties))
 A, B, ERROR = (list(NAMES.values()).index(name) for name in ("a", "b", "no_range_error"))

@@ -18,6 +18,8 @@ from dsmc.engine.outcome import Engine, Limits, Statistics
 from dsmc.reduce.plan import NO_REDUCTIONS
 from tests.support.common import ROOT
 
+pytestmark = pytest.mark.quick
+
 #: The code that may make a runner, and why that is not a nested check.
 OUTERMOST = {
     "api.py": "begins a check",

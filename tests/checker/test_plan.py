@@ -20,6 +20,8 @@ from dsmc.ir.system import System
 from dsmc.reduce.interface import Applied, Disable, Fallback, Identity, Reduced
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 
+pytestmark = pytest.mark.quick
+
 ERROR = 2
 #: With slices, the plan first asks whether to search for the properties separately.
 WHOLE = Reductions(slices=False)

@@ -7,6 +7,8 @@ from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.outcome import SearchConfig
 
+pytestmark = pytest.mark.quick
+
 MAIN = Query(
     Question(frozenset({0}), error=1),
     SearchConfig(checkpoint="saved"),

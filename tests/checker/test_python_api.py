@@ -6,6 +6,8 @@ import pytest
 
 import dsmc
 
+pytestmark = pytest.mark.quick
+
 SPEC = """spec shapes
 enum Phase { idle, done }
 enum Command { put(v: 0..1), nop }

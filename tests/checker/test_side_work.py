@@ -24,6 +24,8 @@ from dsmc.search.goal import Goal
 from dsmc.search.native import observers
 from tests.support.common import system_of
 
+pytestmark = pytest.mark.quick
+
 #: A search that is expected to take 240 units of work.
 GROWING = Snapshot(10**6, 2.0, 30.0)
 WRITERS = """history h: register<0..1> = 0

@@ -25,6 +25,8 @@ from dsmc.reports.commands.check import report_text
 from tests.support.common import system_of
 from tests.support.hunts import edit_share, hasten_hunts
 
+pytestmark = pytest.mark.quick
+
 WANTED = frozenset({0, 1})
 QUERY = Query(Question(WANTED, 2), facts=Facts(most_faults=2), policy=Policy(hunts=True))
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())

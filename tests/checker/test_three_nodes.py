@@ -16,6 +16,8 @@ from dsmc.frontend.variants import derive
 from dsmc.reports.smaller import describe_instance
 from tests.support.hunts import run_at_once
 
+pytestmark = pytest.mark.quick
+
 ELECTION = (Path(__file__).parents[1] / "data" / "quorums" / "election.dsm").read_text()
 BODY = "{ var n: 0..TOP = 0; action go when n < TOP { n += 1 } }"
 VOTES = "role A[N] { var n: 0..N = 0; action go when n < Q { n += 1 } }"

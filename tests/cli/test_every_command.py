@@ -12,7 +12,7 @@ import pytest
 from dsmc.cli import main
 from tests.support.common import ROOT
 
-pytestmark = pytest.mark.smoke
+pytestmark = pytest.mark.quick
 
 DSMC = [sys.executable, "-m", "dsmc"]
 COUNTER = """spec counter

@@ -14,6 +14,8 @@ from dsmc.frontend.project import has_models
 from dsmc.frontend.syntax import tables
 from dsmc.frontend.syntax.tree import make_tree
 
+pytestmark = pytest.mark.quick
+
 COUNTER = "spec {}\nvar x: 0..3\naction {} when x < 3 {{ x += 1 }}\ninvariant safe {{ x < 2 }}\n"
 MESSY, TIDY = b"spec s\nvar x:bool\n", b"spec s\nvar x: bool\n"
 

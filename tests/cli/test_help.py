@@ -11,6 +11,8 @@ from dsmc.cli import main
 from dsmc.cli.docgen import cli_page
 from tests.support.common import ROOT
 
+pytestmark = pytest.mark.quick
+
 
 def test_reference_page_is_current():
     assert (ROOT / "docs/cli.md").read_text(encoding="utf-8") == cli_page(), "run `make docs`"

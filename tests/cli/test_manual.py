@@ -47,7 +47,7 @@ def test_the_index_says_what_each_page_is_for():
     assert [name for name, text in entries if not re.fullmatch(r"(?s)[\w`][^|]*\.", text)] == []
 
 
-@pytest.mark.smoke
+@pytest.mark.quick
 def test_a_page_is_printed_with_its_code_unchanged():
     result = run("faults")
     assert result.exit_code == 0

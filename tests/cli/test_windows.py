@@ -21,6 +21,8 @@ from dsmc.cli.process import encoding, streams
 from tests.support.common import ROOT
 from tests.support.processes import heed_interrupts
 
+pytestmark = pytest.mark.quick
+
 LAMP = """spec lamp
 var level: 0..3 = 0
 action brighten when level < 3 { level += 1 }

@@ -8,6 +8,8 @@ from click.testing import CliRunner
 
 from dsmc.cli import main
 
+pytestmark = pytest.mark.quick
+
 SPEC = "var x: 0..1 = 0\ninvariant small { x < 2 }\n"
 TLA = "---- MODULE Clock ----\nVARIABLE hr\nInit == hr \\in 1..12\n====\n"
 #: The text of each file, and some words of its error.

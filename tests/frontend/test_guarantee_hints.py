@@ -8,6 +8,8 @@ from dsmc.histories.declarations import DECLARATIONS
 from dsmc.histories.declarations.hints import suggest_history
 from tests.frontend.test_hints import list_errors
 
+pytestmark = pytest.mark.quick
+
 NAMES = sorted({one.name for one in DECLARATIONS if not one.is_for_recordings})
 TYPES = "role Role[2] {}\n" + "".join(
     f"type {n} = 0..1\n" for n in ("Key", "Value", "Id", "Update")

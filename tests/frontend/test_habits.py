@@ -8,6 +8,8 @@ from dsmc.frontend.syntax.parser import parse
 from tests.frontend.test_diagnostics import found
 from tests.support.common import MODELS, SPECS, jobs_of
 
+pytestmark = pytest.mark.quick
+
 HEAD = "var x: 0..3\nvar a: bool\nvar b: bool\nvar s: set<0..3>\naction up { x := 1 }\n"
 CONDITIONS = {
     "x # 1": "`!=`",

@@ -11,6 +11,8 @@ from dsmc.frontend.prelude.assertions import is_selected, name_assertion
 from dsmc.ir.system import Assertion
 from tests.support.common import ROOT
 
+pytestmark = pytest.mark.quick
+
 STD = ROOT / "dsmc/frontend/prelude/std"
 #: The lines after which the releases named the assertions of each file, the latest first.
 RELEASED = {

@@ -8,6 +8,8 @@ from dsmc import Mistakes, Options, check, load
 from dsmc.frontend.compile import program_of
 from dsmc.ir.protocol import MESSAGE_OPTIONS
 
+pytestmark = pytest.mark.quick
+
 RETRY = """message Ask
 message Answer
 message Beat

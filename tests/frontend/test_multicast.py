@@ -11,6 +11,8 @@ from tests.reduce.test_monitors import violated
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import system_of
 
+pytestmark = pytest.mark.quick
+
 SUBSCRIBERS = """spec subscribers
 message Item(n: 0..1)
 network fifo

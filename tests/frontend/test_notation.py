@@ -16,7 +16,7 @@ from tests.frontend.test_nested_patterns import assert_agrees
 from tests.support.common import words
 from tests.support.engines import PROVERS, run_engine
 
-pytestmark = pytest.mark.verdicts
+pytestmark = [pytest.mark.quick, pytest.mark.verdicts]
 
 HEAD = "var x: 0..255\nvar n: 0..3\nvar a: bool\nvar b: bool\nconst MASK = 15\nconst SIZE = 16\n"
 

@@ -6,6 +6,8 @@ from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import load, program_of
 from dsmc.frontend.pitfalls import find_pitfalls
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def list_codes(spec):

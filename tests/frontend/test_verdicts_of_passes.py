@@ -11,6 +11,8 @@ from dsmc.checker.api import Options, check_program, program_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.lower import PASSES
 
+pytestmark = pytest.mark.required
+
 TEXT = Path(__file__).with_name("verdicts_of_passes.txt").read_text(encoding="utf-8")
 SPEC = re.compile(r"spec for_(?P<name>\w+)  # (?P<property>\w+) (?P<verdict>\w+)\n(.+\n)+")
 SPECS = {match["name"]: match for match in SPEC.finditer(TEXT)}

@@ -27,6 +27,8 @@ from dsmc.histories.observing.transacting import TransactionObserver, Transactio
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from tests.support.common import ROOT
 
+pytestmark = pytest.mark.quick
+
 REGISTER = SPECIFICATIONS["register"](0)
 RECOVERY = {"atomicity": Atomicity, "durability": Durability}
 

@@ -20,6 +20,8 @@ from tests.support.definitions.operations import (
     list_outcomes,
 )
 
+pytestmark = pytest.mark.quick
+
 HISTORIES = 2_000 if is_evening() else 60
 POOL = """object pool {
   var items: set<0..3> = {}

@@ -27,6 +27,8 @@ from tests.support import histories
 from tests.support.common import ROOT
 from tests.support.pages import read_page
 
+pytestmark = pytest.mark.quick
+
 EXAMPLES = ROOT / "tests" / "data" / "histories"
 
 

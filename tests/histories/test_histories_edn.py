@@ -12,6 +12,8 @@ from dsmc.base.source import Source
 from dsmc.histories.formats import edn, jepsen
 from dsmc.histories.model import Status
 
+pytestmark = pytest.mark.quick
+
 
 def read(text: str) -> tuple[object, ...]:
     return edn.read(Source("h.edn", text))

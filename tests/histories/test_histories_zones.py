@@ -18,6 +18,8 @@ from dsmc.histories.verdict import Holds, Violated
 from tests.support import histories
 from tests.support.linearizations import legal, possible
 
+pytestmark = pytest.mark.quick
+
 
 @st.composite
 def telling(draw: st.DrawFn, name: str, most: int) -> tuple[Operation, ...]:

@@ -21,6 +21,8 @@ from dsmc.histories.model import (
 from dsmc.histories.verdict import Holds, Violated
 from tests.support.histories import recorded
 
+pytestmark = pytest.mark.quick
+
 RECORDED = recorded()
 LEVEL = {
     "isolation:RC": "read_committed_monotonic",

@@ -23,6 +23,8 @@ from dsmc.histories.verdict import Holds, Violated
 from tests.support.definitions.driving import decide
 from tests.support.transactions import history
 
+pytestmark = pytest.mark.quick
+
 Store = dict[object, object]
 Before = Callable[[Transaction, Transaction], bool]
 

@@ -7,6 +7,8 @@ from dsmc.base.source import Source
 from dsmc.histories.formats import jepsen_log
 from dsmc.histories.formats.reading import read_transactions
 
+pytestmark = pytest.mark.quick
+
 FORMATS = {
     "polysi": "w(1000,1000,1000,1000)\nr(N,N,N,N)\n",
     "polysi, first line": "\nw(N,N,N,N)\nr(1000,1000,1000,1000)\n",

@@ -19,6 +19,8 @@ from dsmc.ir.ops import OPS, Op
 from dsmc.ir.system import Law, System
 from tests.support.common import words
 
+pytestmark = pytest.mark.quick
+
 EXAMPLES = [(op, text) for op, row in OPS.items() for text in row.examples]
 #: Operators that only the tool writes, or that need a role or a bag: they have tests elsewhere.
 WITHOUT = {

@@ -14,7 +14,7 @@ _BATCH = 10
 def list_batches(quick, slow):
     """Return the first seed of each batch. Up to `quick` seeds are in the quick tier."""
     return [
-        pytest.param(first, marks=[pytest.mark.smoke if first < quick else pytest.mark.slow])
+        pytest.param(first, marks=[pytest.mark.quick if first < quick else pytest.mark.slow])
         for first in range(0, slow * (50 if is_evening() else 1), _BATCH)
     ]
 

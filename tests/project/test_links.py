@@ -7,6 +7,8 @@ import pytest
 
 from tests.support.common import ROOT
 
+pytestmark = pytest.mark.quick
+
 PATTERNS = (
     "*.md",
     "docs/**/*.md",

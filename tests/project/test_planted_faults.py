@@ -25,6 +25,13 @@ FAULTS[missing].test = FAULTS[right].test + "_that_is_gone"
 assert list_caught([right, unrelated, missing]) == [right]
 """
 
+OF_RELEASES = """
+from bench.planted.faults import RELEASED
+from bench.planted.named import list_caught
+missed = RELEASED.keys() - list_caught(list(RELEASED))
+assert not missed, missed
+"""
+
 
 def run_python(*arguments):
     command = [sys.executable, *arguments]
@@ -45,6 +52,22 @@ def test_the_named_tests_fail_with_their_faults(folder, tmp_path):
 @pytest.mark.slow
 def test_an_unrelated_or_missing_test_catches_nothing():
     run_python("-c", MISNAMED)
+
+
+@needs_fork
+@pytest.mark.required
+def test_each_fault_of_a_release_fails_its_named_test():
+    run_python("-c", OF_RELEASES)
+
+
+@pytest.mark.required
+def test_no_fault_names_code_or_a_test_that_is_gone():
+    """A test that was renamed would no longer run for every commit."""
+    for name, fault in FAULTS.items():
+        file, _, function = fault.test.partition("[")[0].partition("::")
+        assert f"def {function}(" in (ROOT / file).read_text(encoding="utf-8"), name
+        for module in {edit.module for edit in fault.edits}:
+            edit_source(module, [edit for edit in fault.edits if edit.module == module])
 
 
 def test_a_skipped_method_returns_at_once():

@@ -16,19 +16,6 @@ from tests.support.common import ROOT
 
 pytestmark = pytest.mark.required
 
-#: These start many processes or compile C.
-SLOW = re.compile(
-    r"client|driver|pytest_plugin|flags|examples|queue|remote_calls|topic|joined_tables|without"
-    r"|smaller_traces|smaller_flags|.*_keys|(checkpoint|database|itf|drive|wide)_.*"
-    r"|watch|manual|nested_patterns|request_cancel_refuse|inferred_json"
-    r"|notation.*|punctual|alternatives|integers_64|products|long_delays|prove_learnt|stored_mismatch"
-    r"|abandoned_requests|history_initial|manual_and_codes"
-    r"|shared_steps|month_in_ms|seven_nodes|prove_(options|stated)|protocol_(py|js)|history_numbers"
-    r"|examples_and_codes|stored_(order|nested_log|scenarios)"
-    r"|(acid|atomicity|visibility|kinds)_and_.*|store_.*|expect_cap|partition_servers|role_size"
-    r"|graphs|ci_reports|trace_files"
-)
-
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
     # That release listed the clients of any database under `not_symmetric`. Now the keys of such an
@@ -45,8 +32,7 @@ def list_cases():
             name, command, *row = line.split("\t")
             if preparation := PREPARATIONS.get((release.name, name)):
                 command = f"{preparation} && {command}"
-            marks = pytest.mark.slow if SLOW.fullmatch(name) else ()
-            yield pytest.param(release, command, *row, id=f"{release.name}-{name}", marks=marks)
+            yield pytest.param(release, command, *row, id=f"{release.name}-{name}")
 
 
 @pytest.mark.parametrize(("release", "command", "code", "pattern"), list(list_cases()))

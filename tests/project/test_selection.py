@@ -1,87 +1,67 @@
-"""`make test-changed` selects the tests that a change can affect, and `make test` those that pay."""
+"""Which tests run for a command line, for a change, and in CI."""
 
 import os
-import shutil
+import re
 import subprocess
 import sys
-from collections import defaultdict
-from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
-from bench.planted.faults import SAMPLE
-from bench.planted.planting import edit_source
 from tests.support.common import ROOT
-from tests.support.selection import repository, testmap, times
-from tests.support.selection.changed import select_tests
-from tests.support.selection.nearness import rank_tests, take_within_budget
-from tests.support.selection.packages import select_by_package
-from tests.support.selection.quick import choose_quick
-from tests.support.selection.repository import Change
-from tests.support.selection.source import Source
-from tests.support.selection.testmap import Map
-from tests.support.selection.times import Entry
+from tests.support.selection import packages, repository, rotation, times
 
-SHOP = {
-    "dsmc/__init__.py": "",
-    "dsmc/rates.py": """
-def halve(number):
-    return number // 2
-TAX = halve(20)
-""",
-    "dsmc/shop.py": """
-import functools
+CONFTEST = """
 from pathlib import Path
-from dsmc.rates import TAX
-FEE = 3
-class Cart:
-    size = 2
-    def count(self):
-        return self.size
-def add_tax(price):
-    return price + TAX
-def add_fee(price):
-    return price + FEE
-def greet():
-    return "hello"
-def parse(text):
-    return text.split()
-@functools.cache
-def load_stock():
-    return parse(Path(__file__).with_name("stock.txt").read_text())
-""",
-    "dsmc/stock.txt": "tea",
-    "specs/one.dsm": "",
-    "tests/conftest.py": "def pytest_addoption(parser):\n    parser.addoption('--tier')\n",
-    "tests/test_shop.py": """
-import subprocess, sys
-from pathlib import Path
+from hypothesis import settings
+from bench.planted.edits import Fault
+from bench.planted.faults import FAULTS
+
+FAULTS["named by function"] = Fault("ir/test_it.py::test_planted")
+FAULTS["named with parameters"] = Fault("ir/test_it.py::test_other[30]")
+
+from tests.support import tiers
+from tests.support.selection import rotation, times
+from tests.support.tiers import pytest_addoption, pytest_collection_modifyitems, pytest_configure
+from tests.support.tiers import pytest_ignore_collect
+
+settings.register_profile("dsmc")
+rotation.BUDGET = 1_900
+tiers.ROOT = Path.cwd()
+times.PATH = Path("times.xz")
+"""
+FILE = "tests/ir/test_it.py"
+TESTS = """
 import pytest
-from dsmc import shop
-@pytest.fixture(scope="module")
-def cart():
-    return shop.Cart()
-def test_tax():
-    assert shop.add_tax(1) == 11
-def test_fee():
-    assert shop.add_fee(1) == 4
-def test_stock():
-    assert shop.load_stock() == ["tea"]
-def test_cached():
-    assert shop.load_stock()
-def test_cart(cart):
-    assert cart.count() == 2
-def test_shared_cart(cart):
-    assert cart.size == 2
-def test_killed():
-    code = "import os; from dsmc import shop; shop.greet(); os.kill(os.getpid(), 9)"
-    assert subprocess.call([sys.executable, "-c", code]) == -9
-def test_specs():
-    assert len(list(Path("specs").iterdir())) == 1
-""",
-    "pyproject.toml": "",
-    ".gitignore": "__pycache__\n",
+@pytest.mark.parametrize("n", range(31))
+def test_other(n): pass
+@pytest.mark.required
+def test_required(): pass
+@pytest.mark.parametrize("n", [0])
+def test_planted(n): pass
+@pytest.mark.quick
+def test_quick(): pass
+def test_cheap(): pass
+@pytest.mark.quick
+@pytest.mark.slow
+def test_new(): pass
+def test_skipped(): pytest.skip()
+"""
+ROTATING = {f"other[{n}]" for n in range(30)}
+ALWAYS_RUN = {"required", "planted[0]", "other[30]", "cheap", "new"}
+SECONDS = {
+    **dict.fromkeys([*ROTATING, "planted[0]", "other[30]"], 100),
+    "required": 600,
+    "quick": 1,
+    "cheap": 0.05,
+    "skipped": 0.07,
+    "deleted": 1,
 }
+
+
+class Run(NamedTuple):
+    passed: set[str]
+    output: str
 
 
 def git(root, *arguments):
@@ -91,173 +71,132 @@ def git(root, *arguments):
 
 def commit(root):
     git(root, "add", "--all")
-    git(root, "commit", "--no-gpg-sign", "--message", "step")
-
-
-def record(root, *arguments):
-    command = [sys.executable, "-m", "tests.support.selection.record", *arguments]
-    environment = os.environ | {
-        "PYTEST_ADDOPTS": "-p no:dsmc -p no:cacheprovider",
-        "PYTEST_XDIST_AUTO_NUM_WORKERS": "1",
-    }
-    subprocess.run(command, cwd=root, env=environment, check=True)
-
-
-@pytest.fixture(scope="module")
-def recorded_shop(tmp_path_factory):
-    root = tmp_path_factory.mktemp("shop")
-    for path, text in SHOP.items():
-        (root / path).parent.mkdir(exist_ok=True)
-        (root / path).write_text(text)
-    for package in ("tests", "tests/support"):
-        (root / package).mkdir(exist_ok=True)
-        (root / package / "__init__.py").touch()
-    ignored = shutil.ignore_patterns("__pycache__", testmap.PATH.name)
-    shutil.copytree(testmap.PATH.parent, root / "tests/support/selection", ignore=ignored)
-    git(root, "init")
-    record(root)
-    record(root, "-k", "test_fee")
-    commit(root)
-    return root
+    git(root, "commit", "--no-gpg-sign", "--allow-empty", "--message", "step")
 
 
 @pytest.fixture
-def shop(recorded_shop, tmp_path, monkeypatch):
-    root = shutil.copytree(recorded_shop, tmp_path / "shop")
-    monkeypatch.setattr(testmap, "PATH", root / testmap.PATH.relative_to(ROOT))
-    monkeypatch.setattr(times, "PATH", root / times.PATH.relative_to(ROOT))
-    return root
+def project(tmp_path, monkeypatch):
+    """A repository with one file of tests, and their recorded times."""
+    (tmp_path / FILE).parent.mkdir(parents=True)
+    (tmp_path / FILE).write_text(TESTS)
+    (tmp_path / "conftest.py").write_text(CONFTEST)
+    (tmp_path / ".gitignore").write_text("__pycache__\nout\n")
+    monkeypatch.setattr(times, "PATH", tmp_path / "times.xz")
+    times.write_times({f"{FILE}::test_{name}": seconds for name, seconds in SECONDS.items()})
+    git(tmp_path, "init")
+    return tmp_path
 
 
-def edit(root, path, old, new):
-    text = (root / path).read_text() if old else ""
-    assert old in text
-    (root / path).write_text(text.replace(old, new))
-
-
-def select(root):
-    changes = repository.list_changes(root, repository.choose_base(root))
-    selected = select_tests(testmap.read_map(), Source(repository.read_code(root)), changes)
-    return " ".join(sorted(test.partition("::test_")[2] for test in selected))
-
-
-EVERY_TEST = "cached cart fee killed shared_cart specs stock tax"
-EDITS = {
-    "a function": ("dsmc/shop.py", "price + FEE", "price - FEE", "fee"),
-    "a comment": ("dsmc/shop.py", "price + FEE", "price + FEE  # once", ""),
-    "a constant": ("dsmc/shop.py", "FEE = 3", "FEE = 4", "fee"),
-    "an imported constant": ("dsmc/rates.py", "halve(20)", "halve(30)", "tax"),
-    "a function that ran at import": ("dsmc/rates.py", "// 2", "// 3", "killed tax"),
-    "a function behind a cache": ("dsmc/shop.py", "split()", "split(',')", "cached stock"),
-    "a file behind a cache": ("dsmc/stock.txt", "tea", "jam", "cached stock"),
-    "a class in a shared fixture": ("dsmc/shop.py", "size = 2", "size = 3", "cart shared_cart"),
-    "a function in a killed process": ("dsmc/shop.py", "hello", "bye", "killed"),
-    "a new file": ("specs/two.dsm", "", "", "specs"),
-    "a test": ("tests/test_shop.py", "== 4", "== 5", "fee"),
-    "a side effect": ("dsmc/rates.py", "TAX =", "print()\nTAX =", "killed tax"),
-    "a syntax error": ("dsmc/shop.py", "FEE = 3", "FEE = ", EVERY_TEST),
-    "an unknown file": ("Makefile", "", "", EVERY_TEST),
-    "the settings": ("pyproject.toml", "", "[project]", EVERY_TEST),
-}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", EDITS)
-def test_a_change_selects_its_tests(shop, name):
-    *change, expected = EDITS[name]
-    edit(shop, *change)
-    assert select(shop) == expected
-    commit(shop)
-    assert select(shop) == expected
-
-
-@pytest.mark.slow
-def test_calls_that_are_newer_than_the_map_are_followed(shop):
-    edit(
-        shop,
-        "dsmc/shop.py",
-        "price + FEE",
-        "price + FEE + tip()\ndef tip():\n    return len(greet())",
+def run_pytest(root, *options):
+    command = [sys.executable, "-m", "pytest", "-rp", "-p", "xdist.plugin", *options]
+    environment = os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    done = subprocess.run(
+        command, cwd=root, env=environment, capture_output=True, text=True, check=False
     )
-    commit(shop)
-    edit(shop, "dsmc/shop.py", "hello", "bye")
-    assert select(shop) == "fee killed"
+    assert done.returncode == 0, done.stdout + done.stderr
+    return Run(set(re.findall(r"PASSED \S+::test_(\S+)", done.stdout)), done.stdout)
 
 
 @pytest.mark.slow
-def test_recording_some_tests_stores_their_times_and_creates_no_map(shop):
-    testmap.PATH.unlink()
-    before = times.read_entries()
-    edit(shop, "tests/test_new.py", "", "def test_new(): pass")
-    record(shop, "-k", "test_new or test_fee")
-    after = times.read_entries()
-    assert after.keys() == {*before, "tests/test_new.py::test_new"}
-    assert {test for test in after if after[test].is_quick} == before.keys()
-    assert not testmap.PATH.exists()
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ([], {"quick"}),
+        (["-n", "1"], {"quick"}),
+        (["--tier", "slow"], ROTATING | ALWAYS_RUN),
+        ([FILE], {"quick", *ROTATING, *ALWAYS_RUN}),
+        ([f"{FILE}::test_new"], {"new"}),
+        (["-k", "cheap"], {"cheap"}),
+    ],
+)
+def test_pytest_runs_the_named_tests_or_else_the_quick_ones(project, options, expected):
+    assert run_pytest(project, *options).passed == expected
+
+
+@pytest.mark.slow
+@pytest.mark.required
+def test_consecutive_commits_run_each_share_and_name_the_rest(project):
+    seen = []
+    for share, options in enumerate([(), ("-n", "1"), ()], 1):
+        commit(project)
+        run = run_pytest(project, "--tier", "ci", *options)
+        assert run.passed - ROTATING == ALWAYS_RUN
+
+        listing = (project / "out/tests-left-out.txt").read_text()
+        left_out = set(re.findall(r"::test_(\S+)", listing))
+        assert left_out == ROTATING - run.passed
+        assert f"{len(left_out)} tests left out" in run.output
+        assert f"share {share} of 3" in run.output
+        seen += ROTATING & run.passed
+    assert sorted(seen) == sorted(ROTATING)
+
+
+def test_a_shallow_clone_rotates_too(tmp_path):
+    numbers = set()
+    origin = tmp_path / "origin"
+    git(tmp_path, "init", "origin")
+    for name in ("first", "second"):
+        commit(origin)
+        git(tmp_path, "clone", "--depth", "1", origin.as_uri(), name)
+        numbers.add(repository.number_commit(tmp_path / name))
+    assert len(numbers) == 2
+
+
+@pytest.mark.parametrize(
+    ("required", "other", "count"), [(0, 0, 1), (900, 1000, 1), (900, 1001, 2), (9000, 6000, 10)]
+)
+def test_there_are_as_many_shares_as_the_budget_needs(monkeypatch, required, other, count):
+    monkeypatch.setattr(rotation, "BUDGET", 1_900)
+    assert rotation.count_shares(required, other) == count
 
 
 @pytest.mark.parametrize(
     ("path", "expected"),
     [
-        ("dsmc/reduce/dead.py", "quick namesake cheap"),
-        ("dsmc/reports/text.py", "quick command"),
-        ("tests/reduce/test_dead.py", "namesake quick"),
-        ("tests/support/common.py", "quick cheap namesake command manual"),
-        ("specs/raft.dsm", "quick model manual"),
-        ("README.md", "quick manual"),
+        ("dsmc/reduce/dead.py", "namesake cheap"),
+        ("dsmc/reports/text.py", "command"),
+        ("tests/reduce/test_dead.py", "namesake"),
+        ("tests/support/common.py", "cheap namesake command manual"),
+        ("specs/raft.dsm", "model manual"),
+        ("README.md", "manual"),
     ],
 )
-def test_without_a_map_a_change_selects_the_tests_of_its_package(path, expected):
-    entries = {
-        "tests/ir/test_types.py::quick": Entry(1, "", is_quick=True),
-        "tests/reduce/test_paths.py::cheap": Entry(2, ""),
-        "tests/reduce/test_dead.py::namesake": Entry(3, ""),
-        "tests/cli/test_check.py::command": Entry(4, ""),
-        "tests/project/test_docs.py::manual": Entry(5, ""),
-        "models/raft.dsm::model": Entry(6, ""),
+def test_a_change_selects_the_tests_of_its_package(path, expected):
+    recorded = {
+        "tests/reduce/test_paths.py::cheap": 2,
+        "tests/reduce/test_dead.py::namesake": 3,
+        "tests/cli/test_check.py::command": 4,
+        "tests/project/test_docs.py::manual": 5,
+        "models/raft.dsm::model": 6,
     }
-    selected = select_by_package(entries, [Change(path)])
+    selected = packages.select_by_package(recorded, [path])
     assert [test.partition("::")[2] for test in selected] == expected.split()
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not testmap.PATH.exists(), reason="needs `make test-map`")
-def test_each_planted_fault_selects_the_test_that_catches_it():
-    recorded, source, missed = testmap.read_map(), Source(repository.read_code(ROOT)), []
-    for name, fault in SAMPLE.items():
-        by_module, changes = defaultdict(list), []
-        for one in fault.edits:
-            by_module[one.module].append(one)
-        for module, edits in by_module.items():
-            path, _, faulty = edit_source(module, edits)
-            # The repair of a fault changes the same functions as planting it does.
-            changes.append(Change(Path(path).relative_to(ROOT).as_posix(), faulty))
-        known = {test for test in recorded.tests if test.startswith(fault.test)}
-        nearest = take_within_budget(recorded.tests, select_tests(recorded, source, changes))
-        if known and known.isdisjoint(nearest):
-            missed.append(name)
-    assert not missed
+def test_a_change_runs_quick_and_new_tests_and_its_package_within_the_budget(project):
+    commit(project)
+    (project / "README.md").touch()
+    assert run_pytest(project, "--tier", "changed").passed == {"quick", "new"}
+
+    (project / "dsmc/ir").mkdir(parents=True)
+    (project / "dsmc/ir/types.py").touch()
+    run = run_pytest(project, "--tier", "changed")
+    assert run.passed - ROTATING == {"quick", "new", "cheap"}
+    assert len(run.passed & ROTATING) == 5
+    assert "28 tests left out" in run.output
 
 
-def test_the_quick_tier_takes_what_adds_most_for_its_time():
-    entries = {
-        "smoke": Entry(5, "smoke"),
-        "marked": Entry(0.1, "slow"),
-        "same as smoke": Entry(0.1, ""),
-        "wide": Entry(2, ""),
-        "part of wide": Entry(1, ""),
-        "costly": Entry(3, ""),
-        "cheap": Entry(1, ""),
-    }
-    functions = [0b1, 0b10, 0b1, 0b11100, 0b100, 0b100000, 0b1000000]
-    chosen = choose_quick(entries, dict(zip(entries, functions, strict=True)), budget=10)
-    assert chosen == {"smoke", "wide", "cheap"}
+@pytest.mark.slow
+def test_only_a_recording_of_all_tests_forgets_the_deleted_ones(project):
+    before = times.read_times()
+    run_pytest(project, "--record-times", "-k", "test_new", "-n", "1")
+    after = times.read_times()
+    del after[f"{FILE}::test_new"]
+    assert after == before
 
-
-def test_the_nearest_tests_come_first_until_the_budget_is_spent():
-    seconds = {"broad": 250, "of the file": 250, "of the function": 250, "cheap": 1, "other": 1}
-    reach = {"a.py::hot": 0b01111, "a.py::rare": 0b00100, "a.py::same": 0b10010, "b.py::f": 0b00001}
-    recorded = Map({test: Entry(time, "") for test, time in seconds.items()}, reach, {}, {})
-    ranked = rank_tests(recorded, [reach["a.py::hot"], reach["a.py::rare"]], ["a.py"])
-    assert ranked == ["cheap", "of the function", "of the file", "broad"]
-    assert take_within_budget(recorded.tests, ranked) == ranked[:3]
+    run_pytest(project, "--record-times", "--tier", "all")
+    after = times.read_times()
+    assert before.keys() - after.keys() == {f"{FILE}::test_deleted"}
+    assert after[f"{FILE}::test_required"] != SECONDS["required"]
+    assert after[f"{FILE}::test_skipped"] == SECONDS["skipped"]

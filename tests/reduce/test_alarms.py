@@ -11,6 +11,8 @@ from dsmc.reduce.monitors.rewrite import _list_supporting_classes, add_monitors,
 from tests.reduce.test_dependencies import find_decided, sessions
 from tests.support.common import system_of
 
+pytestmark = pytest.mark.quick
+
 
 class Case(NamedTuple):
     history: str

@@ -25,6 +25,8 @@ from tests.support.laws.delays import compare_with_ticks
 from tests.support.laws.law import AGREES
 from tests.support.rewritten import reduce_whole
 
+pytestmark = pytest.mark.quick
+
 
 def find_decided(machine):
     """Return the names of the properties that a search violates or reaches."""

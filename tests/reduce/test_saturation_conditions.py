@@ -27,6 +27,8 @@ from tests.reduce.test_dependencies import find_decided
 from tests.reduce.test_saturation import cancel, compare
 from tests.support.common import system_of
 
+pytestmark = pytest.mark.quick
+
 
 def write_spec(client="", server="", rest="invariant p { not C.1.wrong }"):
     """Both kinds of message become facts, and `acks` becomes a record."""

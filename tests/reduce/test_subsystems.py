@@ -9,6 +9,8 @@ from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, only
 from dsmc.reduce.subsystems.focus import focus_on_one
 from tests.support.common import system_of, words
 
+pytestmark = pytest.mark.quick
+
 OPTIONS = Options(engine="python", minimise=False, handler_coverage=False)
 ALONE = at_once(only("subsystems"))
 EACH = "invariant p { forall c in C: c.done implies S.1.work[c] }"

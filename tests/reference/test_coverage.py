@@ -13,6 +13,8 @@ from dsmc.ir import faults as fault_table
 from dsmc.ir.ops import WRITTEN, Form
 from tests.reference import dispatch, expressions, faults, properties
 
+pytestmark = pytest.mark.quick
+
 MODULES = [
     python.parse(path.read_text(encoding="utf-8"))
     for path in sorted(Path(__file__).parent.glob("*.py"))

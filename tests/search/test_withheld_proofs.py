@@ -19,6 +19,8 @@ from dsmc.search.temporal.native_builder import GraphBuilder
 from dsmc.search.temporal.shortcuts import disable
 from tests.support.common import system_of
 
+pytestmark = pytest.mark.quick
+
 NO_LIMITS = Limits()
 IN_C = SearchConfig(threads=1, compiler="tcc", engine="c")
 COUNTER = "var n: 0..3 = 0\nfair action up when n < 3 { n += 1 }\n"

@@ -27,7 +27,7 @@ def assert_none_missing(runs):
     assert not missing, f"the model lacks the last line of:\n{missing}"
 
 
-@pytest.mark.smoke
+@pytest.mark.quick
 def test_recorded_runs():
     runs = [run for run in RECORDED if not run["table_scans"]]
     assert set().union(*map(list_features, runs)) >= {*EVERYTHING, *ERRORS}

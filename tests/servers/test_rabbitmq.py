@@ -22,7 +22,7 @@ def assert_none_missing(runs):
     assert not missing, f"the model lacks the last line of:\n{missing}"
 
 
-@pytest.mark.smoke
+@pytest.mark.quick
 def test_recorded_runs():
     lines = (ROOT / "tests/data/servers/rabbitmq_3.10.jsonl").read_text().splitlines()
     assert_none_missing(list(map(json.loads, lines)))

@@ -9,6 +9,8 @@ import pytest
 from dsmc.checker.api import Report
 from dsmc.engine.outcome import Verdict
 
+pytestmark = pytest.mark.quick
+
 STAMPS = """
 record Stamp { time: 0..100000, node: 0..3 }
 fun later(a: Stamp, b: Stamp): Stamp = if (a.time, a.node) < (b.time, b.node) then b else a

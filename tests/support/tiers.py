@@ -1,7 +1,7 @@
 """Chooses the tests of `make test`, `make test-slow`, `make test-ci` and `make test-changed`.
 
-The first two together run every test. `selection/` has the recorded times, and says which tests are quick
-and which a change can affect. A test without a time counts as affected, and as quick unless it is `slow`.
+The first two together run every test. Without `--tier`, pytest runs the tests that the command line
+names, or else the quick ones.
 """
 
 from pathlib import Path
@@ -10,14 +10,12 @@ from subprocess import CalledProcessError
 import pytest
 
 from tests.support.common import MODELS, ROOT, SPECS, LazyJob, is_evening
-from tests.support.selection import repository, testmap
-from tests.support.selection.changed import select_tests
+from tests.support.selection import repository
+from tests.support.selection.importance import has_quick_mark, is_always_run, is_quick
 from tests.support.selection.left_out import LeftOut
-from tests.support.selection.nearness import take_within_budget
-from tests.support.selection.packages import select_by_package
+from tests.support.selection.packages import select_by_package, take_within_budget
 from tests.support.selection.rotation import count_shares, find_share
-from tests.support.selection.source import Source
-from tests.support.selection.times import read_entries
+from tests.support.selection.times import TimeRecorder, read_times
 
 _CHANGES = pytest.StashKey()
 _LEFT_OUT = pytest.StashKey()
@@ -28,7 +26,7 @@ def pytest_addoption(parser):
     parser.addoption(
         "--tier",
         choices=("quick", "slow", "all", "ci", "changed"),
-        help="the tests to run (default: quick, or all with the profile `many`)",
+        help="the tests to run (default: all that the command line names, or else the quick ones)",
     )
     parser.addoption(
         "--base",
@@ -41,15 +39,25 @@ def pytest_addoption(parser):
         metavar="NUMBER",
         help="the share of the tests that `--tier ci` runs (default: it rotates with the commit)",
     )
+    parser.addoption(
+        "--record-times",
+        action="store_true",
+        help="store the CPU time of each test that passes, for the budgets of the tiers",
+    )
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "slow: never runs in `make test`")
-    config.addinivalue_line("markers", "smoke: runs in `make test`, however long it takes")
+    config.addinivalue_line("markers", "quick: runs in `make test`")
+    config.addinivalue_line("markers", "slow: never runs in `make test`, even in a quick file")
     config.addinivalue_line("markers", "required: CI runs it for every commit")
     config.addinivalue_line("markers", "verdicts: `checked` omits warnings and fault analysis")
     config.stash[_LEFT_OUT] = LeftOut(config, ROOT / "out/tests-left-out.txt")
     config.pluginmanager.register(config.stash[_LEFT_OUT])
+
+    if config.option.record_times:
+        runs_everything = config.option.tier == "all" and not _names_tests(config)
+        config.pluginmanager.register(TimeRecorder(runs_everything))
+
     try:
         if config.getoption("tier") == "changed":
             config.option.base = config.option.base or repository.choose_base(ROOT)
@@ -61,16 +69,24 @@ def pytest_configure(config):
         raise pytest.UsageError(f"git cannot read the history: {reason}") from error
 
 
+def pytest_ignore_collect(collection_path, config):
+    """Spare `make test` the files without quick tests, whose import would take a third of its time."""
+    is_test_file = collection_path.match("test_*.py") or collection_path.suffix == ".dsm"
+    if is_test_file and _choose_tier(config) == "quick" and not has_quick_mark(collection_path):
+        return True
+    return None
+
+
 def pytest_collection_modifyitems(config, items):
     duplicates = _find_duplicate_models(items)
     chosen = sorted((item for item in items if item not in duplicates), key=_name_swept_spec)
-    match config.getoption("tier") or ("all" if is_evening() else "quick"):
+    match _choose_tier(config):
         case "quick":
-            chosen, _ = _split_quick(chosen)
+            chosen = [item for item in chosen if is_quick(item)]
         case "slow":
-            _, chosen = _split_quick(chosen)
+            chosen = [item for item in chosen if not is_quick(item)]
         case "ci":
-            _, slow = _split_quick(chosen)
+            slow = [item for item in chosen if not is_quick(item)]
             chosen = _choose_share(slow, config.option.share, config.stash[_LEFT_OUT])
         case "changed":
             chosen = _choose_affected(chosen, config.stash[_CHANGES], config.stash[_LEFT_OUT])
@@ -82,36 +98,32 @@ def pytest_sessionstart(session):
     """Name the changed files before the run, since one stray file can select every test."""
     config = session.config
     if _CHANGES in config.stash and not hasattr(config, "workerinput"):
-        paths = " ".join(change.path for change in config.stash[_CHANGES])
+        paths = " ".join(config.stash[_CHANGES])
         config.get_terminal_writer().line(f"Files that differ from {config.option.base}: {paths}")
-        if not testmap.PATH.exists():
-            config.get_terminal_writer().line(
-                "There is no test map, so tests are chosen by package."
-            )
 
 
-def _split_quick(items):
-    """Return the quick tests, and the others."""
-    entries = read_entries()
+def _choose_tier(config):
+    return config.option.tier or ("all" if _names_tests(config) or is_evening() else "quick")
 
-    def is_quick(item):
-        if item.get_closest_marker("smoke"):
-            return True
-        entry = entries.get(item.nodeid)
-        return not item.get_closest_marker("slow") and (entry is None or entry.is_quick)
 
-    return list(filter(is_quick, items)), [item for item in items if not is_quick(item)]
+def _names_tests(config):
+    """Return whether the command line selects tests: by path, name, mark or last result."""
+    options = ("file_or_dir", "keyword", "markexpr", "lf")
+    return any(config.getoption(option, default=None) for option in options)
 
 
 def _choose_share(items, number, left_out):
-    """Return the required tests, those without a recorded time, and one share of the others."""
-    entries = read_entries()
-    required, others = {}, {}
+    """Return the tests that always run, and one share of the others."""
+    times = read_times()
+    required_seconds = 0.0
+    others = {}
     for item in items:
-        if entry := entries.get(item.nodeid):
-            is_required = item.path.suffix == ".dsm" or item.get_closest_marker("required")
-            (required if is_required else others)[item] = entry.seconds
-    count = count_shares(sum(required.values()), sum(others.values()))
+        if is_always_run(item, times):
+            required_seconds += times.get(item.nodeid, 0.0)
+        else:
+            others[item] = times[item.nodeid]
+
+    count = count_shares(required_seconds, sum(others.values()))
     share = (number - 1) % count + 1
     # The sweeps over one spec are in one share, because they load and lower it only once.
     omitted = {
@@ -123,25 +135,24 @@ def _choose_share(items, number, left_out):
     return [item for item in items if item.nodeid not in omitted]
 
 
-def _choose_affected(items, changes, left_out):
-    """Return the tests that were never recorded, and then those nearest to some changes."""
-    if testmap.PATH.exists():
-        recorded = testmap.read_map()
-        entries = recorded.tests
-        ranked = select_tests(recorded, Source(repository.read_code(ROOT)), changes)
-    else:
-        entries = read_entries()
-        ranked = select_by_package(entries, changes)
+def _choose_affected(items, changed_files, left_out):
+    """Return the quick tests, those that were never recorded, and then those nearest to a change."""
+    times = read_times()
+    chosen = []
+    others = {}
+    for item in items:
+        if is_quick(item) or item.nodeid not in times:
+            chosen.append(item)
+        else:
+            others[item.nodeid] = item
 
-    by_id = {item.nodeid: item for item in items}
-    affected = [test for test in ranked if test in by_id]
-    nearest = take_within_budget(entries, affected)
-    omitted = {test: entries[test].seconds for test in affected[len(nearest) :]}
+    affected = [test for test in select_by_package(times, changed_files) if test in others]
+    nearest = take_within_budget(times, affected)
+    omitted = {test: times[test] for test in affected[len(nearest) :]}
     left_out.record(
         omitted, "The change can affect them, but the budget was spent on nearer tests."
     )
-    new = [item for item in items if item.nodeid not in entries]
-    return new + [by_id[test] for test in nearest]
+    return chosen + [others[test] for test in nearest]
 
 
 def _name_swept_spec(item):

@@ -18,6 +18,8 @@ from dsmc.frontend.variants import derive
 from dsmc.search import python
 from tests.support.common import size, words
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def run(spec):

@@ -18,6 +18,8 @@ from tests.support.meaning.sample import open_text
 from tests.support.pictures.facts import Comparison, find_falsehoods
 from tests.support.pictures.reading import Picture
 
+pytestmark = pytest.mark.quick
+
 SOURCES = {
     "protocol": generator.generate,
     "timed": partial(generator.generate, shapes=["heartbeats", "leases"]),
@@ -36,7 +38,7 @@ def list_traces(text):
 @pytest.mark.parametrize(
     ("source", "seeds"),
     [
-        pytest.param("tiny", range(1004, 1009), marks=pytest.mark.smoke),
+        pytest.param("tiny", range(1004, 1009), marks=pytest.mark.quick),
         pytest.param("protocol", range(20), marks=pytest.mark.slow),
         pytest.param("timed", range(10), marks=pytest.mark.slow),
         pytest.param("tiny", range(1009, 1100), marks=pytest.mark.slow),

@@ -6,6 +6,8 @@ from dsmc.checker.api import load
 from dsmc.traces.formats import FORMATS
 from tests.support.engines import FINDERS, PROVERS, list_found, run_engine
 
+pytestmark = pytest.mark.quick
+
 #: `empty.first` has no value. `row[a]` has one for `a == 0`, so the step fails after it has succeeded.
 MEMBERS = {
     "first domain": "action act(a in 0..empty.first, b in 0..1) { n := b }",

@@ -12,6 +12,8 @@ from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate
 from tests.support.geometry import find_collisions
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def explain(spec):

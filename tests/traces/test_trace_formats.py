@@ -12,6 +12,8 @@ from click.testing import CliRunner
 from dsmc.base.escaping import escape_mermaid
 from dsmc.cli import main
 
+pytestmark = pytest.mark.quick
+
 FETCH = """spec s
 record Pair { tag: 0..1, value: 0..1 }
 var pair: Pair

@@ -16,6 +16,8 @@ from dsmc.base.diagnostics.render import render_all
 from dsmc.frontend.compile import compile_job, load
 from dsmc.ir.show import show
 
+pytestmark = pytest.mark.quick
+
 SPEC = """const WORKERS = 3
 const ROUNDS = 4
 const KEYS = 2

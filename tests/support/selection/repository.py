@@ -1,36 +1,11 @@
-"""Asks git for the files of a repository, and for those that have changed."""
+"""Asks git what has changed, and how far the history has advanced."""
 
 import subprocess
-from typing import NamedTuple
-
-
-class Change(NamedTuple):
-    """A file that differs from a commit."""
-
-    path: str
-    #: Its text in that commit, if it is a Python file that existed.
-    old_text: str = ""
-    is_added_or_removed: bool = False
 
 
 def _run_git(root, *arguments):
     done = subprocess.run(["git", *arguments], cwd=root, capture_output=True, check=True)
     return done.stdout.decode(errors="replace")
-
-
-def _list_files(root, *options):
-    return _run_git(root, "ls-files", "-z", "--exclude-standard", *options).split("\0")[:-1]
-
-
-def is_code(path):
-    """Return whether a file is a module that tests can import. Stored programs are data."""
-    return path.endswith(".py") and not path.startswith("tests/data/")
-
-
-def read_code(root):
-    """Return the text of each module by its path."""
-    paths = filter(is_code, _list_files(root, "--cached", "--others"))
-    return {path: (root / path).read_text("utf-8") for path in paths if (root / path).exists()}
 
 
 def choose_base(root):
@@ -51,11 +26,6 @@ def number_commit(root):
 
 def list_changes(root, base):
     """Return the files that differ from a commit, untracked ones too. Raises `CalledProcessError`."""
-    options = "-z", "--name-status", "--no-renames"
-    fields = _run_git(root, "diff", *options, base, "--").split("\0")
-    changes = [Change(path, is_added_or_removed=True) for path in _list_files(root, "--others")]
-    for status, path in zip(fields[::2], fields[1::2], strict=False):
-        has_text = is_code(path) and status != "A"
-        old_text = _run_git(root, "show", f"{base}:{path}") if has_text else ""
-        changes.append(Change(path, old_text, is_added_or_removed=status in "AD"))
-    return changes
+    untracked = _run_git(root, "ls-files", "-z", "--exclude-standard", "--others")
+    tracked = _run_git(root, "diff", "-z", "--name-only", "--no-renames", base, "--")
+    return (untracked + tracked).split("\0")[:-1]

@@ -1,42 +1,63 @@
-"""The recorded CPU time of each test, and whether it is quick. The file is JSON, compressed with xz."""
+"""The recorded CPU seconds of each test, by pytest's node id. The file is JSON, compressed with xz."""
 
 import json
 import lzma
+import os
+import time
 from pathlib import Path
-from typing import NamedTuple
+
+import pytest
 
 PATH = Path(__file__).with_name("times.xz")
 
 
-class Entry(NamedTuple):
-    """What was recorded about one test."""
-
-    seconds: float
-    #: `slow` or `smoke` if it has that mark.
-    mark: str
-    is_quick: bool = False
+def read_times():
+    """Return the recorded times."""
+    return json.loads(lzma.decompress(PATH.read_bytes()))
 
 
-def parse_entries(text):
-    """Return the entries in a JSON text, by pytest's node id."""
-    return {test: Entry(*fields) for test, fields in json.loads(text).items()}
-
-
-def read_entries():
-    """Return the stored entries."""
-    return parse_entries(lzma.decompress(PATH.read_bytes()))
-
-
-def write_entries(entries):
-    """Replace the stored entries."""
-    text = json.dumps(entries, sort_keys=True)
+def write_times(times):
+    """Replace the recorded times."""
+    text = json.dumps(times, sort_keys=True)
     PATH.write_bytes(lzma.compress(text.encode()))
 
 
-def update_entries(measured):
-    """Store new times for some tests. The quick tests stay the same, since choosing them needs all tests."""
-    entries = read_entries()
-    for test, entry in measured.items():
-        was_quick = test in entries and entries[test].is_quick
-        entries[test] = entry._replace(is_quick=was_quick)
-    write_entries(entries)
+def _measure_cpu():
+    """Return the CPU seconds of this process and its children, which depend little on the load."""
+    usage = os.times()
+    return time.process_time() + usage.children_user + usage.children_system
+
+
+class TimeRecorder:
+    """The pytest plugin of `--record-times`. With xdist, the workers measure and the controller writes."""
+
+    def __init__(self, runs_everything):
+        self._runs_everything = runs_everything
+        self._started = 0.0
+        self._measured = {}
+        #: The tests that failed or were skipped. Their times would be too low.
+        self._unfinished = set()
+
+    def pytest_runtest_logstart(self):
+        self._started = _measure_cpu()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self):
+        report = yield
+        report.cpu_seconds = _measure_cpu() - self._started
+        return report
+
+    def pytest_runtest_logreport(self, report):
+        if not report.passed:
+            self._unfinished.add(report.nodeid)
+        if report.when == "teardown" and report.nodeid not in self._unfinished:
+            self._measured[report.nodeid] = round(report.cpu_seconds, 3)
+
+    def pytest_sessionfinish(self, session, exitstatus):
+        if hasattr(session.config, "workerinput"):
+            return
+        earlier = read_times()
+        if self._runs_everything and exitstatus == pytest.ExitCode.OK:
+            # Whatever such a run did not meet no longer exists.
+            earlier = {test: earlier[test] for test in self._unfinished if test in earlier}
+        write_times(earlier | self._measured)
