@@ -28,6 +28,7 @@ from tests.support.generator.shapes import (
     records,
     remote,
     replication,
+    retries,
     schedules,
     services,
     steps,
@@ -177,7 +178,14 @@ SHAPES = {
     "alarms": Shape(schedules.write_alarms, 1, ("restart", "pause"), additions=0.3),
     "pollers": Shape(schedules.write_pollers, 1, ("delay", "drift", "restart"), (("ending",),)),
     "retries": Shape(
-        timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
+        timing.write_retries, 1, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
+    ),
+    "endless retries": Shape(
+        retries.write_endless_retries,
+        2,
+        mixes=(("temporal",), ("safety", "rest", "temporal")),
+        is_unbounded=True,
+        additions=0.2,
     ),
     "history": Shape(histories.write_history, 12),
     "stores": Shape(stores.write_store, 2, additions=0),
