@@ -11,12 +11,16 @@ from dsmc.checker.coverage.count import Passed
 from dsmc.checker.results import Result, Surprise, name_verdict
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.engine.stop import Cause, cause_of
-from dsmc.frontend.guarantees import suggest_members
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import list_properties, suggest_members
 from dsmc.frontend.project import Job
 from dsmc.frontend.sizes import TOO_LARGE
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.models import (
+    Acceptance,
+    AcceptExcuse,
+    AcceptUnused,
     ExpectAll,
     Expectation,
     ExpectClass,
@@ -26,14 +30,20 @@ from dsmc.frontend.typecheck.models import (
 )
 from dsmc.histories.declarations import expand_guarantee
 from dsmc.ir import system as y
-from dsmc.ir.history import BROKEN
+from dsmc.ir.history import BROKEN, Promise
 from dsmc.ir.system import Property, System
+
+_ACID = "acid"
 
 
 def refuse_unknown(job: Job, system: System, chosen: tuple[str, ...]) -> None:
     """Raises `Mistakes` for expectations of properties that the spec has not, if all are checked."""
     known = [p.name for p in system.properties]
-    wrong = [e for e in _list_named(job) if e.name not in known and not _needs_no_check(e, system)]
+    named: list[ExpectProperty | ExpectTolerance | Acceptance] = [
+        e for e in _list_named(job) if not _needs_no_check(e, system) and not _is_of_acid(job, e)
+    ]
+    named += [line for line in job.acceptances if not isinstance(line, AcceptUnused)]
+    wrong = [e for e in named if e.name not in known]
     if wrong and not chosen:
         raise Mistakes(tuple(_no_property(e, known) for e in wrong))
 
@@ -44,6 +54,31 @@ def _needs_no_check(expected: ExpectProperty | ExpectTolerance, system: System) 
         return False
     is_timed = any(action.origin.construct is y.Construct.TICK for action in system.actions)
     return is_timed and expected.outcome == "holds"
+
+
+def _is_of_acid(job: Job, expected: ExpectProperty | ExpectTolerance) -> bool:
+    """Is it `expect acid holds`, in a spec in which that name means only the guarantee?"""
+    if expected != ExpectProperty(_ACID, "holds", None):
+        return False
+    program = unchosen(job)
+    is_stated = any(promise.stated_by == _ACID for promise in program.promises)
+    return is_stated and all(prop.name != _ACID for prop in program.properties)
+
+
+def _is_part_of_acid(job: Job, result: Result) -> bool:
+    """As in the report, the spec's own properties of states are the consistency of `acid`."""
+    if promise := _find_guarantee(job, result):
+        return promise.stated_by == _ACID
+    return isinstance(result.prop, y.Invariant | y.Quiescent)
+
+
+def _find_guarantee(job: Job, result: Result) -> Promise | None:
+    """Return the guarantee of which a property is a part."""
+    program = unchosen(job)
+    for promise in program.promises:
+        if result.name in list_properties(program, promise):
+            return promise
+    return None
 
 
 def with_unknown(job: Job, mistakes: tuple[Diagnostic, ...]) -> tuple[Diagnostic, ...]:
@@ -65,7 +100,7 @@ def _promised(item: ast.Declaration) -> tuple[str, ...]:
     """How the name of a guarantee's property begins."""
     match item:
         case ast.Guarantee(name):
-            return expand_guarantee(name)
+            return (name, *expand_guarantee(name))
         case ast.NoAnomaly(name):
             return (f"no_{name}",)
         case _:
@@ -87,7 +122,7 @@ PropertyNode = (
 )
 
 
-def _no_property(e: ExpectProperty | ExpectTolerance, known: list[str]) -> Diagnostic:
+def _no_property(e: ExpectProperty | ExpectTolerance | Acceptance, known: list[str]) -> Diagnostic:
     message = f"the spec has no property `{e.name}`"
     help = suggest_members(e.name) or did_you_mean(e.name, known)
     if e.name.lower() in ("all", "every", "everything", "properties", "invariants"):
@@ -144,6 +179,44 @@ def list_unmentioned(job: Job, results: tuple[Result, ...]) -> list[Result]:
         and not _expected_to_hold(job, result)
         and result.follows_from not in covered
     ]
+
+
+def should_hold(job: Job, result: Result, results: tuple[Result, ...]) -> bool:
+    """Return whether a strict check demands that a property holds. `results` are all of the model."""
+    if own := [e for e in _of_properties(job) if e.name == result.name]:
+        return all(_outcome(e, result.prop) == "holds" for e in own)
+    if any(pin.name == result.name for pin in list_pins(job)):
+        return result.verdict is Verdict.HOLDS
+    if _expected_to_hold(job, result):
+        return True
+    if result.name in _find_regressions(job):
+        return False  # a correct design may take the same steps
+
+    promise = _find_guarantee(job, result)
+    holding = {e.name for e in _of_properties(job) if e.outcome == "holds"}
+    if promise and promise.property in holding:
+        return True
+    return not _expects_violation(job, results)
+
+
+def _expects_violation(job: Job, results: tuple[Result, ...]) -> bool:
+    """Does the model show a bug, which may well violate further properties?"""
+    if any(e.word == "violated" for e in _of_properties(job)):
+        return True
+    named = {e.name for e in _of_properties(job) if e.word == "possible"}
+    named.update(pin.name for pin in list_pins(job))
+    return any(result.name in named and result.verdict is Verdict.VIOLATED for result in results)
+
+
+def list_accepted_excuses(job: Job, name: str) -> set[str]:
+    """Return the names of the excuses that a model accepts of a property."""
+    lines = (line for line in job.acceptances if isinstance(line, AcceptExcuse))
+    return {line.excuse for line in lines if line.name == name}
+
+
+def is_saved_regression(job: Job) -> bool:
+    """Return whether `--save-scenarios` wrote a model."""
+    return job.name in _find_regressions(job)
 
 
 def _find_regressions(job: Job) -> dict[str, str]:
@@ -228,6 +301,8 @@ def _expected_to_hold(job: Job, result: Result) -> bool:
     if _find_regressions(job).get(job.name) == result.name:
         return True  # a model saved by 0.2.0 has no line for its invariant
     all_ = not job.expectations or any(isinstance(e, ExpectAll) for e in job.expectations)
+    if any(_is_of_acid(job, e) for e in _of_properties(job)) and _is_part_of_acid(job, result):
+        return True
     if cause_of(result.note) is Cause.FIRST_FOUND:  # the user chose to leave the implicit ones open
         return all_ and not isinstance(result.prop, y.NoError)
     return all_ or isinstance(result.prop, y.NoError | y.Assertion | y.NoDeadlock)

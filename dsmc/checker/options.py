@@ -51,7 +51,7 @@ class Options(Frozen):
 
     Most fields are the flags of `dsmc check`; `to_the_end`, or `explore_all`, is `--all`, and `order`
     is `--search`.
-    `strict` makes vacuity and uncovered code unmet expectations, `compiler` allows only one C
+    `strict` is `--vacuity error` (for `--strict`, see `fail_on_caveats`), `compiler` allows only one C
     compiler, and `handler_coverage` looks for handlers that never run when every property holds.
     """
 
@@ -94,6 +94,8 @@ class Options(Frozen):
     explain_pruning: bool = False
     #: The most runs for each violated safety property (see `Result.counterexamples`).
     counterexamples: int = 1
+    #: What `--strict` asks of one model. `check_strictly` also judges all models of a spec together.
+    fail_on_caveats: bool = False
 
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 
@@ -337,8 +339,9 @@ class Report(Frozen):
             *(f"{name}: {text}" for name, text in self.configuration.describe().items()),
             *self.caveats,
             *map(str, self.warnings),
-            *(f"expected: {s.expected}; found: {s.found}" for s in self.surprises),
         ]
+        for unmet in self.surprises:
+            lines += filter(None, (unmet.describe(), unmet.describe_acceptance()))
         return "\n  ".join(
             [": ".join(filter(None, (self.system.title, self.job.name))), *dict.fromkeys(lines)]
         )

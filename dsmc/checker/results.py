@@ -9,7 +9,7 @@ from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.plurals import many
-from dsmc.base.source import NOWHERE
+from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.engine.outcome import Run, Statistics, Verdict
 from dsmc.histories.declarations.clauses import Clause
@@ -100,6 +100,8 @@ class Result(Frozen):
     #: For a property that holds, what it has excused, and a note if the search for that was cut short.
     excuses: tuple[Excuse, ...] = ()
     excuse_doubt: str = ""
+    #: The name of each stricter reading that was cut short, and the note on it.
+    undecided_readings: tuple[tuple[str, str], ...] = ()
     #: For a property that holds, the parts of its `note` that limit the proof.
     assumptions: tuple[str, ...] = ()
 
@@ -225,8 +227,22 @@ class Surprise(Frozen):
     found: str
     property: str = ""
     unknown: bool = False
-    #: The violations that contradict an `expect cap`. They come from checks with other faults.
+    #: The violations that contradict an `expect cap`, or an excused run. They come from other checks.
     counterexamples: tuple[Result, ...] = ()
+    #: For a failure of a strict check, the line of a model that accepts it.
+    accepted_by: str = ""
+    #: The kind of caveat that a strict check does not allow, if that is the failure.
+    kind: CaveatKind | None = None
+    #: Its place, unless that follows from the property or the expectation.
+    span: Span = NOWHERE
+
+    def describe(self) -> str:
+        """Return the line of a report."""
+        return f"expected: {self.expected}; found: {self.found}"
+
+    def describe_acceptance(self) -> str:
+        """Return the advice on a failure of a strict check. It is empty for other failures."""
+        return self.accepted_by and f"to accept this, add `{self.accepted_by}` to the model"
 
 
 class LogEntry(Frozen):

@@ -152,7 +152,7 @@ def find_result(report: Report, prop: Property) -> Result:
     """
     results = (*report.results, *report.omitted)
     for number in match_properties([result.prop for result in results], [prop]):
-        return _rename(results[number], prop.name)
+        return rename_result(results[number], prop.name)
     is_removed = report.is_compiled and not match_properties(report.system.properties, [prop])
     if is_removed and isinstance(prop, y.Assertion):
         return _judge_alone(prop, record_removed_assertion())
@@ -164,7 +164,7 @@ def find_named_result(report: Report, name: str) -> Result:
     return find_result(report, y.Invariant(name, TRUE))
 
 
-def _rename(result: Result, name: str) -> Result:
+def rename_result(result: Result, name: str) -> Result:
     """Give the property of a result another name, also in its trace."""
     if name == result.name:
         return result
@@ -320,12 +320,12 @@ class Evidence:
             return self._describe_scenario(number, verdict, prop)
         if verdict is Verdict.VIOLATED:
             return Result(prop, verdict, note=entry.note)
-        notes = [entry.note, SAFETY_REFINEMENT if y.find_refinement(prop) else ""]
+        assumptions = [SAFETY_REFINEMENT] if y.find_refinement(prop) else []
         if isinstance(entry, Proved) and entry.is_probabilistic:
-            notes.append(PROBABILISTIC)
-        note = "; ".join(filter(None, notes))
+            assumptions.append(PROBABILISTIC)
+        note = "; ".join(filter(None, (entry.note, *assumptions)))
         vacuity = self.probed.vacuity(number, self._searched.proved.__contains__)
-        result = Result(prop, verdict, note=note, vacuity=vacuity)
+        result = Result(prop, verdict, note=note, vacuity=vacuity, assumptions=tuple(assumptions))
         may_be_vacuous = self.probed.may_be_vacuous(number, reached=self._searched.with_run)
         if may_be_vacuous and result.vacuous is not Vacuous.YES:
             return replace(result, vacuity_doubt=_NOT_EXERCISED)

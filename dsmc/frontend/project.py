@@ -23,7 +23,7 @@ from dsmc.frontend.syntax.foreign import report_foreign
 from dsmc.frontend.syntax.parser import Parsed, list_files, parse
 from dsmc.frontend.syntax.stored import load_library_file, parse_once
 from dsmc.frontend.typecheck.instance import Instance
-from dsmc.frontend.typecheck.models import Expectation, Model, Settings, models_of
+from dsmc.frontend.typecheck.models import Acceptance, Expectation, Model, Settings, models_of
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
 
@@ -72,6 +72,7 @@ class Job(Frozen):
     span: Span = NOWHERE
     #: See `Program`.
     specialises: bool = True
+    acceptances: tuple[Acceptance, ...] = ()
 
     @property
     def all_files(self) -> tuple[Parsed, ...]:
@@ -179,6 +180,7 @@ class _Loader:
             model.doc,
             model.settings,
             model.span,
+            acceptances=model.acceptances,
         )
 
     # ------------------------------------------------------------ files

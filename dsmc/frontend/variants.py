@@ -75,7 +75,7 @@ def derive(
     names = None
     if properties is not None:
         names = tuple(dict.fromkeys((*properties, *(promise.property for promise in added))))
-    return JobVariant(replace(job, expectations=()), names, added, rewrite)
+    return JobVariant(replace(job, expectations=(), acceptances=()), names, added, rewrite)
 
 
 def _parse_faults(

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import partial
+
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
@@ -9,12 +12,13 @@ from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.excuses.saga_steps import require_all_steps, write_declaration
 from dsmc.checker.excuses.search import Answer, ReadingSearch
+from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import schedule
 from dsmc.checker.results import Excuse, Result, Vacuous
-from dsmc.checker.verdicts import add_details
+from dsmc.checker.verdicts import add_details, rename_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import catch_stop
@@ -37,6 +41,8 @@ _WARNED_RUNS = {
     "D883": "a run in which a role outside the group never delivers",
     "D884": "a run in which a dependency travels outside the history",
 }
+#: The names of the readings that change the model instead of the guarantee.
+_CHANGED_MODELS = {Premise.HEALING: "lasting_partition", Premise.UNDECLARED_STEPS: "skipped_steps"}
 
 
 def add_excuses(
@@ -63,13 +69,14 @@ class _Review:
         self._results = report.results
         self.warnings = list(report.warnings)
 
-        share = schedule.BUDGET * sum(entry.work for entry in report.attempts)
-        self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, share))
+        work = sum(entry.work for entry in report.attempts)
+        self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, work))
         #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
-        self._answers: dict[tuple[Promise, str], Answer] = {}
+        self._answers: dict[tuple[Promise, str, bool], Answer] = {}
         #: By the name of the property.
         self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
-        self._doubts: dict[str, str] = {}
+        #: By the name of the property, and then of the reading.
+        self._doubts: dict[str, dict[str, str]] = {result.name: {} for result in report.results}
 
     @cached_property
     def _program(self) -> Program:
@@ -82,13 +89,77 @@ class _Review:
             parts = [result for result in self._results if result.name in names]
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
-                self._check_guarantee(promise, parts[0].name)
+                self._check_guarantee(promise, parts[0])
 
-    def _check_guarantee(self, promise: Promise, name: str) -> None:
-        """Check the readings of one guarantee. A limit or Ctrl-C only leaves a note."""
-        readings = list(find_readings(self._program, promise))
-        if not readings:
-            return
+    def _check_guarantee(self, promise: Promise, result: Result) -> None:
+        """Check the readings of one guarantee. `result` is that of its first part."""
+        accepted = list_accepted_excuses(self._job, result.name)
+        # One excuse is enough for a warning. But an accepted one must not hide the others.
+        needs_all = self._is_strict(result) or bool(accepted)
+
+        skipped: set[StatedReading] = set()
+        for stated in find_readings(self._program, promise):
+            if stated in skipped:
+                continue
+            skipped.add(stated)
+            name = _name_reading(stated)
+            check_reading = partial(self._check_reading, promise, stated, result)
+            excuse = self._run_limited(result, name, check_reading)
+            if excuse:
+                self._excuses[result.name].append(excuse)
+            if excuse and not needs_all:
+                self._doubts[result.name].clear()
+                return
+            is_given_up = excuse or name in accepted
+            if is_given_up and stated.reading.premise not in _CHANGED_MODELS:
+                skipped.update(find_readings(self._program, stated.promise))  # its stricter forms
+
+    def _check_reading(
+        self, promise: Promise, stated: StatedReading, result: Result
+    ) -> Excuse | None:
+        """Return the excuse that a reading shows. If it is undecided, record the doubt."""
+        name = _name_reading(stated)
+        is_full = self._needs_full_search(result, name)
+        variant, statement = self._derive_variant(stated)
+        key = (stated.promise, statement, is_full)
+        if key not in self._answers:
+            self._answers[key] = self._search.decide(variant, is_full=is_full)
+        answer = self._answers[key]
+        warning = self._find_warning(promise, stated.reading)
+
+        if answer.is_violated:
+            violation = answer.counterexample
+            return Excuse(
+                stated.reading.describe_run(answer.clause),
+                statement,
+                warning.code if warning else "",
+                name,
+                changes_model=stated.reading.premise in _CHANGED_MODELS,
+                counterexample=rename_result(violation, name) if violation else None,
+            )
+        if answer.is_endless and not self._has_progress_part(promise):
+            run = f"a run that never comes to rest, in which {stated.reading.excused}"
+            return Excuse(run, name=name)
+        if answer.doubt:
+            doubt = f"the stricter check with `{statement}` was cut short: {answer.doubt}"
+            self._doubts[result.name][name] = doubt
+        elif warning:
+            self.warnings.remove(warning)  # the search has refuted it
+        return None
+
+    def _is_strict(self, result: Result) -> bool:
+        """Would an excuse of this property fail the check?"""
+        return self._check.options.fail_on_caveats and should_hold(self._job, result, self._results)
+
+    def _needs_full_search(self, result: Result, reading: str) -> bool:
+        """Does the exit code depend on a reading? It then gets the full limits, and keeps its trace."""
+        is_accepted = reading in list_accepted_excuses(self._job, result.name)
+        return self._is_strict(result) and not is_accepted
+
+    def _run_limited(
+        self, result: Result, reading: str, check_reading: Callable[[], Excuse | None]
+    ) -> Excuse | None:
+        """Check a reading in the time that is left. A limit or Ctrl-C only leaves a doubt."""
         runner = self._check.runner
         with (
             catch_stop(runner.notice) as caught,
@@ -96,41 +167,9 @@ class _Review:
             phase("checking stricter guarantees"),
         ):
             runner.raise_if_stopped()
-            self._check_readings(promise, name, readings)
-        if caught.reason:
-            self._doubts.setdefault(name, f"the stricter checks were cut short: {caught.reason}")
-
-    def _check_readings(self, promise: Promise, name: str, readings: list[StatedReading]) -> None:
-        """Check the readings of a guarantee until one is violated."""
-        for stated in readings:
-            variant, statement = self._derive_variant(stated)
-            key = (stated.promise, statement)
-            if key not in self._answers:
-                self._answers[key] = self._search.decide(variant)
-            answer = self._answers[key]
-            warning = self._find_warning(promise, stated.reading)
-
-            if answer.is_violated:
-                run = stated.reading.describe_run(answer.clause)
-                code = warning.code if warning else ""
-                changes_model = stated.reading.premise in (
-                    Premise.HEALING,
-                    Premise.UNDECLARED_STEPS,
-                )
-                self._excuses[name].append(
-                    Excuse(run, statement, code, changes_model=changes_model)
-                )
-                self._doubts.pop(name, None)
-                return
-            if answer.is_endless and not self._has_progress_part(promise):
-                run = f"a run that never comes to rest, in which {stated.reading.excused}"
-                self._excuses[name].append(Excuse(run))
-                return
-            if answer.doubt:
-                doubt = f"the stricter check with `{statement}` was cut short: {answer.doubt}"
-                self._doubts.setdefault(name, doubt)
-            elif warning:
-                self.warnings.remove(warning)  # the search has refuted it
+            return check_reading()
+        self._doubts[result.name][reading] = f"the stricter checks were cut short: {caught.reason}"
+        return None
 
     def _has_progress_part(self, promise: Promise) -> bool:
         """If so, D830 or a note of vacuity already reports its runs that never come to rest."""
@@ -172,10 +211,24 @@ class _Review:
             known = [excuse.warning for part in parts for excuse in self._excuses[part.name]]
             progress = parts[-1]  # a guarantee's safety part comes first
             if warning.code not in known and progress.verdict is Verdict.HOLDS:
-                excuse = Excuse(_WARNED_RUNS[warning.code], warning=warning.code)
+                excuse = Excuse(_WARNED_RUNS[warning.code], warning=warning.code, name=warning.code)
                 self._excuses[progress.name].append(excuse)
 
     def complete(self, result: Result) -> Result:
         """Return a result with its excuses."""
         excuses = tuple(self._excuses[result.name])
-        return replace(result, excuses=excuses, excuse_doubt=self._doubts.get(result.name, ""))
+        doubts = self._doubts[result.name]
+        return replace(
+            result,
+            excuses=excuses,
+            excuse_doubt=next(iter(doubts.values()), ""),
+            undecided_readings=tuple(doubts.items()),
+        )
+
+
+def _name_reading(stated: StatedReading) -> str:
+    """Return the word with which a model accepts the violation of a reading."""
+    promise = stated.promise
+    return _CHANGED_MODELS.get(
+        stated.reading.premise, "_".join((promise.guarantee, *promise.words))
+    )

@@ -1,4 +1,4 @@
-"""Checks stricter readings, within one budget for all of them."""
+"""Checks stricter readings, each within a budget or with the full limits."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.endless import fails_forever
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.verdicts import find_named_result
@@ -28,44 +29,47 @@ class Answer(NamedTuple):
     doubt: str = ""
     #: Whether it holds only because a fair run that never meets it also never comes to rest.
     is_endless: bool = False
+    #: The violation, with its trace. Only a full search keeps it.
+    counterexample: Result | None = None
 
 
 class ReadingSearch:
-    """The searches for the readings of one check, which may do some `work` in all."""
+    """The searches for the readings of one check, each of which may do some `work`."""
 
     def __init__(self, check: Check, work: float) -> None:
         self._check = check
         self._work = work
 
-    def decide(self, variant: JobVariant) -> Answer:
-        """Check the properties that a variant selects."""
+    def decide(self, variant: JobVariant, *, is_full: bool = False) -> Answer:
+        """Check the properties that a variant selects. Only the user's limits stop a full search."""
         try:
-            return self._recall_or_search(variant)
+            return self._recall_or_search(variant, is_full)
         except Mistakes as mistakes:  # another observer may exceed a limit of the language
             return Answer(doubt=mistakes.diagnostics[0].message)
 
-    def _recall_or_search(self, variant: JobVariant) -> Answer:
+    def _recall_or_search(self, variant: JobVariant, is_full: bool) -> Answer:
         cache = self._check.cache
         if cache is None:
-            return self._search(variant)
+            return self._search(variant, is_full)
         from dsmc.checker.cache.key import key_of
 
         options = self._check.options
         key = key_of("reading", variant.program, options.fair, options.engine, options.reductions)
         match cache.answers.get(key):
             case [bool(is_violated), str(clause), str(doubt), bool(is_endless)]:
-                return Answer(is_violated, clause, doubt, is_endless)
-        answer = self._search(variant)
+                if not (is_full and (is_violated or doubt)):  # the cache has no traces
+                    return Answer(is_violated, clause, doubt, is_endless)
+        answer = self._search(variant, is_full)
         # The budget is counted, so it would run out again. The user's limits may be raised.
         if answer.doubt in ("", _NO_BUDGET):
-            cache.answers.put(key, list(answer))
+            cache.answers.put(
+                key, [answer.is_violated, answer.clause, answer.doubt, answer.is_endless]
+            )
         return answer
 
-    def _search(self, variant: JobVariant) -> Answer:
-        work_left = self._work - sum(entry.work for entry in self._check.runner.log)
-        if work_left <= 0:
-            return Answer(doubt=_NO_BUDGET)
-        compiled = ProgramVariant.compile(variant)._replace(deadline=Deadline(work_left))
+    def _search(self, variant: JobVariant, is_full: bool) -> Answer:
+        deadline = None if is_full else Deadline(self._work)
+        compiled = ProgramVariant.compile(variant)._replace(deadline=deadline)
         report = run_nested(self._check, compiled, CheckPurpose.READINGS)
 
         doubt = ""
@@ -73,7 +77,9 @@ class ReadingSearch:
             result = find_named_result(report, name)
             if result.verdict is Verdict.VIOLATED:
                 diagnosis = result.trace.diagnosis if result.trace else None
-                return Answer(is_violated=True, clause=diagnosis.clause if diagnosis else "")
+                clause = diagnosis.clause if diagnosis else ""
+                kept = result if is_full else None
+                return Answer(is_violated=True, clause=clause, counterexample=kept)
             if result.verdict is Verdict.UNKNOWN:
                 is_abandoned = cause_of(result.note) is Cause.ABANDONED
                 doubt = result.note if result.note and not is_abandoned else _NO_BUDGET

@@ -255,6 +255,7 @@ OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
     "minimise": {
         CheckPurpose.PLANNED: lambda r: r.options.minimise and not r.traits.only_proves,
         **_set(False, CheckPurpose.EXPECTED_TOLERANCE, CheckPurpose.SMALLER, *_EXPLANATIONS),
+        CheckPurpose.READINGS: lambda r: r.options.minimise and r.options.fail_on_caveats,
     },
     "hunt": {
         CheckPurpose.PLANNED: lambda request: request.options.hunt and request.traits.may_hunt,
@@ -273,9 +274,11 @@ OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
     "order": _set("breadth", *_REVIEWS),
     "audit_length": {
         CheckPurpose.VACUITY: 1,
-        **_set(0, CheckPurpose.READINGS, *_PROBES, *_WARNINGS),
+        CheckPurpose.READINGS: lambda r: r.options.audit_length if r.options.fail_on_caveats else 0,
+        **_set(0, *_PROBES, *_WARNINGS),
     },
     "strict": _set(False, *_REVIEWS),
+    "fail_on_caveats": _set(False, *_REVIEWS),
     "fair": {},
     "narrow": {},
     "compiler": {},

@@ -60,7 +60,7 @@ EXPLAINING_SHARE = 0.5
 LEAST_EXPLAINING_WORK = 2.0
 #: If a fault analysis may follow, shortening gets only this share of that.
 SHORTENING_SHARE = 0.5
-#: The stricter readings of guarantees get `BUDGET` of the whole check's work afterwards, or else this much.
+#: Each stricter reading of a guarantee may do as much work as the check has done, or else this much.
 LEAST_READINGS_WORK = 3.0
 #: However much the reductions cost, they begin after this many states. That bounds the wasted memory.
 MOST_UNREDUCED_STATES = 500_000

@@ -72,6 +72,29 @@ Expectation: TypeAlias = (
 )
 
 
+class AcceptExcuse(Node):
+    """`expect atomicity excuses atomic_commit_ac5`"""
+
+    name: str
+    excuse: str
+
+
+class AcceptVacuity(Node):
+    """`expect fair_refusal vacuous`"""
+
+    name: str
+
+
+class AcceptUnused(Node):
+    """`expect Order.SoldOut unused`"""
+
+    name: str
+
+
+#: A line that accepts a caveat. It does not change which properties the model expects to hold.
+Acceptance: TypeAlias = AcceptExcuse | AcceptVacuity | AcceptUnused
+
+
 #: Values for fields of `Options` and `Limits`, by name.
 Settings: TypeAlias = tuple[tuple[str, str | int], ...]
 
@@ -101,6 +124,7 @@ class Model(Node):
     expectations: tuple[Expectation, ...]
     doc: str = ""
     settings: Settings = ()
+    acceptances: tuple[Acceptance, ...] = ()
 
 
 def models_of(parsed: Parsed, problems: Problems) -> tuple[Model, ...]:
@@ -119,18 +143,24 @@ def models_of(parsed: Parsed, problems: Problems) -> tuple[Model, ...]:
 
 def _model(node: ast.Model, problems: Problems, doc: str) -> Model:
     expectations: list[Expectation] = []
+    acceptances: list[Acceptance] = []
     instance = Instance()
     for item in node.items:
         if isinstance(item, ast.Expect):
             made = _expectation(item.words, item, problems)
-            expectations += [made.at(_named(item))] if made is not None else []
+            if isinstance(made, Acceptance):
+                acceptances.append(made.at(_named(item)))
+            elif made is not None:
+                expectations.append(made.at(_named(item)))
         else:
             instance = _with(instance, item, problems)
     classes = [expected for expected in expectations if isinstance(expected, ExpectClass)]
     for repeated in classes[1:]:
         problems.add("D202", repeated.span, "the CAP class is expected more than once")
     settings = _read_settings(node, problems)
-    model = Model(node.name.text, node.spec, instance, tuple(expectations), doc, settings)
+    model = Model(
+        node.name.text, node.spec, instance, tuple(expectations), doc, settings, tuple(acceptances)
+    )
     return model.at(node.name.span)
 
 
@@ -189,7 +219,7 @@ def _named(item: ast.Expect) -> Span:
 
 def _expectation(
     words: tuple[str, ...], item: ast.Expect, problems: Problems
-) -> Expectation | None:
+) -> Expectation | Acceptance | None:
     match words:
         case (name, "tolerates") if item.budgets:
             return ExpectTolerance(name, item.budgets)
@@ -201,6 +231,12 @@ def _expectation(
             return ExpectAll()
         case ("covered",):
             return ExpectCovered()
+        case (name, "excuses", excuse):
+            return AcceptExcuse(name, excuse)
+        case (name, "vacuous"):
+            return AcceptVacuity(name)
+        case (name, "unused"):
+            return AcceptUnused(name)
         case (what, number) if what in COUNTS and number.isdigit():
             return ExpectCount(what, int(number))
         case (name, outcome) if outcome in OUTCOMES:
