@@ -102,7 +102,7 @@ var lamp: bool = false
 
         handler = f"on {request} {{ {serve} }}"
         process = (
-            f"process serve {{ loop {{ atomic {{ receive {{ {request} {{ {serve} }} }} }} }} }}"
+            f"process serve {{ loop {{ receive {{ {request} {{ atomic {{ {serve} }} }} }} }} }}"
         )
         return f"""role Server {{
 {choose(("stable", "stable", "var"))} seen: map<Client, 0..{self.last}> = [c: 0 for c in Client]
