@@ -40,7 +40,7 @@ from dsmc.reduce.protocol.expiry import guess_expired
 from dsmc.reduce.protocol.formulas import loop_over, may_block, unbound
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
-from dsmc.reduce.protocol.predicates import choose_features, express
+from dsmc.reduce.protocol.predicates import BASIC, Heuristics, choose_features, express
 from dsmc.reduce.protocol.quorums import Quorum, list_inert_conditions
 from dsmc.reduce.protocol.stale import guess_stale
 from dsmc.reduce.protocol.step_proofs import is_stable
@@ -71,7 +71,7 @@ def find_dead(
     decisions: Decisions | None = None,
     detours: Sequence[Detours] = (),
     echoes: Sequence[Echo] = (),
-    copies_last: bool = False,
+    heuristics: Heuristics = BASIC,
 ) -> dict[Route, x.Expr]:
     """Return the condition under which a message is dead, for each route that has one.
 
@@ -85,10 +85,10 @@ def find_dead(
     * `detours`: a receipt is inert if the process ignores the message and returns to its `receive`.
     * `echoes`: a reply may be dead once the client's counter has passed its request number.
 
-    `copies_last` is passed to `choose_features`.
+    The `heuristics` are passed to `choose_features`.
     """
     finder = _Finder(
-        network, prover, quorums, unstored, tallies, order, decisions, detours, echoes, copies_last
+        network, prover, quorums, unstored, tallies, order, decisions, detours, echoes, heuristics
     )
     _decline_observed(network)
 
@@ -120,7 +120,7 @@ class _Finder:
         decisions: Decisions | None,
         detours: Sequence[Detours],
         echoes: Sequence[Echo],
-        copies_last: bool,
+        heuristics: Heuristics,
     ) -> None:
         self._network = network
         self._prover = order.prover if order else prover
@@ -129,7 +129,7 @@ class _Finder:
         self._decisions = decisions
         self._detours = detours
         self._echoes = echoes
-        self._copies_last = copies_last
+        self._heuristics = heuristics
         self._collections = {quorum.variable.name for quorum in quorums}
         self._conditions: dict[Route, x.Expr] = {}
 
@@ -169,7 +169,7 @@ class _Finder:
         network = self._order.network if self._order else self._network
         hidden = self._collections
         dead = strengthen_until_stable(
-            network, prover, route, goal, hidden, copies_last=self._copies_last
+            network, prover, route, goal, hidden, heuristics=self._heuristics
         )
         if self._decisions:
             dead = _extend_by_decisions(self._decisions, prover, route, goal, hidden, dead)
@@ -294,14 +294,14 @@ def strengthen_until_stable(
     hidden: set[str],
     ignored: Collection[Step] = (),
     *,
-    copies_last: bool = False,
+    heuristics: Heuristics = BASIC,
 ) -> x.Expr:
     """Return a condition that implies the goal and that no step falsifies, by predicate abstraction.
 
     It reads no `hidden` variable. The `ignored` steps may falsify it. At worst, it is false.
     For example, the goal `t != term` becomes `t < term` if the term only grows.
     """
-    features = choose_features(network, prover, route, goal, copies_last=copies_last)
+    features = choose_features(network, prover, route, goal, heuristics)
     features = [feature for feature in features if hidden.isdisjoint(network.reads(*feature))]
     features = features[:_MAX_FEATURES]
 

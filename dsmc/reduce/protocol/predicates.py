@@ -11,13 +11,13 @@ turns the solver's answer into code, must be exact.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, conj, fields_of
-from dsmc.ir.names import SELF
+from dsmc.ir.build import any_of, apply, conj, fields_of
+from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.traversal import list_assignments
 from dsmc.reduce.protocol.formulas import NONE, rewrite, unbound
@@ -32,6 +32,8 @@ Feature: TypeAlias = tuple[x.Expr, ...]
 
 #: The guards of other steps are added up to this number of features. Each may double the solver's work.
 _FEW_FEATURES = 5
+#: An enum with up to this many members may list the stages of a workflow.
+_MOST_STAGES = 12
 #: A crash may overwrite variables of these kinds.
 _OVERWRITTEN = (*y.LOST, y.Storage.BUFFERED)
 #: No step can restore a value from these after a crash.
@@ -39,14 +41,25 @@ _NO_COPIES = (*y.LOST, y.Storage.GHOST)
 COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
+class Heuristics(NamedTuple):
+    """Variations in the choice of features. An old checkpoint needs those of its release."""
+
+    #: The tests on durable copies follow all other tests.
+    copies_last: bool = False
+    #: Two values of an enum are compared as earlier and later stages too.
+    orders_stages: bool = False
+
+
+BASIC = Heuristics()
+
+
 def choose_features(
-    network: Network, prover: Prover, route: Route, inert: x.Expr, *, copies_last: bool = False
+    network: Network, prover: Prover, route: Route, inert: x.Expr, heuristics: Heuristics
 ) -> list[Feature]:
     """Return features that may show that the condition `inert` stays true, the most promising first.
 
     These are the tests that decide it, each followed by the same test on durable copies of its
-    variables, and then the guards of the steps that can change their outcome. With `copies_last`, the
-    copies follow all the tests, as the checkpoints of release 246d402c need.
+    variables, and then the guards of the steps that can change their outcome.
     """
     tests = _find_deciding_tests(prover, inert, x.TRUE)
     if isinstance(tests, bool):
@@ -57,7 +70,7 @@ def choose_features(
         if len(tests_and_guards) < _FEW_FEATURES:
             tests_and_guards[_build_feature(guard)] = None
 
-    tests_and_copies = list(tests) if copies_last else []
+    tests_and_copies = list(tests) if heuristics.copies_last else []
     for test in tests:
         tests_and_copies.append(test)
         tests_and_copies += _restate_on_durable_copies(network, test)
@@ -65,6 +78,8 @@ def choose_features(
     candidates = dict.fromkeys((*map(_build_feature, tests_and_copies), *tests_and_guards))
     features = []
     for candidate in candidates:
+        if heuristics.orders_stages:
+            candidate = _add_stage_order(candidate)
         # A predicate must be defined in every state, so `v? < 3` becomes `v != none and v? < 3`.
         guarded = tuple(conj(*list_preconditions(predicate), predicate) for predicate in candidate)
         if all(map(prover.proves_defined, guarded)):
@@ -77,7 +92,7 @@ def _list_writer_guards(network: Network, route: Route, tests: list[x.Expr]) -> 
 
     A test may be stable only once such a step is disabled, for example because a fault budget is spent.
     """
-    # A `let` comes from `guess_stale` or `guess_expired`, and is already known to be stable.
+    # A `let` comes from the condition of a reply, which is already known to be stable.
     open_tests = [test for test in tests if not isinstance(test, x.Let)]
     writers = network.writers(*open_tests)
     faults_first = sorted(writers, key=lambda step: step.action.origin.kind.is_own)
@@ -248,6 +263,43 @@ def _list_relations(left: x.Expr, right: x.Expr) -> Feature:
         # An option that is still `none` may yet become equal. One that is set often keeps its value.
         return x.equal(left, right), x.IsCase(left, NONE), x.IsCase(right, NONE)
     return (x.equal(left, right),)
+
+
+def _add_stage_order(feature: Feature) -> Feature:
+    """Extend the equality of two values of an enum by "earlier" and "later". Other features stay.
+
+    A workflow ignores a reply unless `step == STEPS[at]`, and does so forever if that step is an earlier one.
+    """
+    match feature:
+        case (x.Apply(Op.EQ, (left, right)),) if isinstance(left.type, t.Enum):
+            stages = _list_stages(left, right)
+            if 1 < len(stages) <= _MOST_STAGES:
+                is_earlier = _build_order_test(left, right, stages)
+                is_later = _build_order_test(right, left, stages)
+                return (*feature, is_earlier, is_later)
+    return feature
+
+
+def _list_stages(left: x.Expr, right: x.Expr) -> list[int]:
+    """Return values of an enum in the order of a constant sequence that one side indexes, or as declared."""
+    for side in (left, right):
+        match side:
+            case x.Apply(Op.AT, (x.Lit(table), _)):
+                return list(table)
+    return list(t.values(left.type))
+
+
+def _build_order_test(first: x.Expr, second: x.Expr, stages: Sequence[int]) -> x.Expr:
+    """Return the test that one value comes before another among the stages."""
+    cases = []
+    for position, stage in enumerate(stages[:-1]):
+        is_stage = x.equal(first, x.Lit(stage, first.type))
+        later_stages = x.Lit(frozenset(stages[position + 1 :]), t.Set(first.type))
+        cases.append(conj(is_stage, apply(Op.IN, second, later_stages)))
+
+    # The `let` keeps it a single predicate in the condition of the request that a reply answers.
+    result = x.Local(own("is_earlier"), t.BOOL)
+    return x.Let(result.name, any_of(cases), result, t.BOOL)
 
 
 def list_preconditions(e: x.Expr) -> Iterator[x.Expr]:

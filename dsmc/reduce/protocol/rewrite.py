@@ -41,6 +41,7 @@ from dsmc.reduce.protocol.network import Network, Route, Step
 from dsmc.reduce.protocol.notifications import deliver_at_once, find_notifications
 from dsmc.reduce.protocol.operations import Operations
 from dsmc.reduce.protocol.postponement import can_postpone, list_queued, preserves_rest
+from dsmc.reduce.protocol.predicates import Heuristics
 from dsmc.reduce.protocol.punctual import find_punctual_processes
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import add_unsent, find_rejections
@@ -239,7 +240,10 @@ class Rewriter:
             decisions=self.decisions,
             detours=self._detours,
             echoes=self._echoes,
-            copies_last=self._generation.is_narrow,
+            heuristics=Heuristics(
+                copies_last=self._generation.is_narrow,
+                orders_stages=self._generation is Generation.CURRENT,
+            ),
         )
 
     @property
