@@ -9,7 +9,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.reduce.delays.step import add_delays
 from dsmc.reduce.partial_order.analysis import find_stubborn_sets
-from dsmc.reduce.plan import only
+from dsmc.reduce.plan import Generation, only
 from dsmc.reduce.protocol.detours import find_detours
 from dsmc.reduce.protocol.network import Network
 from dsmc.reduce.protocol.operations import find_operations
@@ -65,6 +65,24 @@ MOVERS = {
         role P { process { send A to Q; g := true } }
         role Q { var early: bool; on A { early := g } }
         invariant p { not Q.early }""",
+    "write of a sibling": """var missed: bool
+        role P {
+          var m: map<1..2, bool>
+          process t[2] { m[t] := true; var seen: bool = m[3 - t]; missed := missed or not seen }
+        }
+        quiescent p { missed }""",
+    "part of a sibling": """var missed: bool
+        role P {
+          var m: map<1..2, bool>
+          process t[2] { m[3 - t] := true; var seen: bool = m[t]; missed := missed or not seen }
+        }
+        quiescent p { missed }""",
+    "crash of a peer": """var saw: bool
+        role P[2] {
+          process t[2] { await self == P.1 and P.2.up and not saw; var alive: bool = P.2.up; saw := not alive }
+        }
+        faults { crash P at most 1 }
+        invariant p { not saw }""",
 }
 
 
@@ -72,6 +90,17 @@ MOVERS = {
 def test_movers(name):
     system = system_of(MOVERS[name])
     reduced = reduce_whole(system, only("local_steps")).system
+    assert_nothing_is_lost(system, PythonMachine(reduced))
+
+
+@pytest.mark.parametrize("generation", [Generation.CURRENT, Generation.RELEASE_C78C0539])
+def test_a_restart_leaves_the_steps_of_several_threads_private(generation):
+    system = system_of("""var g: 0..2
+        role P { process t[2] { var k: 0..2 = g; if k < 2 { k += 1 }; g := k } }
+        faults { restart P at most 1 }
+        invariant p { g < 2 }""")
+    reduced = reduce_whole(system, only("local_steps").revert(generation)).system
+    assert (reduced.actions != system.actions) == (generation is Generation.CURRENT)
     assert_nothing_is_lost(system, PythonMachine(reduced))
 
 

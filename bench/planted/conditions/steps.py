@@ -39,6 +39,16 @@ FAULTS = {
     "movers: each thread has its own places": Fault(
         f"{_VIOLATION}[threads share a variable]", Skip(_PRIVACY, "Privacy._belongs_to_thread")
     ),
+    "movers: no thread changes a steady variable": Fault(
+        f"{_NEAR_MISS}movers[write of a sibling]",
+        Skip(_PRIVACY, "Privacy._find_steady_variables", "self._changing"),
+    ),
+    "movers: only a crash stops the other threads": Fault(
+        f"{_NEAR_MISS}movers[part of a sibling]", Edit(_PRIVACY, "stops_all_threads and ", "")
+    ),
+    "movers: a crash stops only its own node": Fault(
+        f"{_NEAR_MISS}movers[crash of a peer]", Skip(_PRIVACY, "Privacy._belongs_to_node")
+    ),
     "movers: a left mover has no alternative": Fault(
         f"{_NEAR_MISS}movers[alternatives]", Skip(_LOCAL, "is_forced")
     ),

@@ -13,6 +13,9 @@ which see only states at rest. A step is private if:
 4. no other code or observer tests for the control point that it leaves or enters (`_is_jump_watched`);
 5. if its node can crash, the crash erases all that it writes (`_is_erased_by_crash`).
 
+A crash stops all threads of its node, and a restart finds them stopped. Neither comes between two steps of
+one thread, so what they write on that node does not count in 2 and 3 (`_belongs_to_node`).
+
 The movers of `local` and the detours of `detours` are built on private steps.
 """
 
@@ -58,6 +61,7 @@ class Privacy:
         self._read_outside = self._network.reads(*without_tests) - scratch
         self._written_outside = self._find_outside_writes(own_steps, other_steps) - scratch
         self._changing = {name for step in self._network.steps for name in step.writes} - scratch
+        self._steady = self._find_steady_variables(own_steps)
 
     def is_private(self, step: Step, body: s.Block, exempt: Collection[str] = ()) -> bool:
         """Return whether a step would be private if it had this body.
@@ -94,7 +98,7 @@ class Privacy:
     def _find_unstable_reads(self, code: s.Block) -> set[str]:
         """Return the variables that a block reads and that other code may change."""
         network = self._network
-        remote_reads = self._list_remote_reads(code)
+        remote_reads = self._list_remote_reads(code, self._steady)
         for expression in evaluated(code):
             # The keys inside a function are not analysed, so it may read any thread's part.
             calls = (part for part in x.walk(expression) if isinstance(part, x.Call))
@@ -158,8 +162,16 @@ class Privacy:
         for step in (*own_steps, *crashes):
             # An outage resets all nodes, but for each of them that is its own crash.
             if step.action.origin.fault != "outage":
-                written |= self._find_remote_writes(step.body)
+                written |= self._find_remote_writes(step)
         return written
+
+    def _find_steady_variables(self, own_steps: Sequence[Step]) -> set[str]:
+        """Return the variables, such as `up`, in which only its crashes and restarts change a node's part."""
+        steady = self._changing - self._written_outside
+        for step in own_steps:
+            if not self._flow.stops_or_restarts(step):
+                steady -= step.writes
+        return steady
 
     def _extract_point_tests(self, expression: x.Expr) -> x.Expr:
         """Record the control points that an expression tests for, and return it without these tests.
@@ -175,24 +187,40 @@ class Privacy:
         key_types = tuple(key.type for key in keys)
         return x.Make(t.Tuple(key_types), keys)
 
-    def _list_remote_reads(self, block: s.Block) -> list[x.Expr]:
-        """Return the places that a block reads and that may belong to another thread."""
+    def _list_remote_reads(self, block: s.Block, steady: Collection[str] = ()) -> list[x.Expr]:
+        """Return the places that a block reads and that may belong to another thread.
+
+        The acting node's parts of the `steady` variables are left out.
+        """
         places = []
         for expression in evaluated(block):
             for access in reads(expression):
+                is_on_node = self._belongs_to_node(access.variable, access.keys)
+                if is_on_node and access.variable in steady:
+                    continue
                 if not self._belongs_to_thread(access.variable, access.keys):
                     places.append(access.e)
         return places
 
-    def _find_remote_writes(self, block: s.Block) -> set[str]:
-        """Return the variables in which a block may write the part of another thread."""
+    def _find_remote_writes(self, step: Step) -> set[str]:
+        """Return the variables in which a step may write the part of another thread that goes on running."""
+        stops_all_threads = self._flow.stops_or_restarts(step)
         written = set()
-        for statement in s.walk(block):
+        for statement in s.walk(step.body):
             if isinstance(statement, s.Assign):
                 target = next(reads(statement.place.value))
+                if stops_all_threads and self._belongs_to_node(target.variable, target.keys):
+                    continue
                 if not self._belongs_to_thread(target.variable, target.keys):
                     written.add(target.variable)
         return written
+
+    def _belongs_to_node(self, variable: str, keys: Keys) -> bool:
+        """Return whether `variable[keys]` is a variable of the acting node, or a part of one."""
+        if self._generation is not Generation.CURRENT:
+            return False  # an older checkpoint needs the reduction that it was made with
+        is_of_role = self._network.system.variable(variable).owner == self._flow.role
+        return is_of_role and keys[:1] == (self._flow.node,)
 
     def _belongs_to_thread(self, variable: str, keys: Keys) -> bool:
         """Return whether `variable[keys]` is a different place for each thread that evaluates it."""
