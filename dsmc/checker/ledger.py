@@ -243,6 +243,12 @@ class Ledger(Frozen):
         return frozenset(Ledger(found).runs)
 
     @property
+    def without_run(self) -> frozenset[int]:
+        """The properties that no run decides, by a proof for this system or for another."""
+        found = {n: e.entry if isinstance(e, Transferred) else e for n, e in self.entries.items()}
+        return Ledger(found).proved
+
+    @property
     def proofs(self) -> dict[int, Proved]:
         """The entries of the properties that no run decides."""
         return {n: e for n, e in self.entries.items() if isinstance(e, Proved)}
@@ -268,6 +274,11 @@ class Ledger(Frozen):
         return frozenset(
             n for n, e in self.entries.items() if isinstance(e, RunFound) and not e.shortest
         )
+
+    def find_transferred_trace(self, number: int) -> Trace | None:
+        """Return the trace of another system that decides a property, if there is one."""
+        entry = self.entries.get(number)
+        return entry.source.find_trace(entry.number) if isinstance(entry, Transferred) else None
 
     def get_run_note(self, number: int) -> str:
         """Return the remark on the run for a property, such as how it was found."""

@@ -36,7 +36,7 @@ from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, apply_settings
 from dsmc.checker.run.runner import Runner
-from dsmc.checker.strategies.instrumented import decide_instrumented
+from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
@@ -44,7 +44,7 @@ from dsmc.engine.outcome import Run
 from dsmc.engine.progress import Watcher
 from dsmc.engine.sampling import repeat_walks
 from dsmc.engine.splitmix import SplitMix
-from dsmc.engine.stop import Cause, catch_stop
+from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower import lower
 from dsmc.frontend.lower.procs import append_to_exits
@@ -59,13 +59,14 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.smt.workspace import new_workspace
 from dsmc.traces.model import Trace
-from dsmc.traces.wording import growth
 
 #: A picture with more states than this cannot be read.
 MAX_LOCAL_STATES = 40
 #: The steps of the random walks in one batch, and in one walk.
 _BATCH_STEPS = 1000
 _WALK_LENGTH = 100
+#: The name of the assertion that the sample is complete.
+_ALL_KNOWN = own("all_edges_known")
 
 
 class Edge(NamedTuple):
@@ -132,28 +133,20 @@ def _complete_sample(check: Check, sample: _Sample) -> str:
     """Add the missing edges to a sample. Return why that stopped early, or nothing."""
     number = len(sample.system.properties)  # that of the added assertion
     while True:
-        probes = Probes(sample.update_machine(), frozenset({number}), lifts_runs=True)
+        machine = sample.update_machine()
+        probes = Probes(
+            machine, {_ALL_KNOWN: number}, sample.program, sample.build_variant, lifts_runs=True
+        )
         outcome = run_nested(check, probes, CheckPurpose.ANALYSIS)
 
         if run := outcome.ledger.runs.get(number):
             sample.add_counterexample(run)
-        elif number in outcome.ledger.proved:
+        elif trace := outcome.ledger.find_transferred_trace(number):
+            sample.add_trace(trace)
+        elif number in outcome.ledger.without_run:
             return ""
-        elif outcome.pump and outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL:
-            unbounded = growth.kinds(probes.machine, outcome.pump)
-            return _complete_despite_retries(check, sample, unbounded)
         else:
             return next(filter(None, outcome.list_stops()), "it was inconclusive")
-        check.runner.raise_if_stopped()
-
-
-def _complete_despite_retries(check: Check, sample: _Sample, unbounded: frozenset[str]) -> str:
-    """Like `_complete_sample`, for a spec in which some kinds of message pile up."""
-    while True:
-        result = decide_instrumented(check, sample.program, sample.build_variant, unbounded)
-        if result.counterexample is None:
-            return result.stopped
-        sample.add_trace(result.counterexample)
         check.runner.raise_if_stopped()
 
 
@@ -188,13 +181,14 @@ class _Sample:
         self._machine = build_machine(self._instrument(self.system), wide_values)
         return self._machine
 
-    def build_variant(self, variant: Program) -> y.System:
+    def build_variant(self, variant: Program) -> Instrumentation:
         """Return the system of a variant of the program, with the same assertion."""
-        return self._instrument(lower_for(variant, self._projection))
+        system = lower_for(variant, self._projection)
+        return Instrumentation(self._instrument(system), {_ALL_KNOWN: len(system.properties)})
 
     def _instrument(self, system: y.System) -> y.System:
         number = len(system.properties)
-        assertion = y.Assertion(own("all_edges_known"), number, "the sample has every edge")
+        assertion = y.Assertion(_ALL_KNOWN, number, "the sample has every edge")
         assert_edge = functools.partial(self._assert_edge, number)
         assert_initial = functools.partial(self._assert_initial, number)
 

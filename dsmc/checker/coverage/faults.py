@@ -11,7 +11,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.faults import BYZANTINE, FROM_START, MUTATE, OMISSIONS
 from dsmc.ir.names import own
-from dsmc.ir.protocol import Fault
+from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.traversal import rewrite_block
 
 
@@ -19,6 +19,16 @@ def describe_fault(fault: Fault) -> str:
     """Return the name and target of a fault, as in `crash Server`."""
     role = fault.role.name if fault.role else ""
     return " ".join(filter(None, (fault.name, role, fault.message, fault.label)))
+
+
+def list_incomparable(variant: Program, original: Program) -> list[Fault]:
+    """Return the faults that may occur in a program, although they never do in its variant.
+
+    Merging identical messages shortens a queue, and so may leave nothing to `reorder`.
+    """
+    if variant == original:
+        return []
+    return [fault for fault in variant.faults if fault.name == "reorder"]
 
 
 def list_committed(action: y.Action, faults: Sequence[Fault]) -> list[Fault]:

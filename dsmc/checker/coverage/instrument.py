@@ -18,6 +18,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, variables_in
 from dsmc.ir.names import own, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
@@ -44,7 +45,8 @@ class Instrumented(Frozen):
 def instrumented(marked: Marked, system: y.System, *, is_symbolic: bool = False) -> Instrumented:
     """The system of a marked program, with assertions in the place of the marks.
 
-    If it `is_symbolic`, the questions about a guard with a wide parameter are steps without effect.
+    If it `is_symbolic`, the questions about a guard with a wide parameter or a message are steps
+    without effect.
     """
     return Instrument(marked, system, is_symbolic=is_symbolic).done()
 
@@ -233,7 +235,10 @@ class Instrument:
 
     def _asked(self, action: y.Action, parts: list[x.Expr]) -> int:
         e = x.conjunction(parts)
-        if self._is_symbolic and any(is_wide_domain(param.domain) for param in action.params):
+        is_wide = any(is_wide_domain(param.domain) for param in action.params)
+        # A property that reads a channel would keep identical messages from being merged.
+        reads_channel = not variables_in(head_of(action)).isdisjoint(self._system.channels)
+        if self._is_symbolic and (is_wide or reads_channel):
             number = len(self._properties)
             name, body = own(f"guard {number}"), (s.Assert(x.FALSE, number),)
             self._properties.append(y.Assertion(name, number))

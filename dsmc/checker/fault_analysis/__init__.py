@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Container, Iterable
+from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -18,19 +19,34 @@ from dsmc.traces.model import Need, Trace
 from dsmc.traces.runs.validate import validate
 
 
+class Scope(NamedTuple):
+    """Keeps the explanations in an approximation true of the original program."""
+
+    #: The properties whose counterexamples are runs of that program.
+    numbers: Container[int]
+    #: Whether another run for one of them is, too.
+    is_real: Callable[[int, Run], bool]
+
+
 def minimise(found: Findings, machine: PythonMachine) -> Findings:
     """Return the findings with minimised counterexamples, as far as the least budget allows."""
     return _Settling(found, machine, effort=1).minimise()
 
 
 def explain(
-    found: Findings, machine: PythonMachine, effort: int, job: Job, ask: Ask, fair: bool = True
+    found: Findings,
+    machine: PythonMachine,
+    effort: int,
+    job: Job,
+    ask: Ask,
+    fair: bool = True,
+    scope: Scope | None = None,
 ) -> Findings:
     """Finish minimising with `effort` times the budget, and add the faults that the counterexamples
     need. A counterexample with fewer faults replaces one that is not shorter. A longer one without
     faults is kept beside it.
     """
-    return _Settling(found, machine, effort).explain(job, ask, fair=fair)
+    return _Settling(found, machine, effort, scope).explain(job, ask, fair=fair)
 
 
 def violations(found: Findings, system: y.System) -> dict[int, Run]:
@@ -41,9 +57,14 @@ def violations(found: Findings, system: y.System) -> dict[int, Run]:
 
 
 class _Settling:
-    def __init__(self, found: Findings, machine: PythonMachine, effort: int) -> None:
+    def __init__(
+        self, found: Findings, machine: PythonMachine, effort: int, scope: Scope | None = None
+    ) -> None:
         self._found, self._machine, self._effort = found, machine, effort
         self._runs = violations(found, machine.system)
+        self._scope = scope
+        if scope:
+            self._runs = {n: run for n, run in self._runs.items() if n in scope.numbers}
         self._needs: dict[int, tuple[Need, ...]] = {}
         self._spent = set(found.unminimised)
         self._without_faults: dict[int, Trace] = {}
@@ -54,7 +75,7 @@ class _Settling:
         return self._result()
 
     def explain(self, job: Job, ask: Ask, *, fair: bool) -> Findings:
-        for number in self._found.unminimised if self._effort > 1 else ():
+        for number in self._spent & self._runs.keys() if self._effort > 1 else ():
             self._make_smaller(number)
         left = set(self._runs)
         while left:
@@ -81,11 +102,15 @@ class _Settling:
             return None
         return FaultlessRun(run, describe_faultless(own, reported, self._runs[number].length))
 
+    def _is_real(self, number: int, run: Run) -> bool:
+        return self._scope is None or self._scope.is_real(number, run)
+
     def _make_smaller(self, number: int) -> None:
         from dsmc.traces.minimal import minimal
 
         found = minimal(self._machine, number, self._runs[number], self._effort)
-        self._runs[number] = found.run
+        if self._is_real(number, found.run):
+            self._runs[number] = found.run
         self._spent = self._spent | {number} if found.spent else self._spent - {number}
 
     def _asked(self, job: Job, numbers: Iterable[int], ask: Ask) -> set[int]:
@@ -116,6 +141,8 @@ class _Settling:
         if run is None or run.length > self._runs[number].length:
             return False
         if fault_count(self._told(job, number, run)) >= fault_count(self._trace(job, number)):
+            return False
+        if not self._is_real(number, run):
             return False
         self._runs[number] = run
         self._make_smaller(number)

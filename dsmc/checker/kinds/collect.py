@@ -106,10 +106,10 @@ class _Collector:
         prop = self._result.prop
         # The observers of other properties would only add states, but they can have range errors.
         selected = self._check.options.properties if isinstance(prop, y.NoError) else (prop.name,)
-        system = derive(job, properties=selected or None).system
-        (number,) = match_properties([prop], system.properties).values()
+        variant = derive(job, properties=selected or None)
+        (number,) = match_properties([prop], variant.system.properties).values()
 
-        finder = Finder(self._check, system, number, work=_WORK, first=self._first)
+        finder = Finder(self._check, variant, number, work=_WORK, first=self._first)
         try:
             for candidate in finder.list_candidates():
                 if candidate.kind in self._others or finder.may_be_first(candidate.kind):

@@ -19,7 +19,6 @@ from dsmc.checker.results import KindResult
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.variants import JobVariant
-from dsmc.ir.system import System
 from dsmc.traces.model import Trace
 
 #: The work of each search with fewer faults, unless the user limits its states or time.
@@ -35,7 +34,7 @@ def add_needs(check: Check, original: Finder, kind: Kind, trace: Trace) -> Trace
         with catch_stop(check.runner.notice) as caught:
             check.runner.raise_if_stopped()
             try:
-                return {trace.name: _seek_kind(check, original, kind, fewer.system)}
+                return {trace.name: _seek_kind(check, original, kind, fewer)}
             except Mistakes as mistakes:
                 reason = mistakes.diagnostics[0].message
         return {trace.name: KindResult(Verdict.UNKNOWN, note=caught.reason or reason)}
@@ -45,14 +44,14 @@ def add_needs(check: Check, original: Finder, kind: Kind, trace: Trace) -> Trace
     return replace(trace, needs=found.needs[trace.name])
 
 
-def _seek_kind(check: Check, original: Finder, kind: Kind, system: System) -> KindResult:
-    """Return the verdict on the claim that a system has no violation of this kind."""
-    matches = match_properties([original.prop], system.properties)
+def _seek_kind(check: Check, original: Finder, kind: Kind, fewer: JobVariant) -> KindResult:
+    """Return the verdict on the claim that a variant has no violation of this kind."""
+    matches = match_properties([original.prop], fewer.system.properties)
     if not matches:  # an assertion in code that only the omitted faults run
         return KindResult(Verdict.HOLDS)
     (number,) = matches.values()
 
-    finder = Finder(check, system, number, work=_WORK)
+    finder = Finder(check, fewer, number, work=_WORK)
     culprit = kind._replace(anomaly="")
     for candidate in finder.list_candidates():
         if candidate.kind == kind:

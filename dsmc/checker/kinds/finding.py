@@ -8,22 +8,27 @@ from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
-from dsmc.checker.cache.last import follow_to_end
+from dsmc.checker.cache.last import follow_to_end, retrace
 from dsmc.checker.explaining import record_run
 from dsmc.checker.findings import Outcome
 from dsmc.checker.kinds.blame import BLAMED, Conditional, Split, split_assertion, split_condition
 from dsmc.checker.kinds.model import Kind, name_handler
 from dsmc.checker.kinds.survey import Survey, classify_deadlock, classify_error
+from dsmc.checker.ledger import match_properties
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.engine.judge import judge_states
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.engine.stop import CUT_OFF, Cause, cause_of
+from dsmc.frontend.lower import lower
+from dsmc.frontend.variants import JobVariant
 from dsmc.ir import system as y
 from dsmc.ir.access import variables_in
+from dsmc.ir.protocol import Program
 from dsmc.ir.total import total
 from dsmc.traces.minimal import minimise_in_time
 from dsmc.traces.model import Trace
@@ -35,6 +40,7 @@ _NO_BUDGET = "the search used up its budget, which --max-time replaces"
 _UNDEFINED = "the property may be undefined within a step, so its last assignment was blamed"
 _SAMPLED = "anomalies are diagnosed only in a sample of the runs"
 _NOT_FOLLOWED = "the first run could not be attributed to a statement"
+_NOT_REPLAYED = "a run that was found with identical messages merged could not be replayed"
 
 
 class Candidate(NamedTuple):
@@ -43,6 +49,14 @@ class Candidate(NamedTuple):
     kind: Kind
     run: Run
     steps: dict[State, TracedStep]
+
+
+class _Search(NamedTuple):
+    """A split property, the machine of its system, and what the search of that has found."""
+
+    machine: PythonMachine
+    split: Split
+    found: Outcome
 
 
 def classify_trace(prop: y.Property, trace: Trace) -> Kind:
@@ -68,7 +82,7 @@ class Finder:
     def __init__(
         self,
         check: Check,
-        system: y.System,
+        variant: JobVariant,
         number: int,
         *,
         work: float,
@@ -76,9 +90,10 @@ class Finder:
     ) -> None:
         self._work = work
         self._check = check
-        self._machine = build_machine(system)
+        self._program = variant.program
+        self._machine = build_machine(variant.system)
         self._number = number
-        self.prop = system.properties[number]
+        self.prop = variant.system.properties[number]
         self._first = first
         self.first_kind = classify_trace(self.prop, first) if first else Kind()
         #: Whether the statement of the first run is unknown.
@@ -95,7 +110,7 @@ class Finder:
         if isinstance(prop, y.NoDeadlock | y.NoError):
             return self._survey_ends()
         if isinstance(prop, y.Assertion):
-            return self._search_assertion(prop)
+            return self._search_assertion()
         assert isinstance(prop, Conditional)
         return self._search_condition(prop)
 
@@ -119,20 +134,16 @@ class Finder:
 
     # ------------------------------------------------------------ searches of a split property
 
-    def _search_assertion(self, prop: y.Assertion) -> Iterator[Candidate]:
-        split = split_assertion(self._machine.system, prop)
-        machine = self._machine.for_system(split.system)
-        yield from self._list_found(machine, split, self._search(machine, split))
+    def _search_assertion(self) -> Iterator[Candidate]:
+        yield from self._list_found(*self._search(is_exact=True))
 
     def _search_condition(self, prop: Conditional) -> Iterator[Candidate]:
         system = self._machine.system
-        split = split_condition(system, prop, is_exact=True)
-        machine = self._machine.for_system(split.system)
-        found = self._search(machine, split)
-        if machine.error in found.ledger.runs and not total(prop.expr, system.functions_by_name):
-            split = split_condition(system, prop, is_exact=False)
-            machine = self._machine.for_system(split.system)
-            found = self._search(machine, split)
+        machine, split, found = self._search(is_exact=True)
+        if machine.error in found.ledger.with_run and not total(
+            prop.expr, system.functions_by_name
+        ):
+            machine, split, found = self._search(is_exact=False)
             self.gap = _UNDEFINED
             self.culprits.clear()  # this blame is not comparable with that of another search
             self._has_all_culprits = False
@@ -158,32 +169,58 @@ class Finder:
             blamed = _read_blame(machine, split, last)
             self.first_kind = blamed._replace(anomaly=self.first_kind.anomaly)
 
-    def _search(self, machine: PythonMachine, split: Split) -> Outcome:
+    def _split(self, system: y.System, *, is_exact: bool) -> Split:
+        """Split the property in the spec's own system, or in a variant of it."""
+        for number in match_properties([self.prop], system.properties).values():
+            prop = system.properties[number]
+            if isinstance(prop, y.Assertion):
+                return split_assertion(system, prop)
+            assert isinstance(prop, Conditional)
+            return split_condition(system, prop, is_exact=is_exact)
+        return Split(system, {})  # an assertion in code that the variant lacks
+
+    def _search(self, *, is_exact: bool) -> _Search:
+        def instrument(program: Program) -> Instrumentation:
+            return _list_probes(self._split(lower(program), is_exact=is_exact))
+
+        split = self._split(self._machine.system, is_exact=is_exact)
+        machine = self._machine.for_system(split.system)
+        numbers = _list_probes(split).probes
+
         limits = self._check.options.limits
         is_limited = limits.states or limits.seconds is not None
         has_budget = not (is_limited or self._check.options.explain_fully)
-        sought = frozenset({*split.kinds.values(), machine.error})
-        supervisors = (Deadline(self._work),) if has_budget else ()
-        probes = Probes(machine, sought, lifts_runs=True, supervisors=supervisors)
+        deadline = Deadline(self._work) if has_budget else None
+        probes = Probes(
+            machine, numbers, self._program, instrument, lifts_runs=True, deadline=deadline
+        )
         found = run_nested(self._check, probes, CheckPurpose.KINDS)
         self._check.runner.raise_if_stopped()
 
-        runs = found.ledger.runs
+        runs = found.ledger.with_run
         self.culprits = {kind for kind, number in split.kinds.items() if number in runs}
         if machine.error in runs:
             self.gap = CUT_OFF
-        elif not sought <= found.ledger.decided:
+        elif not found.ledger.decided.issuperset(numbers.values()):
             stop = next(filter(None, found.list_stops()), "the search was incomplete")
             self.gap = _NO_BUDGET if cause_of(stop) is Cause.ABANDONED else stop
         else:
             self._has_all_culprits = True
-        return found
+        return _Search(machine, split, found)
 
     def _list_found(
         self, machine: PythonMachine, split: Split, found: Outcome
     ) -> Iterator[Candidate]:
-        runs = found.ledger.runs
-        hit = {kind: runs[number] for kind, number in split.kinds.items() if number in runs}
+        hit = {}
+        for kind, number in split.kinds.items():
+            run = found.ledger.runs.get(number)
+            if trace := found.ledger.find_transferred_trace(number):
+                run = retrace(machine, number, trace)
+                if run is None:
+                    self.gap = _NOT_REPLAYED
+            if run is not None:
+                hit[kind] = run
+
         for kind in sorted(hit, key=lambda kind: hit[kind].length):
             run = self._minimise(machine, split.kinds[kind], hit[kind])
             yield self._remove_blame(machine, split, kind, run)
@@ -265,6 +302,13 @@ class Finder:
                 kind = classify_error(step)
                 candidates.setdefault(kind, Candidate(kind, run, {last: step}))
         return candidates
+
+
+def _list_probes(split: Split) -> Instrumentation:
+    """Return the properties to search for: each kind, and range errors, which may hide some."""
+    numbered = enumerate(split.system.properties)
+    error = next(number for number, prop in numbered if isinstance(prop, y.NoError))
+    return Instrumentation(split.system, {**split.kinds, y.NoError: error})
 
 
 def _read_blame(machine: PythonMachine, split: Split, state: State) -> Kind:

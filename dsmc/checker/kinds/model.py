@@ -44,7 +44,7 @@ def classify_write(origin: Origin, write: s.Assign) -> Kind:
     span = write.value.span if isinstance(write.value, x.Observe) else write.span
     if span.text and span != origin.span:
         return Kind(name_handler(origin), Code(f"`{join_lines(span)}`", span))
-    if origin.fault and not span.text:
+    if origin.fault and not (span.text or origin.copy_of):
         # What a crash erases does not depend on the handler that it interrupts.
         return Kind(Code(f"{origin.role} `{origin.fault}`".lstrip()))
     return Kind(name_handler(origin))

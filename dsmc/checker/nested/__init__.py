@@ -9,6 +9,7 @@ from dsmc.checker.cache.store import Cache
 from dsmc.checker.known import KnownResults
 from dsmc.checker.nested.purposes import (
     POLICIES,
+    REVIEWS,
     CheckPurpose,
     Log,
     Policy,
@@ -16,7 +17,7 @@ from dsmc.checker.nested.purposes import (
     Traits,
     choose_options,
 )
-from dsmc.checker.options import Options, Report
+from dsmc.checker.options import Options, Report, Shortcut
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.progress import Watcher
@@ -39,6 +40,13 @@ class Check(Frozen):
     known: KnownResults | None = None
     #: Those of its reported search, once the verdicts are known.
     statistics: Statistics | None = None
+    #: Which messages pile up, if an approximation has decided the verdicts. Reviews begin with it.
+    shortcut: Shortcut | None = None
+
+    def learn_from(self, statistics: Statistics, shortcut: Shortcut | None) -> Check:
+        """Return the check with what the search for its verdicts has found out."""
+        piles_up = shortcut and shortcut.unbounded
+        return replace(self, statistics=statistics, shortcut=shortcut if piles_up else None)
 
     @classmethod
     def follow_up(
@@ -48,7 +56,9 @@ class Check(Frozen):
         runner = Runner(options.limits, watch)
         if report.interrupted:
             runner.notice(INTERRUPTED)
-        return cls(report.job, options, runner, cache, statistics=report.statistics)
+        return cls(report.job, options, runner, cache).learn_from(
+            report.statistics, report.shortcut
+        )
 
 
 class NestedVariant(Protocol[T_co]):
@@ -80,6 +90,8 @@ def run_nested(parent: Check, variant: NestedVariant[T_co], purpose: CheckPurpos
     known = parent.known if policy.announces and not traits.only_proves else None
     is_optional = parent.optional or policy.is_optional
     check = Check(traits.job or parent.job, options, runner, cache, is_optional, known)
+    if purpose in REVIEWS:
+        check = replace(check, shortcut=parent.shortcut)
     try:
         result = variant.decide(check, policy)
     finally:

@@ -1,37 +1,66 @@
-"""A nested check that searches a system for some of its properties, and builds no report."""
+"""A nested check that decides probes, and builds no report.
+
+A probe is a property that an analysis adds to a lowered system, to learn whether something can happen.
+For example, `assert false` in a handler is violated exactly if the handler can run. One search usually
+decides all probes. If messages pile up, `strategies.instrumented` goes on with variants of the program.
+"""
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import Ledger
 from dsmc.checker.nested import Check
 from dsmc.checker.nested.purposes import Policy, Traits
+from dsmc.checker.options import Shortcut
 from dsmc.checker.plan.policy import Policy as SearchPolicy
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Supervisor
+from dsmc.checker.plan.variants import Variant
+from dsmc.checker.strategies.instrumented import Instrument, decide_instrumented
+from dsmc.engine.stop import GROWS, Cause
+from dsmc.ir.protocol import Program
+from dsmc.traces.wording import growth
 
 
 class Probes(NamedTuple):
-    """The properties to search for, by number. Their runs are built only if it `lifts_runs`."""
+    """Some probes of a program. A variant may decide one, so read `Ledger.with_run` and `without_run`."""
 
+    #: The machine of the instrumented program.
     machine: PythonMachine
-    numbers: frozenset[int]
+    #: The number of each sought property in that machine, by the key that `instrument` gives it.
+    numbers: Mapping[Any, int]
+    program: Program
+    instrument: Instrument
+    #: Whether the runs of the machine are built.
     lifts_runs: bool = False
     traits: Traits = Traits(properties=())
-    supervisors: tuple[Supervisor, ...] = ()
+    deadline: Supervisor | None = None
 
     def decide(self, check: Check, policy: Policy) -> Outcome:
         """See `NestedVariant`."""
+        if check.shortcut:
+            return self._approximate(check, policy, skip_search(GROWS), check.shortcut)
+
+        outcome = self._search(check, policy)
+        if outcome.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
+            return outcome
+        unbounded = growth.kinds(self.machine, outcome.pump) if outcome.pump else frozenset()
+        return self._approximate(check, policy, outcome, Shortcut(GROWS, unbounded))
+
+    def _search(self, check: Check, policy: Policy) -> Outcome:
         options = check.options
         machine = self.machine
         if machine.system.tries_all == options.narrow:
             machine = machine.for_system(replace(machine.system, tries_all=not options.narrow))
+        wanted = frozenset(self.numbers.values())
         untraced = () if self.lifts_runs else range(len(machine.system.properties))
         query = Query(
-            Question(self.numbers, machine.error, untraced=frozenset(untraced)),
+            Question(wanted, machine.error, untraced=frozenset(untraced)),
             options.config,
             options.reductions,
             options.limits,
@@ -39,6 +68,22 @@ class Probes(NamedTuple):
                 hunts=options.hunt, audits=options.audit_length > 0, shortens=not self.lifts_runs
             ),
             audit_length=options.audit_length,
-            supervisors=self.supervisors,
+            supervisors=(self.deadline,) if self.deadline else (),
         )
         return check.runner.decide(machine, query, policy.label)
+
+    def _approximate(
+        self, check: Check, policy: Policy, exact: Outcome, shortcut: Shortcut
+    ) -> Outcome:
+        """Add the entries of the probes that the exact search has left open."""
+        decided = exact.ledger.decided
+        keys = [key for key, number in self.numbers.items() if number not in decided]
+        if not keys:
+            return exact
+
+        original = Variant(self.program, policy.label, deadline=self.deadline, shortcut=shortcut)
+        found = decide_instrumented(check, original, self.instrument, keys)
+        added = Ledger({self.numbers[key]: entry for key, entry in found.items()})
+        stopped = next((entry.note or GROWS for entry in added.open.values()), "")
+        ledger = Ledger({**exact.ledger.entries, **added.entries})
+        return replace(exact, ledger=ledger).with_stop(stopped)

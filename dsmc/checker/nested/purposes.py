@@ -200,8 +200,8 @@ LABELS = tuple(dict.fromkeys(policy.label for policy in POLICIES.values() if pol
 
 _WARNINGS = (CheckPurpose.PITFALLS, CheckPurpose.IMPOSSIBLE_FAULTS, CheckPurpose.WAITS)
 _PROBES = (CheckPurpose.ANTECEDENTS, CheckPurpose.COVERED, CheckPurpose.HANDLERS)
-_REVIEWS = (CheckPurpose.VACUITY, CheckPurpose.READINGS, *_PROBES, *_WARNINGS)
-_EXPLANATIONS = (CheckPurpose.FAULTS, CheckPurpose.KINDS, *_REVIEWS)
+REVIEWS = (CheckPurpose.VACUITY, CheckPurpose.READINGS, *_PROBES, *_WARNINGS)
+_EXPLANATIONS = (CheckPurpose.FAULTS, CheckPurpose.KINDS, *REVIEWS)
 _OTHER_FAULTS = (
     CheckPurpose.TOLERANCE,
     CheckPurpose.EXPECTED_TOLERANCE,
@@ -265,34 +265,34 @@ OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
         CheckPurpose.PLANNED: lambda r: "" if r.traits.pauses_search else r.options.cluster,
         **_set("", CheckPurpose.SMALLER, CheckPurpose.CLAUSES, *_EXPLANATIONS),
     },
-    "workers": _set(0, CheckPurpose.KINDS, *_REVIEWS),
+    "workers": _set(0, CheckPurpose.KINDS, *REVIEWS),
     "threads": _set(1, *_WARNINGS),
     "to_the_end": _set(False, *_OTHER_FAULTS, CheckPurpose.CLAUSES, *_EXPLANATIONS),
     "checkpoint": _set("", *_UNSAVED),
     "resume": _set(False, *_UNSAVED),
-    "store": _set("exact", CheckPurpose.KINDS, *_REVIEWS),
-    "order": _set("breadth", *_REVIEWS),
+    "store": _set("exact", CheckPurpose.KINDS, *REVIEWS),
+    "order": _set("breadth", *REVIEWS),
     "audit_length": {
         CheckPurpose.VACUITY: 1,
         CheckPurpose.READINGS: lambda r: r.options.audit_length if r.options.fail_on_caveats else 0,
         **_set(0, *_PROBES, *_WARNINGS),
     },
-    "strict": _set(False, *_REVIEWS),
-    "fail_on_caveats": _set(False, *_REVIEWS),
+    "strict": _set(False, *REVIEWS),
+    "fail_on_caveats": _set(False, *REVIEWS),
     "fair": {},
     "narrow": {},
     "compiler": {},
     # Only the outermost check reads the rest. Reviews reset them, as they would vary a cache key.
-    "strategy": _set("states", *_REVIEWS),
-    "depth": _set(Options.depth, *_REVIEWS),
-    "rounds": _set(Options.rounds, *_REVIEWS),
-    "fault_rounds": _set(Options.fault_rounds, *_REVIEWS),
-    "explain_fully": _set(False, *_REVIEWS),
-    "explain_pruning": _set(False, *_REVIEWS),
-    "counterexamples": _set(1, *_REVIEWS),
-    "coverage": _set(False, *_REVIEWS),
-    "handler_coverage": _set(False, *_REVIEWS),
-    "explicit": _set(frozenset(), *_REVIEWS),
+    "strategy": _set("states", *REVIEWS),
+    "depth": _set(Options.depth, *REVIEWS),
+    "rounds": _set(Options.rounds, *REVIEWS),
+    "fault_rounds": _set(Options.fault_rounds, *REVIEWS),
+    "explain_fully": _set(False, *REVIEWS),
+    "explain_pruning": _set(False, *REVIEWS),
+    "counterexamples": _set(1, *REVIEWS),
+    "coverage": _set(False, *REVIEWS),
+    "handler_coverage": _set(False, *REVIEWS),
+    "explicit": _set(frozenset(), *REVIEWS),
 }
 
 

@@ -8,15 +8,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.base.frozen import replace
+from dsmc.checker.coverage.vacuity import probed as add_probes
 from dsmc.checker.expectations import vacuous
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Report
 from dsmc.checker.results import Surprise
+from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.checker.subject import subject
 from dsmc.checker.verdicts import add_vacuity
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.lower import lower
+from dsmc.frontend.variants import derive
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Property
 
 
 def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
@@ -37,15 +44,30 @@ def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
     if not probes:
         return
 
-    outcome = run_nested(
-        check, Probes(target.machine, probes, lifts_runs=True), CheckPurpose.ANTECEDENTS
-    )
-    unreached = probes.difference(outcome.ledger.runs)
+    properties = probed.system.properties
+    numbers = {_identify_probe(properties[number]): number for number in sorted(probes)}
+    program = derive(check.job, properties=[result.name for result in held.values()]).program
+    sought = Probes(target.machine, numbers, program, _instrument, lifts_runs=True)
+    outcome = run_nested(check, sought, CheckPurpose.ANTECEDENTS)
+
+    unreached = probes - outcome.ledger.with_run
     for number, result in held.items():
-        vacuity = probed.vacuity(number, outcome.ledger.proved.__contains__)
+        vacuity = probed.vacuity(number, outcome.ledger.without_run.__contains__)
         doubt = probed.vacuity(number, unreached.__contains__)
         if vacuity and vacuity.whole:
             yield from vacuous(add_vacuity([result], {result.name: vacuity}))
         elif doubt and doubt.whole:
             reason = f"no run showed that before the search stopped: {outcome.statistics.stopped}"
             yield Surprise(f"{result.name} holds non-vacuously", reason, unknown=True)
+
+
+def _instrument(program: Program) -> Instrumentation:
+    probed = add_probes(lower(program))
+    properties = probed.system.properties
+    numbers = {_identify_probe(properties[number]): number for number in probed.probes}
+    return Instrumentation(probed.system, numbers)
+
+
+def _identify_probe(probe: Property) -> Property:
+    """Return a probe without its name, which depends on the other properties."""
+    return replace(probe, name="")

@@ -149,7 +149,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
     is_relied_on = relies_on_all_runs(report.results)
     runner = Runner(Limits())  # the time and memory limits are enforced below
-    check = Check(report.job, options, runner, cache, statistics=report.statistics)
+    check = Check(report.job, options, runner, cache).learn_from(report.statistics, report.shortcut)
     lowered = _find_lowered(report, options)
 
     # A limit may end the block at any point. Whatever it has found by then is reported.

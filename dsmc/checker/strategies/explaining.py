@@ -8,16 +8,20 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypeAlias, TypeVar
 
+from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.phases import phase
-from dsmc.checker.fault_analysis import explain, minimise, violations
+from dsmc.checker.fault_analysis import Scope, explain, minimise, violations
 from dsmc.checker.fault_analysis.needs import Answer
 from dsmc.checker.findings import Findings
+from dsmc.checker.ledger import Ledger, Source, Transferred
 from dsmc.checker.nested import Check
 from dsmc.checker.plan.variants import Checked, Variant
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.caching import VariantCache
 from dsmc.checker.subject import Subject
+from dsmc.checker.verdicts import Evidence, collect_evidence
+from dsmc.engine.outcome import Run
 from dsmc.engine.stop import (
     catch_stop,
     stop_of,
@@ -42,6 +46,13 @@ class CheckedVariant(NamedTuple):
     cache: VariantCache
 
 
+class Citation(NamedTuple):
+    """A variant, and the numbers of its properties whose results the report shows."""
+
+    done: CheckedVariant
+    numbers: set[int]
+
+
 def minimise_counterexamples(
     check: Check, target: Subject, found: Findings
 ) -> tuple[Findings, str]:
@@ -51,18 +62,34 @@ def minimise_counterexamples(
     return _try_to_explain(check, "minimisation", found, lambda: minimise(found, target.machine))
 
 
+def list_cited(checked: Sequence[CheckedVariant], ledger: Ledger, own: Evidence) -> list[Citation]:
+    """Return the variants on which the entries of a ledger rest. `own` is that of the program itself."""
+    numbers: dict[Source, set[int]] = {own: set()}
+    for number, entry in ledger.entries.items():
+        if isinstance(entry, Transferred):
+            numbers.setdefault(entry.source, set()).add(entry.number)
+        else:
+            numbers[own].add(number)
+    cited = (done for done in checked if done.checked.evidence in numbers)
+    return [Citation(done, numbers[done.checked.evidence]) for done in cited]
+
+
 def explain_counterexamples(
-    check: Check, cited: Sequence[CheckedVariant], check_faults: FaultCheck
+    check: Check, cited: Sequence[Citation], check_faults: FaultCheck | None
 ) -> list[str]:
-    """Explain the runs of the variants that the report cites. Return notes on what was cut short."""
+    """Explain the runs that the report cites. Return notes on what was cut short.
+
+    Without `check_faults`, the faults that they need are not sought.
+    """
     visited = _count_states(check.runner)
-    for done in cited:
+    for done, _ in cited:
         if done.checked.is_cached:
             visited += done.checked.evidence.statistics.states
 
     notes = []
-    for done in cited:
-        if cut_short := _analyse_faults(check, done, check_faults, visited):
+    for citation in cited:
+        done = citation.done
+        if check_faults and (cut_short := _analyse_faults(check, citation, check_faults, visited)):
             notes.append(cut_short)
         for number in sorted(done.checked.evidence.findings.unminimised):
             from dsmc.traces.minimal.budget import SPENT
@@ -72,14 +99,16 @@ def explain_counterexamples(
 
 
 def _analyse_faults(
-    check: Check, done: CheckedVariant, check_faults: FaultCheck, visited: int
+    check: Check, citation: Citation, check_faults: FaultCheck, visited: int
 ) -> str:
     """Add to a variant's evidence which faults its runs need. Return why that was cut short, if it was."""
+    done = citation.done
     target = done.target
     evidence = done.checked.evidence
     findings = evidence.findings
-    unexplained = violations(findings, target.system).keys() - findings.needs
-    if not (done.variant.analyses_faults and check.options.minimise and unexplained):
+    violated = citation.numbers.intersection(violations(findings, target.system))
+    unexplained = violated - findings.needs.keys()
+    if not (check.options.minimise and unexplained):
         return ""
 
     effort = min(1 + visited // _STATES_PER_EFFORT, _MOST_EFFORT)
@@ -87,8 +116,17 @@ def _analyse_faults(
     def ask(fewer: JobVariant) -> Answer:
         return check_faults(check, target.system, fewer)
 
+    def is_real(number: int, run: Run) -> bool:
+        """Return whether the original program has a run that is to replace a counterexample."""
+        if done.variant.parent is None:
+            return True
+        replayed = collect_evidence(check.job, target.machine, number, run, check.options)
+        result = replace(replayed.judge_unexplained(number), trace=replayed.find_trace(number))
+        return done.variant.carries_over(result)
+
     def analyse() -> Findings:
-        return explain(findings, target.machine, effort, check.job, ask, check.options.fair)
+        scope = Scope(violated, is_real)
+        return explain(findings, target.machine, effort, check.job, ask, check.options.fair, scope)
 
     explained, cut_short = _try_to_explain(check, "fault analysis", findings, analyse)
     finish_replay(check, lambda: evidence.revise(explained))

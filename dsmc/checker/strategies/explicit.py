@@ -20,7 +20,6 @@ from dsmc.checker.fault_analysis.needs import Answer
 from dsmc.checker.ledger import (
     Ledger,
     Relation,
-    Transferred,
 )
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import FAULT_STATES, Policy, Purpose, Traits
@@ -36,6 +35,7 @@ from dsmc.checker.strategies.explaining import (
     CheckedVariant,
     explain_counterexamples,
     finish_replay,
+    list_cited,
 )
 from dsmc.checker.strategies.searching import PlanStep, expects_counts
 from dsmc.checker.verdicts import (
@@ -134,7 +134,8 @@ class ProgramVariant(NamedTuple):
         states = check.options.limits.states if policy.is_optional else None
         deadline = self.deadline if policy.work is None else Deadline(policy.work)
         variant = Variant(self.program, policy.label, self.system, states, deadline=deadline)
-        variant = replace(variant, shortcut=self.shortcut, analyses_faults=policy.analyses_faults)
+        shortcut = self.shortcut or check.shortcut
+        variant = replace(variant, shortcut=shortcut, analyses_faults=policy.analyses_faults)
         return check.runner.add_log(decide(check, variant, self.reviewer))
 
 
@@ -157,9 +158,11 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         announced = one.checked.announced  # a check of fewer properties numbers them differently
         announced = announced.transfer(Relation.REFINEMENT, one.checked.evidence, own.system)
         ledger = _keep_announced(ledger, announced)
-    cited = {own, *(e.source for e in ledger.entries.values() if isinstance(e, Transferred))}
-    reported = [variant for variant in done if variant.checked.evidence in cited]
-    notes = explain_counterexamples(check, reported, decide_with_fewer_faults)
+    notes = explain_counterexamples(
+        check,
+        list_cited(done, ledger, own),
+        decide_with_fewer_faults if original.analyses_faults else None,
+    )
     statistics = decision.reported.evidence.statistics
     if check.runner.smaller and not check.optional:
         ledger = check.runner.smaller.conclude(ledger, own, statistics)
@@ -168,7 +171,9 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         results, statistics = settled, replace(statistics, stopped=FIRST_FOUND)
     decided = Decided(original.program, own.system, results, statistics)
     review = (
-        reviewer(replace(check, statistics=statistics), decided) if reviewer else VacuityReview()
+        reviewer(check.learn_from(statistics, decision.shortcut), decided)
+        if reviewer
+        else VacuityReview()
     )
     results = add_vacuity(results, review.vacuous)
     results = add_vacuity_doubts(results, review.doubts)

@@ -1,4 +1,4 @@
-"""Decides an assertion that an analysis adds after lowering, in a program with unbounded channels.
+"""Decides the probes that an analysis adds after lowering, in a program with unbounded channels.
 
 No search of such a system ends. A check goes on with variants of the program, for example one that merges
 identical messages, and keeps only the proofs and runs that are valid for the program (`plan.variants`).
@@ -7,56 +7,97 @@ This module follows the same plan, but lets the analysis lower and instrument ea
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import NamedTuple
+import functools
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.base.frozen import replace
-from dsmc.checker.ledger import Open, Transferred
+from dsmc.checker.ledger import Entry, Open, Proved, RunFound, Transferred
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.options import Shortcut
 from dsmc.checker.plan.requests import follow
 from dsmc.checker.plan.variants import Checked, Variant, plan_side_check, plan_variants
 from dsmc.checker.strategies.searching import PlanStep
 from dsmc.engine.stop import GROWS
+from dsmc.ir import system as y
+from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import System
-from dsmc.traces.model import Trace
 
 
-class AssertionResult(NamedTuple):
-    """A run that violates the assertion, or the reason why it is undecided. With neither, it holds."""
+class Instrumentation(NamedTuple):
+    """A lowered program with probes."""
 
-    counterexample: Trace | None = None
-    stopped: str = ""
+    system: y.System
+    #: The number of each probe's property, by a key that is the same in all variants, such as a handler's
+    #: place in the spec. A variant decides only the probes that it lists.
+    probes: Mapping[Any, int]
+
+
+#: Lowers a program, or a variant of it, and adds the probes.
+Instrument: TypeAlias = Callable[[Program], Instrumentation]
 
 
 def decide_instrumented(
-    check: Check, program: Program, build: Callable[[Program], System], unbounded: frozenset[str]
-) -> AssertionResult:
-    """Decide the last property of the system that `build` returns. The initialisation must satisfy it.
+    check: Check, original: Variant, instrument: Instrument, keys: Sequence[Hashable]
+) -> dict[Hashable, Entry]:
+    """Return an entry for each key. Every run and every proof is `Transferred`."""
+    check = replace(check, job=replace(check.job, expectations=()))
 
-    `unbounded` names the kinds of message that a search of that system has seen pile up.
-    """
+    @functools.cache
+    def build(program: Program) -> Instrumentation:
+        return _select_probes(instrument(program), keys)
 
     def check_variant(variant: Variant) -> Checked:
-        system = build(variant.program)
-        number = len(system.properties) - 1
-        wanted = frozenset({system.properties[number].name})
-        instrumented = replace(variant, system=system, wanted=wanted)
-
+        system, probes = build(_restore_properties(variant.program, original.program))
+        wanted = frozenset(system.properties[number].name for number in probes.values())
+        labels = dict.fromkeys(filter(None, (original.label, variant.label)))
+        instrumented = replace(
+            variant,
+            system=system,
+            wanted=wanted,
+            label=", ".join(labels),
+            deadline=variant.deadline or original.deadline,
+        )
         step = PlanStep(
             check, instrumented, lambda side: follow(plan_side_check(side), check_variant)
         )
         checked = run_nested(check, step, step.purpose).checked
         # The plan goes on while any entry is open, so it must not see the spec's own assertions.
-        return replace(checked, ledger=checked.ledger.select({number}))
+        return replace(checked, ledger=checked.ledger.select(set(probes.values())))
 
-    original = Variant(program, shortcut=Shortcut(GROWS, unbounded))
     decision = follow(plan_variants(original), check_variant)
 
-    ((number, entry),) = decision.ledger.entries.items()
-    if isinstance(entry, Open):
-        return AssertionResult(stopped=entry.note or GROWS)
-    if isinstance(entry, Transferred):
-        return AssertionResult(entry.source.find_trace(entry.number))
-    return AssertionResult(decision.evidence.find_trace(number))
+    entries: dict[Hashable, Entry] = dict.fromkeys(keys, Open(GROWS))
+    for key, number in build(original.program).probes.items():
+        entry = decision.ledger.entries[number]
+        if isinstance(entry, Proved | RunFound):
+            entry = Transferred(entry, decision.evidence, number)
+        entries[key] = entry
+    return entries
+
+
+def _restore_properties(variant: Program, original: Program) -> Program:
+    """Undo the plan's selection of properties, because probes may be derived from them."""
+    return replace(
+        variant,
+        properties=original.properties,
+        promises=original.promises,
+        unselected=original.unselected,
+    )
+
+
+def _select_probes(made: Instrumentation, keys: Sequence[Hashable]) -> Instrumentation:
+    """Keep only the probes with these keys, and name them so that those of all variants match.
+
+    Assertions and range errors stay, because the code refers to them.
+    """
+    positions = {made.probes[key]: n for n, key in enumerate(keys) if key in made.probes}
+    properties: list[y.Property] = []
+    probes = {}
+    for number, prop in enumerate(made.system.properties):
+        if number in positions:
+            probes[keys[positions[number]]] = len(properties)
+            name = own(f"probe {positions[number]}")
+            properties.append(replace(prop, name=name, doc=name))
+        elif isinstance(prop, y.NoError | y.Assertion):
+            properties.append(prop)
+    return Instrumentation(replace(made.system, properties=tuple(properties)), probes)

@@ -490,7 +490,9 @@ def coverage_text(report: Report) -> str:
     whole = "all" if s.complete else f"the first (stopped: {s.stopped})"
     title = f"steps by line, from {whole} {s.states:,} states, counted by the Python engine"
     if not found.is_counted:
-        title = "lines that some step runs; wide choices make the steps too many to count"
+        title = (
+            "lines that some step runs; wide choices or retries make the steps too many to count"
+        )
         title += "" if s.complete else f" (the search stopped: {s.stopped})"
     lines = [f"  {title}", ""]
     never = "never" if s.complete else "not yet"

@@ -17,16 +17,20 @@ from dsmc.checker.coverage.points import marked
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.review.covering import find_uncovered
 from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.engine.judge import is_within
 from dsmc.engine.sampling import list_nearest
 from dsmc.frontend.lower import lower
+from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
 from dsmc.smt.workspace import new_workspace
 from tests.support.laws.crashes import list_with_crash
-from tests.support.laws.law import AGREES, Law, differ, skip
-from tests.support.laws.subject import MAX_STATES, ORDINARY, strip_model
+from tests.support.laws.law import AGREES, Law, confirm, differ, skip
+from tests.support.laws.subject import MAX_STATES, ORDINARY, RANGE_ERROR, list_verdicts, strip_model
+from tests.support.meaning.rewrites import edit_text, find_nodes
 
 REDUCED = replace(ORDINARY, engine="python", hunt=False, reductions=Reductions(after=0))
 
@@ -97,32 +101,68 @@ def check_probes(subject, rng):
     for variant in list_with_crash(subject, rng):
         job = strip_model(variant.job)
         program = derive(job, properties=()).program
-        system, faults = instrument_faults(lower(program), program.faults, program.faults)
-        yield from _compare_probes(job, system, frozenset(faults), CheckPurpose.IMPOSSIBLE_FAULTS)
-
-        handlers = [h for code in program.codes for h in (*code.handlers, *code.quorum_handlers)]
-        marks = marked(program)
-        made = instrument_points(marks, lower(marks.program), {h.span for h in handlers})
-        numbers = frozenset(number for _, number in made.points)
-        yield from _compare_probes(job, made.system, numbers, CheckPurpose.HANDLERS)
+        yield from _compare_probes(job, program, _probe_faults, CheckPurpose.IMPOSSIBLE_FAULTS)
+        yield from _compare_probes(job, program, _probe_handlers, CheckPurpose.HANDLERS)
 
 
-def _compare_probes(job, system, numbers, purpose):
+def _probe_faults(program):
+    system, faults = instrument_faults(lower(program), program.faults, program.faults)
+    return Instrumentation(system, {fault: number for number, fault in faults.items()})
+
+
+def _probe_handlers(program):
+    handlers = [h for code in program.codes for h in (*code.handlers, *code.quorum_handlers)]
+    marks = marked(program)
+    made = instrument_points(marks, lower(marks.program), {h.span for h in handlers})
+    return Instrumentation(made.system, dict(made.points))
+
+
+def _compare_probes(job, program, instrument, purpose):
+    system, numbers = instrument(program)
     if not numbers:
         return
     graph = _Graph(system)
     check = Check(job, REDUCED, Runner(REDUCED.limits, None))
     with new_workspace():
-        found = run_nested(check, Probes(graph.machine, numbers), purpose)
+        found = run_nested(check, Probes(graph.machine, numbers, program, instrument), purpose)
 
-    missed = numbers & found.ledger.proved & set(graph.violated)
+    missed = found.ledger.without_run & set(numbers.values()) & set(graph.violated)
     if missed and graph.machine.error not in graph.violated:
         yield differ("code that runs is called dead", f"{purpose.name}: {sorted(missed)}")
     else:
         yield AGREES
 
 
+def check_probe_against_reachable(subject, rng):
+    """Require that coverage decides whether a handler runs, wherever `reachable` can."""
+    roles = find_nodes(subject.syntax, ast.Role)
+    handlers = [m for role in roles for m in role.members if isinstance(m, ast.Handler)]
+    if not handlers:
+        return
+    handler = rng.choice(handlers)
+    inside = handler.body.span.start + 1
+    text = edit_text(subject.text, [(inside, inside, " handler_ran := true\n")])
+    text += "\nghost handler_ran: bool = false\nreachable handler_runs { handler_ran }\n"
+    verdicts = list_verdicts(subject.check(text))
+    if verdicts["handler_runs"] == "unknown" or verdicts.get(RANGE_ERROR) == "violated":
+        yield skip("the plain check is undecided")
+        return
+
+    check = Check(strip_model(subject.load(text)), REDUCED, Runner(REDUCED.limits, None))
+    with new_workspace():
+        uncovered = find_uncovered(check)
+    if all(point.span.start != handler.span.start for point in uncovered.never):
+        yield confirm("holds", verdicts["handler_runs"], handler.span.text)
+    elif uncovered.certain:
+        yield confirm("violated", verdicts["handler_runs"], handler.span.text)
+    elif verdicts["handler_runs"] == "holds":
+        yield differ("a probe gives up", f"{handler.span.text}: {uncovered.why}")
+    else:
+        yield skip("another probe may be undecided")
+
+
 LAWS = (
+    Law("probe-reachable", check_probe_against_reachable, rate=0.2, reads_traces=False),
     Law("state-machine", check_state_machines, rate=0.2, reads_traces=False),
     Law("probes", check_probes, rate=0.2, reads_traces=False),
 )

@@ -173,7 +173,6 @@ class _Periodic:
             program=replace(selected.program, most_in_flight=MOST_IN_FLIGHT),
             label=f"at most {MOST_IN_FLIGHT} messages in each channel",
             states=min(STATES_UNMERGED, selected.states or STATES_UNMERGED),
-            analyses_faults=self._original.analyses_faults,
         )
         other = yield from plan_side_check(variant)
         self._adopt(other, variant.relation)
@@ -190,7 +189,6 @@ class _Periodic:
             label="messages piling up",
             note=self._own.growth,
             parent=original.parent,
-            analyses_faults=original.analyses_faults,
             deadline=original.deadline,
             ignores_piles=True,
         )

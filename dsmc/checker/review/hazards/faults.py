@@ -4,17 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.checker.coverage.faults import describe_fault, instrument_faults
-from dsmc.checker.plan.variants import with_copies
+from dsmc.checker.coverage.faults import describe_fault
 from dsmc.checker.review.covering import list_possible
 from dsmc.checker.review.hazards.sample import Sample
 from dsmc.checker.review.hazards.searches import Searches
-from dsmc.frontend.lower import lower
 from dsmc.ir import expr as x
 from dsmc.ir.faults import DRIFT, FAULTS, Takes, Trait, list_faults
-from dsmc.ir.protocol import Fault, NetworkKind, Program
+from dsmc.ir.protocol import Fault, Program
 
 _REASONS = {
     Takes.MESSAGE: "no message that it could affect is ever in flight",
@@ -53,14 +50,7 @@ def find_impossible(
     doubtful = set() if sample.complete else unseen & list_possible(machine.system)
     impossible = [faults[number] for number in unseen - doubtful]
     sought = {number: faults[number] for number in sorted(doubtful)}
-    never = searches.find_impossible_faults(machine, sought)
-    if never is None and not machine.system.watched:
-        never = _search_merged(program, list(sought.values()), searches)
-    if never is None:
-        for fault in sought.values():
-            searches.note_undecided_fault(fault, "messages in flight grow without bound")
-    else:
-        impossible += never
+    impossible += searches.find_impossible_faults(program, machine, sought)
 
     for fault in impossible:
         reason = _REASONS.get(FAULTS[fault.name].takes, "no reachable state enables it")
@@ -71,15 +61,3 @@ def find_impossible(
             reason if fault.when == x.TRUE else "its condition is never true where it could strike",
             "the verdicts say nothing about this fault; correct its declaration or remove it",
         )
-
-
-def _search_merged(program: Program, chosen: list[Fault], searches: Searches) -> list[Fault] | None:
-    """Return the faults that do not occur even if identical messages are merged and duplicated.
-
-    That over-approximates everything but the length of a queue, on which `reorder` depends.
-    """
-    kinds = (m.kind.name for m in program.messages if m.network is not NetworkKind.SYNCHRONOUS)
-    merged = with_copies(program, kinds)
-    chosen = [fault for fault in chosen if fault.name != "reorder"]
-    system, faults = instrument_faults(lower(merged), merged.faults, chosen)
-    return searches.find_impossible_faults(build_machine(system), faults)

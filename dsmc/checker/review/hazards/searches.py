@@ -7,16 +7,19 @@ from collections.abc import Collection, Mapping
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.coverage.faults import describe_fault
+from dsmc.base.source import Span
+from dsmc.checker.coverage.faults import describe_fault, instrument_faults, list_incomparable
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose, Request, Traits, choose_options
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import Cause, raise_stop
+from dsmc.frontend.lower import lower
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
 from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Property
@@ -36,27 +39,32 @@ class Searches:
         self.undecided: list[str] = []
 
     def find_impossible_faults(
-        self, machine: PythonMachine, faults: Mapping[int, Fault]
-    ) -> list[Fault] | None:
-        """Return the faults that certainly never occur; None if channels grow without bound.
+        self, program: Program, machine: PythonMachine, faults: Mapping[int, Fault]
+    ) -> list[Fault]:
+        """Return the faults of a program that certainly never occur.
 
         Each fault is given under the number of the assertion that it violates when it occurs.
         """
         if not faults:
             return []
-        probes = Probes(machine, frozenset(faults))
+
+        def instrument(variant: Program) -> Instrumentation:
+            undecidable = list_incomparable(variant, program)
+            chosen = [fault for fault in variant.faults if fault not in undecidable]
+            system, numbered = instrument_faults(lower(variant), variant.faults, chosen)
+            return Instrumentation(system, _key_by_declaration(numbered))
+
+        probes = Probes(machine, _key_by_declaration(faults), program, instrument)
         outcome = run_nested(self._parent, probes, CheckPurpose.IMPOSSIBLE_FAULTS)
         _pass_on_limit(outcome.statistics)
-        if outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL:
-            return None
         if machine.error in outcome.ledger.runs:
             return []  # a fault may lie behind the range error, which the check reports
         for number, fault in faults.items():
             if number not in outcome.ledger.decided:
-                self.note_undecided_fault(fault, outcome.statistics.stopped)
-        return [fault for number, fault in faults.items() if number in outcome.ledger.proved]
+                self._note_undecided_fault(fault, outcome.statistics.stopped)
+        return [fault for number, fault in faults.items() if number in outcome.ledger.without_run]
 
-    def note_undecided_fault(self, fault: Fault, reason: str) -> None:
+    def _note_undecided_fault(self, fault: Fault, reason: str) -> None:
         """Record that no run with a fault was found, although there may be one."""
         self.undecided.append(
             f"it is unknown whether the fault `{describe_fault(fault)}` can occur: {reason}"
@@ -81,6 +89,11 @@ class Searches:
             return None
         _pass_on_limit(report.statistics)
         return report
+
+
+def _key_by_declaration(faults: Mapping[int, Fault]) -> dict[tuple[str, Span], int]:
+    """Return the numbers of faults under keys that stay the same if a variant changes their budgets."""
+    return {(describe_fault(fault), fault.span): number for number, fault in faults.items()}
 
 
 def _pass_on_limit(statistics: Statistics) -> None:
