@@ -15,6 +15,8 @@ from dsmc.ir.types import Type
 
 #: Larger tags could collide with the tag of a step that has no fairness constraint.
 _MAX_TAGS = 1 << 63
+#: In a system with backlogs, a tag also holds two numbers below this one (see `split_tag`).
+SUPPLIES = 1 << 20
 
 
 class Key(Frozen):
@@ -62,6 +64,7 @@ def list_groups(system: System) -> tuple[ConstraintGroup, ...] | None:
     """Assign tags to all constraints. Return None if a key is not scalar, or there are too many."""
     groups: dict[str, ConstraintGroup] = {}
     first = 0
+    limit = _MAX_TAGS // SUPPLIES**2 if system.has_backlogs else _MAX_TAGS
     for action in system.actions:
         name = get_group_name(action)
         if action.fairness is Fairness.NONE or name in groups:
@@ -71,7 +74,7 @@ def list_groups(system: System) -> tuple[ConstraintGroup, ...] | None:
             return None
         groups[name] = ConstraintGroup(name, first, keys)
         first += groups[name].count
-        if first >= _MAX_TAGS:
+        if first >= limit:
             return None
     return tuple(groups.values())
 
@@ -87,6 +90,13 @@ def _list_keys(action: Action) -> tuple[Key, ...] | None:
             return None
         keys.append(Key(name, of, size))
     return tuple(keys)
+
+
+def split_tag(tag: int) -> tuple[int | None, int, int]:
+    """Split a tag of `runtime/flows.h`: that of its constraint, if any, what it drains and what it feeds."""
+    rest, fed = divmod(tag, SUPPLIES)
+    group, drained = divmod(rest, SUPPLIES)
+    return (group - 1 if group else None), drained, fed
 
 
 def decode_tag(system: System, tag: int) -> Constraint:

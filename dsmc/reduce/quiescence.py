@@ -64,6 +64,8 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     temporal = _select_restatable(system, undecided)
     if not any(prop.form for prop in temporal):
         return None  # only probes for vacuity are left, which have no `form`
+    if system.has_backlogs:
+        return None  # a run may go on forever by sends and deliveries that change no state
     if system.within != x.TRUE:
         decline("quiescence", "`explore while` cuts runs short", system.within.span, Remedy.GUARDS)
         return None

@@ -225,7 +225,7 @@ class PythonMachine:
 
     def labelled(self) -> list[Labelled]:
         """For each action the function that appends its steps, each with what is owed by it (None: no
-        one is owed it).
+        one is owed it). In a system with backlogs, that is paired with the log of `backends.flows`.
         """
         source = generate_owing(self.system, self.layout, self._pool)
         found: list[Labelled] = self._compiled(source)["steps"]

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from dsmc.backends.assertions import is_initial_check
+from dsmc.backends.flows import is_flow
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.python.assignments import Assignments
 from dsmc.backends.python.expressions import Expressions
@@ -116,6 +117,8 @@ class Statements(Assignments):
                 self._while(statement)
             case s.Assert(condition, number):
                 self._assert(condition, number)
+            case s.Mark() if is_flow(statement):
+                self._log_flow(statement)
             case s.Mark(kind, args, text):
                 self._mark(kind, args, text)
             case _:
@@ -189,6 +192,11 @@ class Statements(Assignments):
             self.inside("except RangeError:", fail)
         else:
             test()
+
+    def _log_flow(self, mark: s.Mark) -> None:
+        self._reading(*mark.args)
+        values = "".join(f"{self.e.value(part)}, " for part in mark.args)
+        self.line(f"ev += (({mark.kind!r}, '{escape_python(mark.text)}', {values}),)")
 
     def _mark(self, kind: str, args: tuple[x.Expr, ...], text: str) -> None:
         if self._traced:

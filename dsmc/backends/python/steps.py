@@ -8,6 +8,7 @@ from functools import partial
 
 from dsmc.backends.acting import labels, named
 from dsmc.backends.assertions import instrument_init, list_assertions
+from dsmc.backends.flows import is_flow, mark_flows
 from dsmc.backends.narrow import Staged, narrow, staged
 from dsmc.backends.python.access import Pool
 from dsmc.backends.python.emitter import Emitter
@@ -45,7 +46,7 @@ class Steps:
         return Emitter(self._pool, self._layout.places(), self._system.functions_by_name)
 
     def _statements(self, body: s.Block) -> Statements:
-        logs = any(isinstance(st, s.Assert) for st in s.walk(body))
+        logs = any(isinstance(st, s.Assert) or is_flow(st) for st in s.walk(body))
         e = self.expressions()
         return Statements(
             e, self._layout, self._assertions, self._find_shared, traced=self._traced, logs=logs
@@ -288,10 +289,14 @@ class Steps:
         return [f"def action_{number}(s, found, so_far):", *w.lines]
 
     def _owing(self, number: int, action: Action) -> list[str]:
+        if self._system.has_backlogs:
+            action = mark_flows(action, self._system)
         w = self._statements(action.body)
         owed = action.owed or action.name
         fair = action.fairness is not Fairness.NONE
         label = _tuple(w, list(action.key)).replace("(", f"({owed!r}, ", 1) if fair else "None"
+        if self._system.has_backlogs:
+            label = f"({label}, {'ev' if w.logs else '()'})"
         w.line("a = out.append")
         w.line(self.unpack("s"))
         if w.logs:

@@ -53,7 +53,7 @@ class Product:
         tree = BreadthFirstTree(roots, self._list_edges)
         expanded = [n for n in tree.nodes if self._pairs[n].state not in graph.unexpanded]
         acceptance = [self._lift_acceptance(locations) for locations in automaton.acceptance]
-        fairness = Fairness(self._find_enabled, graph.strong, acceptance)
+        fairness = Fairness(self._find_enabled, graph.strong, acceptance, graph.flows)
         components = find_fair_components(expanded, self._list_edges, fairness)
         found = find_lasso(tree.nodes, tree.get_path, components)
         lasso = found and Lasso(self._project(found.stem), self._project(found.cycle))

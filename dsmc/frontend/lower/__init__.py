@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from dsmc.base.frozen import Node, replace
 from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.source import Source, Span
+from dsmc.frontend.lower.backlogs import drain_backlogs, has_backlogs
 from dsmc.frontend.lower.clocks import clocks
 from dsmc.frontend.lower.deadlines import deadlines, describe_deadline
 from dsmc.frontend.lower.detectors import detectors
@@ -84,8 +85,8 @@ PASSES: tuple[Pass, ...] = (
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,
     in_flight, specialise,
-    scratch, enabled, unforce_faults, share_fairness, detect_standstill, cap_copies, limit_load,
-    simplified, emits, refinements, count_merges,
+    scratch, enabled, unforce_faults, share_fairness, detect_standstill, drain_backlogs,
+    cap_copies, limit_load, simplified, emits, refinements, count_merges,
 )  # fmt: skip
 
 
@@ -123,7 +124,7 @@ def _system(program: Program) -> System:
         order_actions(program.actions), properties, program.within,
         tuple(v.name for v in program.variables if v.name in channels),
         program.file, program.observers, program.enough, watched=program.watched,
-        events=program.events,
+        events=program.events, has_backlogs=has_backlogs(program),
     )  # fmt: skip
 
 

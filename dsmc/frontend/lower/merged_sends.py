@@ -43,7 +43,7 @@ from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Fairness, Kind, Purpose, System, Temporal
 from dsmc.ir.temporal import has_next
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import filter_block, map_blocks
 
 _PARITY = internal(own("merges"), t.BOOL)
 _BEFORE = x.Local(own("merges_before"), t.BOOL)
@@ -76,6 +76,8 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
     """
     budgets = find_budgets(system)
     stuttering = [action for action in system.actions if _may_stutter(action, budgets)]
+    if system.has_backlogs:  # its graph has an edge for each merged send
+        stuttering = [action for action in stuttering if _throws_freely(action, budgets)]
     sharing = Counter(action.owed or action.name for action in system.actions)
 
     def has_one_step(action: Action) -> bool:
@@ -92,6 +94,12 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
         if action.fairness is Fairness.WEAK and not has_one_step(action):
             return True
     return False
+
+
+def _throws_freely(action: Action, budgets: Container[str]) -> bool:
+    """Can a fault without a budget occur within the step?"""
+    without_merges = filter_block(action.body, lambda statement: not is_merge(statement))
+    return _has_unrecorded(without_merges, budgets)
 
 
 def _is_unlimited_throw(action: Action, budgets: Container[str]) -> bool:

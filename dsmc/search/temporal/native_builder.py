@@ -16,7 +16,6 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from typing import NamedTuple
 
-from dsmc.backends.fairness import decode_tag, find_strong_groups
 from dsmc.base.frozen import Frozen
 from dsmc.base.work import add_work
 from dsmc.engine.liveness.check import LimitError
@@ -28,6 +27,7 @@ from dsmc.ir.system import System
 from dsmc.reduce.interface import Hints
 from dsmc.search.native import binding
 from dsmc.search.result import Exhausted, Unfinished
+from dsmc.search.temporal.labels import Label, LabelTable, read_tag, tabulate_labels
 from dsmc.search.temporal.limits import LimitMonitor
 
 #: The seconds for which C runs between two checks of the limits.
@@ -135,21 +135,25 @@ class GraphBuilder(Frozen):
                 return stopped
         return ""
 
-    def decode_labels(self, native: binding.Graph) -> list[Constraint]:
-        """Return the fairness constraint of each edge label, and flag the strong ones in C."""
+    def decode_labels(self, native: binding.Graph) -> LabelTable:
+        """Return the meaning of each edge label, and pass it on to C."""
         arrays = native.view_arrays()
-        strong_groups = find_strong_groups(self.system)
-        constraints = [decode_tag(self.system, tag) for tag in arrays.tags]
-        # A constraint begins with the name of its group of actions, whose fairness is weak or strong.
-        for label, (group, *_) in enumerate(constraints):
-            arrays.strong[label] = group in strong_groups
-        return constraints
+        labels = [read_tag(self.system, tag) for tag in arrays.tags]
+        if self.hints and self.hints.relaxed:
+            # `_relax_fairness` erases whole labels, so a backlog could wrongly seem to be unfed.
+            labels = [Label(label.constraint) for label in labels]
+
+        table = tabulate_labels(self.system, labels)
+        arrays.strong[:] = bytes(table.strong)
+        if table.flows:
+            native.set_flows(table.flows)
+        return table
 
     def _view(self, native: binding.Graph, stopped: str) -> Graph:
         """Present a finished graph to the algorithms in Python, without copying its arrays."""
         counts = native.counts()
         arrays = native.view_arrays()
-        constraints = self.decode_labels(native)
+        table = self.decode_labels(native)
 
         def get_state(node: int) -> State:
             add_work(_DECODING_WORK)
@@ -160,25 +164,27 @@ class GraphBuilder(Frozen):
             first=arrays.first,
             targets=arrays.targets,
             labels=arrays.labels,
-            strong=list(map(bool, arrays.strong)),
+            strong=table.strong,
             facts=arrays.facts,
             unexpanded=_FlaggedNodes(arrays.unexpanded),
             get_state=get_state,
-            constraints=constraints,
+            constraints=table.constraints,
+            flows=table.flows,
             stopped=stopped,
             has_range_error=counts.has_cut_steps,
         )
 
 
 def _relax_fairness(
-    native: binding.Graph, constraints: Sequence[Constraint], relaxed_groups: frozenset[str]
+    native: binding.Graph, constraints: Sequence[Constraint | None], relaxed_groups: frozenset[str]
 ) -> None:
     """Drop the fairness constraints of some groups of actions on the cycles of a graph. This only adds runs.
 
     The original could satisfy these constraints by delivering a message that a reduction has discarded.
     """
     if native.has_cycle():  # this computes the components again, since unfolding replaces the graph
-        native.drop_fairness([group in relaxed_groups for group, *_ in constraints])
+        groups = (constraint and constraint[0] for constraint in constraints)
+        native.drop_fairness([group in relaxed_groups for group in groups])
 
 
 class _FlaggedNodes(Frozen):

@@ -15,7 +15,15 @@ from collections.abc import Iterable, Sequence
 from typing import assert_never
 
 from dsmc.base.plurals import many
-from dsmc.engine.liveness.fairness import Fairness, Requirement, Return, Take, TakeOrDisable, Visit
+from dsmc.engine.liveness.fairness import (
+    Fairness,
+    Feed,
+    Requirement,
+    Return,
+    Take,
+    TakeOrDisable,
+    Visit,
+)
 from dsmc.engine.liveness.lasso import CycleResult, choose_shortest, close_cycle
 from dsmc.engine.liveness.paths import Path
 from dsmc.engine.liveness.patterns import ViolationPattern
@@ -163,6 +171,8 @@ def _encode_requirement(
             return binding.Target.FULFIL, label
         case TakeOrDisable(label):
             return binding.Target.AVOID, label
+        case Feed(supply):
+            return binding.Target.FEED, supply
         case Return(node):
             return binding.Target.RETURN, node
         case _:

@@ -8,6 +8,7 @@ satisfies. A proof relies on the graph to mark as *unexpanded* every node that m
 3. a state that was still in the queue when the search stopped (`build_graph`).
 
 Self-loops are left out, since a step that changes nothing neither enables nor satisfies a constraint.
+Those that drain or feed a backlog are kept, because they change a count that the state does not show.
 """
 
 from __future__ import annotations
@@ -15,8 +16,8 @@ from __future__ import annotations
 import time
 from array import array
 from collections.abc import Container
+from typing import Any
 
-from dsmc.backends.fairness import find_strong_groups
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.limits import poll
@@ -27,7 +28,7 @@ from dsmc.engine.liveness.paths import BreadthFirstTree
 from dsmc.engine.liveness.patterns import ViolationPattern, search_pattern
 from dsmc.engine.liveness.prefixes import build_prefix, list_prefix_sizes
 from dsmc.engine.liveness.properties import list_predicates
-from dsmc.engine.liveness.state_graph import UNFAIR, Constraint, Graph
+from dsmc.engine.liveness.state_graph import UNFAIR, Graph
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Pump, Run, Statistics
 from dsmc.engine.progress import Watcher
@@ -35,9 +36,11 @@ from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
 from dsmc.search.result import Exhausted, Unfinished
 from dsmc.search.space import Control, Counts, Event, LostTraceError, StateSpace
+from dsmc.search.temporal.labels import Label, read_log, tabulate_labels
 
 #: The number of states that are expanded between two checks of the limits.
 _BATCH = 512
+_BLANK = Label(constraint=None)
 _PROGRESS_NOTE = "checking liveness"
 #: A graph whose search ended like this is still searched for lassos.
 _INTERRUPTS = (stop.Cause.INTERRUPTED, stop.Cause.ABANDONED)
@@ -116,8 +119,8 @@ class _GraphSpace(StateSpace):
         #: The state of each node, in the order of discovery. This is also the queue.
         self._states = list(initial)
         self._nodes = {state: node for node, state in enumerate(self._states)}
-        #: The label of each fairness constraint that has occurred.
-        self._constraints: dict[Constraint, int] = {}
+        #: The number of each label that has occurred.
+        self._label_numbers: dict[Label, int] = {}
 
         # The edges of node `n` have the indices from `_first[n]` up to `_first[n + 1]` in the other arrays.
         self._first = array("q", [0])
@@ -169,16 +172,17 @@ class _GraphSpace(StateSpace):
             self._unexpanded.add(node)  # the failed step may have hidden successors
 
         edges = [
-            (self._get_label(constraint), target) for constraint, target in steps if target != state
+            (self._number_label(label), target)
+            for description, target in steps
+            for label in self._list_labels(description)
+            if target != state or label.drained or label.fed
         ]
         for label, target in dict.fromkeys(edges):
             self._labels.append(label)
             self._targets.append(self._store(target))
 
-    def _list_steps(
-        self, state: State, control: Control
-    ) -> tuple[list[tuple[Constraint | None, State]], bool]:
-        """Return each step's fairness constraint and target, and whether a range error occurred."""
+    def _list_steps(self, state: State, control: Control) -> tuple[list[tuple[Any, State]], bool]:
+        """Return each step's description and target, and whether a range error occurred."""
 
         def check_limits(steps: list[object]) -> None:
             # One state may have very many steps. Counting the distinct ones is slow, so it is done only
@@ -194,11 +198,17 @@ class _GraphSpace(StateSpace):
             append_steps(state, steps, violated)
         return steps, self.error in violated
 
-    def _get_label(self, constraint: Constraint | None) -> int:
-        """Return the edge label of a fairness constraint, numbering it if it is new."""
-        if constraint is None or not self._fair:
+    def _list_labels(self, description: Any) -> list[Label]:
+        """Return the labels of a step, given what `PythonMachine.labelled` says about it."""
+        if self._machine.system.has_backlogs:
+            return read_log(*description)
+        return [Label(description)]
+
+    def _number_label(self, label: Label) -> int:
+        """Return the number of a label, giving it one if it is new."""
+        if label == _BLANK or not self._fair:
             return UNFAIR
-        return self._constraints.setdefault(constraint, len(self._constraints))
+        return self._label_numbers.setdefault(label, len(self._label_numbers))
 
     def _store(self, state: State) -> int:
         """Return the node of a state, adding it to the queue if it is new."""
@@ -244,17 +254,18 @@ class _GraphSpace(StateSpace):
         waiting = range(self._dequeued, len(self._states))
         # A waiting node has no edges, so its range in the arrays of edges begins and ends at their end.
         empty_rows = array("q", [edge_count] * len(waiting))
-        strong_groups = find_strong_groups(self._machine.system)
+        table = tabulate_labels(self._machine.system, list(self._label_numbers))
         return Graph(
             initial=range(self._initial_count),
             first=self._first + empty_rows,
             targets=self._targets,
             labels=self._labels,
-            strong=[group in strong_groups for group, *_ in self._constraints],
+            strong=table.strong,
             facts=[self._evaluate_facts(state) for state in self._states],
             unexpanded=self._unexpanded.union(waiting),
             get_state=self._states.__getitem__,
-            constraints=list(self._constraints),
+            constraints=table.constraints,
+            flows=table.flows,
             stopped=stopped,
             has_range_error=self._has_range_error,
         )

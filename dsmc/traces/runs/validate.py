@@ -63,6 +63,8 @@ def validate(
     if not decides(machine, number, run):
         raise ReplayError(f"the run does not decide {prop.name}")
     if fair and run.start is not None:
+        if _depends_on_hidden_steps(machine, run):
+            return frozenset({Artefact.MISSING_STEP})
         _require_fairness(machine, run)
 
     merges_messages = machine.system.enough > 0
@@ -124,6 +126,25 @@ def _list_cycle(run: Run) -> list[tuple[State, State]]:
     """The transitions that a lasso repeats. One that stutters repeats its last state."""
     states = run.states[run.start :]
     return list(zip(states, states[1:] or states, strict=False))
+
+
+def _depends_on_hidden_steps(machine: PythonMachine, run: Run) -> bool:
+    """Might a lasso of a system with backlogs be fair only by steps that change no state?
+
+    The liveness graph has edges for those that send a message or drain a backlog, but a run omits them.
+    """
+    if not machine.system.has_backlogs:
+        return False
+    hidden = [
+        step
+        for state in run.states[run.start :]
+        for step in machine.steps_from(state)
+        if step.target == state and step.owed
+    ]
+    if any(event.kind == "send" for step in hidden for event in step.events):
+        return True
+    draining = {step.owed for step in hidden if step.action.drains}
+    return bool(draining) and _find_unmet_fairness(machine, run) in draining
 
 
 def _require_fairness(machine: PythonMachine, run: Run) -> None:

@@ -43,6 +43,8 @@ class Ends:
 
     def done(self) -> list[str]:
         """What every step ends with: `p` is where it leads, and stands where `out` points to."""
+        if self.logs_flows:
+            return self._done_with_flows()
         if self._looks_at_steps():
             call = f"{self._tags.prefix}done(c, s, p{', tag' * self._tags.exist});"
             return [*self._done_apart(), *_macro("c->out = p;", call, "out = c->out;")]
@@ -58,6 +60,23 @@ class Ends:
         if self._has(Fires):
             kept = ["if (!c->probing) {", *kept, "}"]
         return _macro("count++;", *kept)
+
+    @property
+    def logs_flows(self) -> bool:
+        """Whether the tags also say what a step drains and feeds."""
+        return self._tags is Tags.OWED and self._system.has_backlogs
+
+    def _done_with_flows(self) -> list[str]:
+        """A step that drains or feeds a backlog is kept even if the state does not show that."""
+        return [
+            "static void flow_done(ctx *c, const u64 *s, u64 *p, u64 tag, const flow *f)",
+            "{",
+            f"\tif (f->drained || f->fed || c->self_loops || {self._differs()})",
+            f"\t\tflow_emit(c, {self._layout.words}, tag, f);",
+            "}",
+            "",
+            *_macro("c->out = p;", "flow_done(c, s, p, tag, &flows);", "out = c->out;"),
+        ]
 
     @property
     def _tells_moves(self) -> bool:

@@ -8,6 +8,7 @@ from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.codegen.canonical import Canonical
 from dsmc.backends.c.codegen.deciders import Deciders
 from dsmc.backends.c.codegen.ends import Tags
+from dsmc.backends.c.codegen.flows import FLOW_CONSTANTS
 from dsmc.backends.c.codegen.functions import Functions
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
@@ -105,7 +106,8 @@ class _Module:
         if not self._whole:
             return []
         owing = Steps(self._system, self._layout, self._pool, Tags.OWED)
-        return ["#undef DONE", *owing.owing(), *self._deciders.facts()]
+        flows = [FLOW_CONSTANTS, read_header("flows.h")] if self._system.has_backlogs else []
+        return ["#undef DONE", *flows, *owing.owing(), *self._deciders.facts()]
 
     # ------------------------------------------------------------ what is offered
 

@@ -9,11 +9,13 @@ from dsmc.backends.c.codegen.access import Access
 from dsmc.backends.c.codegen.deciders import bound, failed
 from dsmc.backends.c.codegen.emitter import Emitter
 from dsmc.backends.c.codegen.expressions import Expressions
+from dsmc.backends.c.codegen.flows import write_flow
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.loops import numbered
 from dsmc.backends.c.codegen.ops import put_in_word
 from dsmc.backends.c.codegen.pool import box_fields
 from dsmc.backends.codec import slots
+from dsmc.backends.flows import is_flow
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
@@ -112,6 +114,8 @@ class Statements:
                 self._scoped(name, body)
             case s.Leave(name):
                 self._go(self._scopes[name] if name else self.end)
+            case s.Mark() if is_flow(statement):
+                write_flow(self.e, statement)
             case s.Mark():
                 pass  # only traces want to know
             case _:
@@ -308,6 +312,8 @@ def _find_scope(statement: s.Statement) -> tuple[set[str], tuple[x.Local, ...]] 
     inner = list(s.walk((statement,)))
     if not all(isinstance(st, s.If | s.For | s.Let | s.Assign | s.Mark) for st in inner):
         return None
+    if any(map(is_flow, inner)):
+        return None  # their log is a local of the step
     exprs = [e for st in inner for e in s.exprs_of(st)]
     names = set[str]().union(*map(s.binds, inner), *map(x.bound_in, exprs))
     read = (p for e in exprs for p in x.walk(e) if isinstance(p, x.Local) and p.name not in names)

@@ -8,11 +8,13 @@ from dsmc.backends.c.codegen.deciders import Deciders, failed, forget_calls, use
 from dsmc.backends.c.codegen.emitter import Emitter
 from dsmc.backends.c.codegen.ends import Ends, Tags
 from dsmc.backends.c.codegen.expressions import Expressions
+from dsmc.backends.c.codegen.flows import BEGIN_FLOW
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.statements import Statements
 from dsmc.backends.codec import code
 from dsmc.backends.fairness import get_group_name, list_groups
+from dsmc.backends.flows import mark_flows
 from dsmc.backends.narrow import narrow, staged
 from dsmc.backends.unroll import instances
 from dsmc.base.escaping import escape_c
@@ -99,6 +101,8 @@ class Steps:
                 e.w.line(f"p[{i}] = s[{i}];")
         if asserts:
             e.w.line(f"u64 ev[{self._flag_words}] = {{0}};")
+        if self._ends.logs_flows:
+            e.w.line(BEGIN_FLOW)
         outer, e.state = e.state, "p"
         writer.block(body)
         e.state = outer
@@ -130,6 +134,8 @@ class Steps:
         first, label = actor(number, action) if self._tags is Tags.WHO else (0, "")
         told = _with_who(action, label) if label else action
         told = _with_keys(action) if self._tags is Tags.OWED else told
+        if self._ends.logs_flows:
+            told = mark_flows(told, self._system)
         for instance in instances(told):
             self._instance(e, instance, number, first)
         head = [

@@ -9,8 +9,14 @@
 #define NONE (~0u)
 #define REST 0            /* of the part that matters: the node that stands for all others */
 
+/* The meaning of a label in a system with backlogs, as `Flow` in `engine/liveness/state_graph.py`. */
+typedef struct label_flow {
+	u32 constraint, drained, fed;
+} label_flow;
+enum { SUPPLY_NONE, SUPPLY_LOSSES, SUPPLY_ALL_BACKLOGS, SUPPLY_FIRST_BACKLOG };
+
 /* The steps from state `s` are at the places from `first[s]` to `first[s + 1]` of `target` and `label`;
- * a step that changes nothing is none of them, unless the system is reduced. */
+ * a step that changes nothing is none of them, unless the system is reduced or the step has a flow. */
 typedef struct graph {
 	u64 states, done, initial; /* how many there are; how many are in the graph; how many come first */
 	u64 steps, room;
@@ -19,6 +25,7 @@ typedef struct graph {
 	u64 *facts;
 	unsigned char *unexpanded; /* of each state: is it not known what follows? */
 	unsigned char *strong;   /* of each label: is it owed when it is possible again and again? */
+	label_flow *flows;       /* of each label; NULL if a label is just a constraint */
 	list tag;                /* what each label stands for, as generated code says it */
 	table numbers, labels;   /* of states by their keys; of labels by their tags */
 	u32 *seen;               /* of each state: one more than the last that a step to it is from */
@@ -49,6 +56,7 @@ typedef struct breaking {
 	ways inside;
 	u32 *set;                /* of each node: in which fair set it is, from 1; 0: in none */
 	u32 sets;
+	unsigned char *removed;  /* of each step, if there are flows: does it drain a supply that runs out? */
 	u64 nearest, nearest_end; /* the first node in one, and the first where a run can end; ~0: none */
 	u32 open;                /* may it be broken where it is not known what follows? */
 } breaking;
@@ -67,6 +75,17 @@ int grow_graph(search *s, graph *g, double seconds, int (*ends)(const search *, 
 static inline int has_all(u64 facts, u64 wanted)
 {
 	return (facts & wanted) == wanted;
+}
+
+/* The label that stands for the fairness constraint of a label, or NOBODY. */
+static inline u32 constraint_of(const graph *g, u32 label)
+{
+	return g->flows && label != NOBODY ? g->flows[label].constraint : label;
+}
+
+static inline int is_removed(const breaking *b, u64 step)
+{
+	return b && b->removed && b->removed[step];
 }
 
 /* Of what is not in the graph, it is not known what follows. */

@@ -4,6 +4,7 @@
  * Comput. 1972) in which each weak obligation is fulfilled inside, or not possible somewhere. Where a
  * strong one is possible and never fulfilled inside, what is left without those nodes is looked at again
  * (Emerson and Lei, 1987). Parts of the graph have numbers; steps that leave a part are not followed.
+ * A component is also looked at again without the steps that drain a supply which none of its steps feeds.
  */
 #include "live.h"
 #include "values.h"
@@ -26,6 +27,7 @@ typedef struct finder {
 	u64 todo_at;
 	u32 *count, *seen, *fulfilled, *refused; /* of each label */
 	list touched;            /* the labels of a component */
+	u32 *fed;                /* of each supply: the last component with a step that feeds it */
 } finder;
 
 #define DONE_WITH (~0u)
@@ -58,12 +60,45 @@ static int has_all_marks(const breaking *b, const u32 *nodes, u64 count)
 	return 1;
 }
 
+/* Can a cycle of the component take this step of one of its nodes? */
+static int is_inner(const finder *f, u64 step, u32 own)
+{
+	return f->at[f->g->target[step]].component == own && !is_removed(f->b, step);
+}
+
+static int is_exhausted(const finder *f, u32 supply, u32 own)
+{
+	if (supply < SUPPLY_FIRST_BACKLOG)
+		return supply == SUPPLY_LOSSES;
+	return f->fed[supply] != own && f->fed[SUPPLY_ALL_BACKLOGS] != own;
+}
+
+/* Remove the steps of a component that drain a supply which it does not feed. Were there any? */
+static int remove_drains(finder *f, const u32 *nodes, u64 count, u32 own)
+{
+	const graph *g = f->g;
+	for (u64 i = 0; i < count; i++)
+		for (u64 e = g->first[nodes[i]]; e < g->first[nodes[i] + 1]; e++)
+			if (g->label[e] != NOBODY && is_inner(f, e, own))
+				f->fed[g->flows[g->label[e]].fed] = own;
+
+	int has_removed = 0;
+	for (u64 i = 0; i < count; i++)
+		for (u64 e = g->first[nodes[i]]; e < g->first[nodes[i] + 1]; e++) {
+			if (g->label[e] == NOBODY || !is_inner(f, e, own))
+				continue;
+			if (is_exhausted(f, g->flows[g->label[e]].drained, own))
+				has_removed = f->b->removed[e] = 1;
+		}
+	return has_removed;
+}
+
 /* Count where each label is possible, and note which are fulfilled inside. */
 static int count_labels(finder *f, u32 node, u32 own)
 {
 	const graph *g = f->g;
 	for (u64 e = g->first[node]; e < g->first[node + 1]; e++) {
-		u32 label = g->label[e];
+		u32 label = constraint_of(g, g->label[e]);
 		if (label == NOBODY)
 			continue;
 		if (!f->count[label] && !list_add(&f->touched, label))
@@ -71,7 +106,7 @@ static int count_labels(finder *f, u32 node, u32 own)
 		if (!f->count[label] || f->seen[label] != node)
 			f->count[label]++;
 		f->seen[label] = node;
-		if (f->at[g->target[e]].component == own)
+		if (is_inner(f, e, own))
 			f->fulfilled[label] = own;
 	}
 	return 1;
@@ -138,9 +173,11 @@ static int judge(finder *f, const u32 *nodes, u64 count, u32 own)
 
 static int is_refused(const finder *f, u32 node, u32 own)
 {
-	for (u64 e = f->g->first[node]; e < f->g->first[node + 1]; e++)
-		if (f->g->label[e] != NOBODY && f->refused[f->g->label[e]] == own)
+	for (u64 e = f->g->first[node]; e < f->g->first[node + 1]; e++) {
+		u32 label = constraint_of(f->g, f->g->label[e]);
+		if (label != NOBODY && f->refused[label] == own)
 			return 1;
+	}
 	return 0;
 }
 
@@ -179,6 +216,8 @@ static int complete(finder *f, u32 node)
 	case PARTLY:
 		return look_again(f, nodes, count, own);
 	case FAIR:
+		if (f->g->flows && remove_drains(f, nodes, count, own))
+			return look_again(f, nodes, count, own);
 		b->sets++;
 		for (u64 i = 0; i < count; i++)
 			b->set[nodes[i]] = b->sets;
@@ -198,7 +237,7 @@ static u32 next_new(finder *f, u32 depth)
 	for (u64 e = g->first[node] + f->step[depth]; e < g->first[node + 1]; e++) {
 		u32 target = g->target[e];
 		f->step[depth]++;
-		if (f->at[target].part != f->at[node].part)
+		if (f->at[target].part != f->at[node].part || is_removed(f->b, e))
 			continue;
 		if (!f->at[target].number)
 			return target;
@@ -259,6 +298,11 @@ static int open_finder(finder *f)
 	f->at = zeroed(n, sizeof(visited));
 	for (u64 label = 0; f->b && label < f->g->tag.count; label++)
 		f->strict |= f->g->strong[label];
+	if (f->b && f->g->flows) {
+		f->fed = allocate_zeroed(SUPPLY_FIRST_BACKLOG + 2 * labels, sizeof(u32));
+		f->b->removed = zeroed(f->g->steps + 1, 1);
+		good &= f->fed && f->b->removed;
+	}
 	return good && f->at;
 }
 
@@ -268,6 +312,7 @@ static void close_finder(finder *f)
 	for (u32 i = 0; i < 7; i++)
 		deallocate(all[i]);
 	deallocate(f->at);
+	deallocate(f->fed);
 	list_free(&f->todo);
 	list_free(&f->touched);
 }

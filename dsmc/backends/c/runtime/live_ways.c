@@ -96,7 +96,7 @@ static int can_end(const breaking *b, u32 node)
 {
 	const graph *g = b->g;
 	for (u64 e = g->first[node]; e < g->first[node + 1]; e++)
-		if (g->label[e] != NOBODY)
+		if (constraint_of(g, g->label[e]) != NOBODY)
 			return 0;
 	for (u32 i = 0; i < b->marks; i++)
 		if (!(g->facts[node] & b->again[i]))
@@ -125,6 +125,7 @@ void dsmc_breaking_close(breaking *b)
 {
 	close_ways(&b->inside);
 	deallocate(b->set);
+	deallocate(b->removed);
 	deallocate(b);
 }
 
@@ -181,8 +182,8 @@ u64 dsmc_way_back(const ways *t, u64 node, u32 *nodes, u32 *labels)
 /* ---- ways inside a fair set */
 
 /* What a step can be good for: VISIT a node with one of some facts, FULFIL a label, AVOID one (by fulfilling
- * it, or where it is not possible), RETURN to a node. */
-enum { VISIT, FULFIL, AVOID, RETURN };
+ * it, or where it is not possible), RETURN to a node, FEED a backlog. */
+enum { VISIT, FULFIL, AVOID, RETURN, FEED };
 
 typedef struct need {
 	u64 kind, of;
@@ -191,7 +192,7 @@ typedef struct need {
 static int is_possible(const graph *g, u32 node, u32 label)
 {
 	for (u64 e = g->first[node]; e < g->first[node + 1]; e++)
-		if (g->label[e] == label)
+		if (constraint_of(g, g->label[e]) == label)
 			return 1;
 	return 0;
 }
@@ -202,9 +203,13 @@ static int is_met(const graph *g, const need *n, u32 target, u32 label)
 	case VISIT:
 		return (g->facts[target] & n->of) != 0;
 	case FULFIL:
-		return label == n->of;
+		return constraint_of(g, label) == n->of;
 	case AVOID:
-		return label == n->of || !is_possible(g, target, (u32)n->of);
+		return constraint_of(g, label) == n->of || !is_possible(g, target, (u32)n->of);
+	case FEED:
+		if (label == NOBODY)
+			return 0;
+		return g->flows[label].fed == n->of || g->flows[label].fed == SUPPLY_ALL_BACKLOGS;
 	default:
 		return target == n->of;
 	}
@@ -232,7 +237,7 @@ static int go_on_inside(const breaking *b, u32 start, const need *needs, u32 cou
 			*last = node;
 			*target = e < end ? g->target[e] : node;
 			*label = e < end ? g->label[e] : NOBODY;
-			if (b->set[*target] != b->set[start])
+			if (b->set[*target] != b->set[start] || (e < end && is_removed(b, e)))
 				continue;
 			if (is_any_met(g, needs, count, *target, *label))
 				return 1;

@@ -11,7 +11,7 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, between, names_of, unique
-from dsmc.frontend.lower.faults.copies import any_number, is_copied
+from dsmc.frontend.lower.faults.copies import FINITE, any_number, is_copied
 from dsmc.frontend.lower.network.wire import mark
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -21,7 +21,7 @@ from dsmc.ir.faults import DELAY
 from dsmc.ir.names import FROM, MESSAGE, PLACE, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, Fault, MessageDecl, NetworkKind, Program
-from dsmc.ir.system import Action, Fairness, Kind, Origin, Param, Variable
+from dsmc.ir.system import Action, Fairness, Kind, Origin, Param, Supply, Variable
 
 
 def lose(program: Program) -> Program:
@@ -297,5 +297,5 @@ def _action(
     origin = Origin(Kind.FAULT, fault.name, "", "", fault.name).at(fault.span)
     return Action(
         unique(f"{own(fault.name)}_{kind}", taken), message.params(), (), condition, body,
-        Fairness.NONE, origin,
+        Fairness.NONE, origin, drains=Supply.LOSSES if FINITE in fault.flags else None,
     ).at(fault.span)  # fmt: skip

@@ -14,11 +14,12 @@ from collections.abc import Collection
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, names_of, unique
+from dsmc.frontend.lower.faults.copies import FINITE
 from dsmc.ir import expr as x
 from dsmc.ir.build import conj
 from dsmc.ir.names import FROM, TO, name_component_fault
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import REPEAT, Action
+from dsmc.ir.system import REPEAT, Action, Supply
 
 
 def component_faults(program: Program) -> Program:
@@ -63,4 +64,5 @@ def _copy_for_line(handler: Action, line: Fault, budget: Budget, taken: set[str]
         guard=conj(budget.left, line.when, handler.guard),
         body=(*budget.spend, *handler.body),
         origin=replace(handler.origin).at(line.span),
+        drains=Supply.LOSSES if FINITE in line.flags else None,
     ).at(line.span)

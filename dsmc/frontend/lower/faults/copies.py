@@ -24,6 +24,8 @@ from dsmc.ir.system import Action, Fairness, Kind
 JOINED = "joined"
 #: A flag of the fault: an abstraction has added it, and each duplicate stands for a copy that was sent.
 BACKLOG = "backlog"
+#: A flag of `lose`: an abstraction has removed its budget, so a run still has only finitely many losses.
+FINITE = "finite"
 
 
 def any_number(program: Program, fault: Fault) -> Program:
@@ -35,7 +37,7 @@ def any_number(program: Program, fault: Fault) -> Program:
     are counted.
     """
     enough = {
-        (c.variable, decl.kind.name): _enough(program, decl)
+        (c.variable, decl.kind.name): _enough(program, decl, fault)
         for c in program.channels for decl in c.kinds if fault.message in ("", decl.kind.name)
     }  # fmt: skip
     holding = {variable for variable, _ in enough}
@@ -43,8 +45,9 @@ def any_number(program: Program, fault: Fault) -> Program:
     actions: list[Action] = []
     for action in program.actions:
         joined = replace(action, body=_joining(action.body, enough))
-        again = _again(joined, fault, holding, taken) if JOINED not in fault.flags else []
-        actions += [joined, *again]
+        actions.append(joined)
+        if JOINED not in fault.flags and (again := leave_in_flight(joined, fault, holding)):
+            actions.append(replace(again, name=unique(again.name, taken)))
     return replace(
         program, actions=tuple(actions), init=_joining(program.init, enough),
         enough=max([program.enough, *(one.many for one in enough.values())]),
@@ -67,12 +70,13 @@ class _Enough(NamedTuple):
     how: str
 
 
-def _enough(program: Program, decl: MessageDecl) -> _Enough:
+def _enough(program: Program, decl: MessageDecl, fault: Fault) -> _Enough:
     """One if all can be lost; else more than can be lost, by as many as the program tells apart."""
     kinds = ("", decl.kind.name)
     losses = [f for f in program.faults if f.name == "lose" and f.message in kinds]
     if decl.lossy or any(f.limit is None and f.when == x.TRUE for f in losses):
-        return _Enough(1, "join")
+        # Without duplicates, only the copies that are kept can arrive.
+        return _Enough(program.alike if JOINED in fault.flags else 1, "join")
     return _Enough(program.alike + sum(f.limit or 0 for f in losses), "merge")
 
 
@@ -129,21 +133,21 @@ def has_fewer_copies(message: x.Expr, bag: x.Expr, count: int) -> x.Expr:
     return apply(Op.LT, length, x.number(count))
 
 
-def _again(action: Action, fault: Fault, holding: set[str], taken: set[str]) -> list[Action]:
-    """The action that receives a message and leaves a copy of it in flight."""
+def leave_in_flight(action: Action, fault: Fault, holding: set[str]) -> Action | None:
+    """If an action receives a message of the fault, return one that leaves a copy of it in flight."""
     marks = (st for st in action.body if isinstance(st, s.Mark))
     received = [mark for mark in marks if _receives(mark, fault.message)]
     less = [st for st in action.body if _takes(st, holding)]
     if not received or not less:
-        return []
+        return None
     copied = s.Mark("duplicate", received[0].args)
     body = (copied, *(st for st in action.body if st not in less))
     whole = action.origin.whole and f"{action.origin.whole}_{own('again')}"
     origin = replace(action.origin, kind=Kind.FAULT, fault="duplicate", whole=whole)
     if BACKLOG in fault.flags:
         origin = replace(origin, copy_of=action.origin.kind)
-    name = unique(f"{action.name}_{own('again')}", taken)
-    return [replace(action, name=name, body=body, origin=origin, fairness=Fairness.NONE)]
+    name = f"{action.name}_{own('again')}"
+    return replace(action, name=name, body=body, origin=origin, fairness=Fairness.NONE)
 
 
 def _receives(mark: s.Mark, kind: str) -> bool:

@@ -20,6 +20,7 @@ from typing import NamedTuple
 from dsmc.base.frozen import replace
 from dsmc.engine.liveness.paths import Path
 from dsmc.engine.liveness.patterns import ViolationPattern
+from dsmc.engine.liveness.state_graph import Flow
 from dsmc.search.native.binding.library import (
     MAX_WORD,
     Resource,
@@ -76,6 +77,7 @@ class Target(IntEnum):
     FULFIL = 1  # it has this label
     AVOID = 2  # it has this label, or enters a node where the label is disabled
     RETURN = 3  # it enters this node
+    FEED = 4  # it feeds this supply
 
 
 class _Kind(Enum):
@@ -158,6 +160,11 @@ class Graph(Resource):
     def finish(self) -> None:
         """Free the tables that growing needs, and make the arrays ready for `view_arrays`."""
         require_memory(self._c.dsmc_graph_end(self._handle))
+
+    def set_flows(self, flows: Sequence[Flow]) -> None:
+        """Give each label of a finished graph its meaning, so that cycles must respect backlogs."""
+        fields = list(chain.from_iterable(flows))
+        require_memory(self._c.dsmc_set_flows(self._handle, (I32 * len(fields))(*fields)))
 
     def drop_fairness(self, is_dropped: Sequence[bool]) -> None:
         """Remove some fairness labels from the edges of nodes that lie on cycles.

@@ -62,6 +62,7 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_near_key": (U64, POINTER, U64),
     "dsmc_keep_self_loops": (None, POINTER),
     "dsmc_find_cycles": (INT, POINTER),
+    "dsmc_set_flows": (INT, POINTER, POINTER),
     "dsmc_relax": (None, POINTER, POINTER),
     "dsmc_unfolded_open": (POINTER, POINTER),
     "dsmc_unfolded_go": (INT, POINTER, POINTER, DOUBLE),

@@ -1,0 +1,73 @@
+"""Prepares the abstraction of unbounded channels for the search for fair cycles.
+
+In that abstraction, a message in flight stands for a *backlog* of one or more copies. A delivery either
+takes the last copy, or leaves the message in flight (see `faults.copies`). Both stand for the same real
+step, so both must satisfy its fairness constraint. The second kind also *drains* the backlog, which
+cannot go on forever unless the message is sent again (see `engine.liveness.fairness`).
+
+Needs: the final fairness constraints. Leaves: `Action.drains` on each delivery that leaves its message,
+and such a delivery for each fair one that takes it. The reachable states stay the same.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.lower.build import names_of, unique
+from dsmc.frontend.lower.faults.copies import BACKLOG, leave_in_flight
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Action, Fairness, Supply, Temporal
+from dsmc.ir.temporal import has_next
+
+
+def has_backlogs(program: Program) -> bool:
+    """Return whether a program is such an abstraction, and its temporal properties can use the rule.
+
+    A step of a backlog may change no state, so `next` could not count it.
+    """
+    formulas = [prop.formula for prop in program.properties if isinstance(prop, Temporal)]
+    if not formulas or any(map(has_next, formulas)):
+        return False
+    return any(BACKLOG in fault.flags for fault in program.faults)
+
+
+def drain_backlogs(program: Program) -> Program:
+    """Mark the deliveries that drain a backlog, and give them the fairness of the real steps."""
+    if not has_backlogs(program):
+        return program
+
+    actions = {action.name: action for action in program.actions}
+    taken = names_of(program.actions)
+    for copy in _list_fair_copies(program):
+        unfair = actions.get(copy.name)
+        if unfair and _has_same_steps(unfair, copy):
+            actions[copy.name] = copy
+        else:  # a pass since `duplicate` has split or added the real action
+            name = unique(copy.name, taken)
+            actions[name] = replace(copy, name=name)
+    return replace(program, actions=tuple(map(_mark_drain, actions.values())))
+
+
+def _list_fair_copies(program: Program) -> list[Action]:
+    """Return, for each fair delivery from a backlog, one that leaves the message in flight."""
+    channels = {channel.variable for channel in program.channels}
+    backlogs = [fault for fault in program.faults if BACKLOG in fault.flags]
+    copies = []
+    for action in program.actions:
+        if action.fairness is Fairness.NONE:
+            continue
+        constraint = action.owed or action.name
+        for fault in backlogs:
+            if copy := leave_in_flight(action, fault, channels):
+                copies.append(replace(copy, fairness=action.fairness, owed=constraint))
+    return copies
+
+
+def _has_same_steps(first: Action, second: Action) -> bool:
+    has_same_labels = first.params == second.params and first.names == second.names
+    return has_same_labels and first.guard == second.guard and first.body == second.body
+
+
+def _mark_drain(action: Action) -> Action:
+    if action.origin.copy_of is None:
+        return action  # this includes a declared `duplicate`, whose copies never run out
+    return replace(action, drains=Supply.BACKLOG)
