@@ -115,6 +115,11 @@ MECHANISMS = (
         Case("quorum_lock", _BENCH / "field/quorum_lock_fixed.dsm", body="expect all hold"),
     ),
     Mechanism(
+        "a budget for the walks of vacuity",
+        {"dsmc.checker.review.covering._FEWEST_RANDOM_STEPS": math.inf},
+        Case("causal", _BENCH / "growth/causal.dsm", body="const N = 4; expect all hold"),
+    ),
+    Mechanism(
         "observers paid in advance",
         {"dsmc.checker.run.engines.estimate_observing": lambda _: 0},
         Case("wide_transfer", _BENCH / "side_work/wide_transfer.dsm", body="expect all hold"),
