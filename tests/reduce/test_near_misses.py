@@ -67,21 +67,22 @@ MOVERS = {
         invariant p { not Q.early }""",
     "write of a sibling": """var missed: bool
         role P {
-          var m: map<1..2, bool>
-          process t[2] { m[t] := true; var seen: bool = m[3 - t]; missed := missed or not seen }
+          var m: map<0..1, bool>
+          process t[2] { m[t] := true; var seen: bool = m[1 - t]; missed := missed or not seen }
         }
         quiescent p { missed }""",
     "part of a sibling": """var missed: bool
         role P {
-          var m: map<1..2, bool>
-          process t[2] { m[3 - t] := true; var seen: bool = m[t]; missed := missed or not seen }
+          var m: map<0..1, bool>
+          process t[2] { m[1 - t] := true; var seen: bool = m[t]; missed := missed or not seen }
         }
         quiescent p { missed }""",
-    "crash of a peer": """var saw: bool
+    "restart of a peer": """var restarted: bool; var began: bool; var saw: bool
         role P[2] {
-          process t[2] { await self == P.1 and P.2.up and not saw; var alive: bool = P.2.up; saw := not alive }
+          on restart { restarted := true }
+          process { atomic { await not restarted; began := true }; var now: bool = restarted; saw := now }
         }
-        faults { crash P at most 1 }
+        faults { restart P at most 1 between steps }
         invariant p { not saw }""",
 }
 

@@ -47,7 +47,7 @@ FAULTS = {
         f"{_NEAR_MISS}movers[part of a sibling]", Edit(_PRIVACY, "stops_all_threads and ", "")
     ),
     "movers: a crash stops only its own node": Fault(
-        f"{_NEAR_MISS}movers[crash of a peer]", Skip(_PRIVACY, "Privacy._belongs_to_node")
+        f"{_NEAR_MISS}movers[restart of a peer]", Skip(_PRIVACY, "Privacy._belongs_to_node")
     ),
     "movers: a left mover has no alternative": Fault(
         f"{_NEAR_MISS}movers[alternatives]", Skip(_LOCAL, "is_forced")
