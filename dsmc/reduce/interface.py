@@ -115,6 +115,10 @@ class KeepLengths(Frozen):
     """Use only the reductions that preserve the lengths of traces."""
 
 
+class KeepFairness(Frozen):
+    """Waive no fairness constraint, and keep the dead messages that would need a waiver."""
+
+
 class RefineMonitor(Frozen):
     """Use the next finer monitor, if the doubted property is one of the `alarms`."""
 
@@ -128,7 +132,7 @@ class Fallback(Frozen):
 
     on: DoubtKind
     rank: int
-    change: Disable | KeepLengths | RefineMonitor
+    change: Disable | KeepLengths | KeepFairness | RefineMonitor
     #: For the report.
     note: str = ""
 

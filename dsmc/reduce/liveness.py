@@ -14,9 +14,11 @@ nodes can still be permuted. This requires that:
 A *dead* message, such as a vote that arrives after the decision, can no longer have an effect. Yet its
 delivery satisfies the handler's fairness constraint. It is discarded provided that:
 
-3. the dead messages in flight run out, unless new ones are sent (`_can_recycle_messages`);
+3. the dead messages in flight run out, unless new ones are sent (`can_recycle_messages`);
 4. none can stay at the head of a queue forever (`_has_unfair_dequeue`, and `find_dead` as for deadlocks);
 5. on cycles, the search waives the constraints that their deliveries could satisfy (`_list_relaxed`).
+
+A retry is a cycle, so 5 would defeat its proof. `dying` discards fewer messages, and needs no waiver.
 """
 
 from __future__ import annotations
@@ -161,7 +163,7 @@ def discard_dead_fairly(source: y.System, system: y.System) -> Discarded | None:
     # This extra property makes `find_dead` keep a message that blocks its queue.
     no_deadlock = y.NoDeadlock("", x.FALSE)
     network = Network(replace(source, properties=(*source.properties, no_deadlock)))
-    if _can_recycle_messages(network) or _has_unfair_dequeue(network):
+    if can_recycle_messages(network) or _has_unfair_dequeue(network):
         return None
 
     with heeded():
@@ -169,7 +171,13 @@ def discard_dead_fairly(source: y.System, system: y.System) -> Discarded | None:
     if not dead:
         return None
 
-    rewriting = Rewriting(
+    rewriting = describe_discarding(source, dead)
+    return Discarded(discard_dead(system, network, dead), rewriting, _list_relaxed(network, dead))
+
+
+def describe_discarding(source: y.System, dead: Mapping[Route, x.Expr]) -> Rewriting:
+    """Return the record of a rewriting that does nothing but discard dead messages."""
+    return Rewriting(
         source,
         dead=tuple(sorted({route.kind for route in dead})),
         dead_conditions=tuple(dead.items()),
@@ -180,10 +188,9 @@ def discard_dead_fairly(source: y.System, system: y.System) -> Discarded | None:
         collections=frozenset(),
         combined=(),
     )
-    return Discarded(discard_dead(system, network, dead), rewriting, _list_relaxed(network, dead))
 
 
-def _can_recycle_messages(network: Network) -> bool:
+def can_recycle_messages(network: Network) -> bool:
     """Return whether a message can be duplicated, reordered or delivered infinitely often.
 
     That takes a fault without a budget, or a delivery that leaves its message in flight.

@@ -47,6 +47,7 @@ from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.passes import (
     PROTOCOL,
     discard_dead_messages_fairly,
+    discard_dying_messages,
     reset_dead_values,
     rewrite_protocol,
 )
@@ -188,6 +189,8 @@ def _slice(part: Reduced, goal: Goal) -> Reduced:
 
 def _focus_on_one_subsystem(part: Reduced, goal: Goal) -> Reduced:
     """Let only one of several independent subsystems move in each run."""
+    if goal.temporal and goal.allowed.generation is not Generation.CURRENT:
+        return part  # an older checkpoint needs the reductions that it was made with
     from dsmc.reduce.subsystems.focus import focus_on_one
 
     source = part.system
@@ -196,8 +199,11 @@ def _focus_on_one_subsystem(part: Reduced, goal: Goal) -> Reduced:
         return part
 
     # Where one subsystem is quiescent, the others may not be. Where it reaches a goal, the goal may be
-    # undefined for the others.
-    inexact = _select_names(source, y.Reachable, *y.AT_REST)
+    # undefined for the others. Its lasso is unfair if the others have steps to take.
+    inexact = _select_names(source, y.Reachable, y.Temporal, *y.AT_REST)
+    fallback = Fallback(DoubtKind.HIDDEN_STATES, rank=0, change=Disable(("subsystems",)))
+    if goal.temporal:
+        fallback = replace(fallback, on=DoubtKind.SPURIOUS_RUN, rank=1)
     required = goal.list_required(source)
     record = Applied(
         switches=("subsystems",),
@@ -206,9 +212,11 @@ def _focus_on_one_subsystem(part: Reduced, goal: Goal) -> Reduced:
         proves=required,
         exact=part.names - inexact,
         shortest=required,
-        fallbacks=(Fallback(DoubtKind.HIDDEN_STATES, rank=0, change=Disable(("subsystems",))),),
+        fallbacks=(fallback,),
         phrases=(f"one {t.show(focused.key)} at a time, as they are independent",),
     )
+    if goal.temporal:
+        return part.add(record, focused.system, hides_changes=True)
     return part.add(record, focused.system)
 
 
@@ -421,7 +429,7 @@ PASSES = (
     Pass(_add_monitors, ("monitors",)),
     Pass(_prove_no_deadlock, ("nonblocking",)),
     Pass(_slice, ("slices",), liveness=True),
-    Pass(_focus_on_one_subsystem, ("subsystems",)),
+    Pass(_focus_on_one_subsystem, ("subsystems",), liveness=True),
     Pass(_treat_loss_as_delay, ("late",)),
     Pass(_omit_unobserved_faults, ("unobserved_faults",)),
     Pass(_turn_byzantine_at_start, ("early_byzantine",)),
@@ -430,6 +438,7 @@ PASSES = (
     Pass(_find_temporal_symmetry, ("symmetry",), safety=False, liveness=True),
     Pass(_skip_safe_states, ("safe_states",)),
     Pass(rewrite_protocol, PROTOCOL),
+    Pass(discard_dying_messages, ("dead_messages",), safety=False, liveness=True),
     Pass(reset_dead_values, ("dead_values",), liveness=True),
     Pass(discard_dead_messages_fairly, ("dead_messages",), safety=False, liveness=True),
     Pass(_find_symmetry, ("symmetry",)),

@@ -97,6 +97,8 @@ class Reductions(Frozen):
     #: A resumed check sets it from its checkpoint.
     generation: Generation = Generation.CURRENT
     abandoned_requests: bool = True
+    #: Discard only those dead messages for which no fairness constraint has to be waived.
+    keep_fairness: bool = False
 
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 

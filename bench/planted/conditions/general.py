@@ -317,7 +317,7 @@ FAULTS = {
     ),
     "liveness: dead messages run out": Fault(
         f"{_NEEDED}test_dead_messages_stay_if_a_fault_recycles_them",
-        Skip("reduce.liveness", "_can_recycle_messages", "False"),
+        Skip("reduce.liveness", "can_recycle_messages", "False"),
     ),
     "liveness: a dead message leaves its queue": Fault(
         f"{_NEEDED}test_dead_messages_stay_if_they_need_never_leave_their_queue",

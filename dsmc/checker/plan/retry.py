@@ -20,7 +20,14 @@ from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Incident, Reason, Steps
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.stop import Cause
-from dsmc.reduce.interface import Disable, Fallback, KeepLengths, Reduced, RefineMonitor
+from dsmc.reduce.interface import (
+    Disable,
+    Fallback,
+    KeepFairness,
+    KeepLengths,
+    Reduced,
+    RefineMonitor,
+)
 
 #: Another round would stop at once.
 _FINAL = (Cause.TIME_LIMIT, Cause.INTERRUPTED)
@@ -132,6 +139,8 @@ def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
             return replace(query, reductions=query.reductions.without(switches))
         case KeepLengths():
             return replace(query, reductions=replace(query.reductions, keep_lengths=True))
+        case KeepFairness():
+            return replace(query, reductions=replace(query.reductions, keep_fairness=True))
         case RefineMonitor(alarms):
             doubted = {query.facts.names[number] for number in doubt.properties or ()}
             return replace(query, false_alarms=(*query.false_alarms, *sorted(alarms & doubted)))

@@ -211,7 +211,7 @@ class _Finder:
         for route in self._network.routes:
             if route.may_carry(message):
                 self.find_condition(route)
-        return _build_dead_test(self._conditions, message)
+        return build_dead_test(self._conditions, message)
 
     def _find_stale(self, detours: Detours, route: Route, does_not_block: x.Expr) -> x.Expr:
         """Return a proved condition under which a process ignores a message from now on, or false.
@@ -350,7 +350,7 @@ def _build_unblocking_test(network: Network, route: Route) -> x.Expr:
     return implies(x.negation(any_of(accepting)), x.negation(any_of(listening)))
 
 
-def _build_dead_test(conditions: Mapping[Route, x.Expr], message: Envelope) -> x.Expr:
+def build_dead_test(conditions: Mapping[Route, x.Expr], message: Envelope) -> x.Expr:
     """Return the test that a message is on one of the routes, and meets the condition of that route."""
     cases = []
     for route, condition in conditions.items():
@@ -386,7 +386,7 @@ def discard_dead(system: y.System, network: Network, dead: Mapping[Route, x.Expr
         conditions = {route: dead[route] for route in routes}
         if routes[0].is_fifo:
             return simplify_block((_sweep_queues(system, number, conditions),))
-        return simplify_block((_sweep_bag(number, conditions),))
+        return simplify_block((sweep_bag(number, conditions),))
 
     def append_sweeps(body: s.Block) -> s.Block:
         sweeps: list[s.Statement] = []
@@ -415,11 +415,11 @@ def _group_affected_routes(
     return [tuple(routes) for routes in groups.values()]
 
 
-def _sweep_bag(number: int, dead: Mapping[Route, x.Expr]) -> s.Statement:
+def sweep_bag(number: int, dead: Mapping[Route, x.Expr]) -> s.Statement:
     """Return code that discards the dead messages from one bag. `number` makes its names unique."""
     any_route = next(iter(dead))
     element = x.Local(own(f"swept{number}"), any_route.element)
-    is_dead = _build_dead_test(dead, Envelope.in_bag(any_route.channel, element))
+    is_dead = build_dead_test(dead, Envelope.in_bag(any_route.channel, element))
     return _remove_where(s.Place(any_route.channel), element, is_dead)
 
 
@@ -441,7 +441,7 @@ def _sweep_queues(system: y.System, number: int, dead: Mapping[Route, x.Expr]) -
         assert route.case is not None
         fields = fields_of(element, route.case)
         message = Envelope(route.channel, route.case, sender, receiver, fields)
-        cases.append(conj(x.IsCase(element, route.case), _build_dead_test(dead, message)))
+        cases.append(conj(x.IsCase(element, route.case), build_dead_test(dead, message)))
 
     queue = s.Place(any_route.channel, (s.Key(sender), s.Key(receiver)))
     return loop_over((source, target), _remove_where(queue, element, any_of(cases)))

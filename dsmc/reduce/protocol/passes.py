@@ -25,6 +25,7 @@ from dsmc.reduce.interface import (
     Expand,
     Fallback,
     Goal,
+    KeepFairness,
     KeepLengths,
     Normalise,
     Reduced,
@@ -215,7 +216,7 @@ def _merge_abandoned(part: Reduced, numbers: Sequence[Abandoned]) -> Reduced:
 
 def reset_dead_values(part: Reduced, goal: Goal) -> Reduced:
     """Reset the values that are overwritten before they are read, unless `rewrite_protocol` has done so."""
-    is_done = any(isinstance(record.lift, Expand) for record in part.applied)
+    is_done = part.is_rewritten and not goal.temporal
     if is_done or not tolerates_stuttering(part.system):
         return part
     # The checkpoints of an old release need the analysis that it had.
@@ -260,13 +261,43 @@ def _record_resets(
     return part.add(record, system, hides_changes=True)
 
 
-def discard_dead_messages_fairly(part: Reduced, _: Goal) -> Reduced:
-    """Discard dead messages in a search for fair cycles.
+def discard_dying_messages(part: Reduced, goal: Goal) -> Reduced:
+    """Discard dead messages in a search for fair cycles, as far as that leaves fairness intact.
+
+    It gives way to `discard_dead_messages_fairly`, which leaves fewer states, unless that cannot apply or
+    has led to a spurious lasso.
+    """
+    source = part.system
+    if goal.allowed.generation is not Generation.CURRENT:
+        return part  # an older checkpoint needs the reductions that it was made with
+    if not (source.channels and tolerates_stuttering(source)):
+        return part
+    from dsmc.reduce.dying import discard_at_deaths, find_discardable
+    from dsmc.reduce.liveness import can_recycle_messages, describe_discarding
+    from dsmc.reduce.protocol.network import Network
+
+    network = Network(source)
+    if not (goal.allowed.keep_fairness or can_recycle_messages(network)):
+        return part
+    dead = find_discardable(network)
+    if not dead:
+        return part
+
+    rewriting = describe_discarding(source, dead)
+    keep_messages = Fallback(DoubtKind.SPURIOUS_RUN, rank=1, change=Disable(("dead_messages",)))
+    record = _record_rewriting(rewriting, exact=frozenset(), fallbacks=[keep_messages])
+    return part.add(record, discard_at_deaths(network, dead), hides_changes=True)
+
+
+def discard_dead_messages_fairly(part: Reduced, goal: Goal) -> Reduced:
+    """Discard all dead messages in a search for fair cycles, and waive the fairness of their handlers.
 
     As in `rewrite_protocol`, they are found in the system without resets of dead values, and discarded
     in the one with them. So the record of this pass goes before that of the resets, which is the last.
     """
     if not (part.system.channels and tolerates_stuttering(part.system)):
+        return part
+    if goal.allowed.keep_fairness or part.is_rewritten:
         return part
     from dsmc.reduce.liveness import discard_dead_fairly
 
@@ -276,8 +307,8 @@ def discard_dead_messages_fairly(part: Reduced, _: Goal) -> Reduced:
     if result is None:
         return part
 
-    keep_messages = Fallback(DoubtKind.SPURIOUS_RUN, rank=1, change=Disable(("dead_messages",)))
-    record = _record_rewriting(result.rewriting, exact=frozenset(), fallbacks=[keep_messages])
+    keep_fairness = Fallback(DoubtKind.SPURIOUS_RUN, rank=0, change=KeepFairness())
+    record = _record_rewriting(result.rewriting, exact=frozenset(), fallbacks=[keep_fairness])
     earlier = part.applied[: len(part.applied) - len(resets)]
     hints = replace(part.hints, hides_changes=True, relaxed=result.relaxed)
     return Reduced(result.system, (*earlier, record, *resets), hints)

@@ -16,10 +16,18 @@ needs a spec without `explore while`, and these conditions:
 2. Every other step reads only shared locations (`_may_run_under_any_focus`), and cannot keep the system from
    resting by overwriting those of an idle subsystem (`_may_prevent_rest`).
 3. One subsystem alone can violate or reach each property (`_restrict_condition`).
+
+It also preserves the violations of temporal properties, though a lasso may be spurious, if in addition:
+
+4. The steps of each fairness constraint belong to one subsystem, or are all shared (`find_shared_fairness`).
+5. No fair step needs a budget that the subsystems spend (`_is_fault_budget`).
+6. The search counts a step that changes nothing, since the original one may have changed an idle subsystem.
+7. No formula counts steps with `next`, and one subsystem alone can violate each (`_restrict_formula`).
 """
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Sequence
 
 from dsmc.base.frozen import Frozen, replace
@@ -27,6 +35,7 @@ from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, reads_state
 from dsmc.ir.build import apply, assign, conj, implies, internal, read
@@ -38,6 +47,7 @@ from dsmc.reduce.budgets import is_only_spent
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.subsystems.ownership import Access, Extent, Owner, Ownership, Use
+from dsmc.reduce.subsystems.temporal import assume, find_shared_fairness
 
 _SWITCH = "subsystems"
 
@@ -99,6 +109,7 @@ class _Focus:
         self._ownership = Ownership(system, key)
         self._functions = system.functions_by_name
         self._checks_rest = any(isinstance(prop, y.AT_REST) for prop in properties)
+        self._is_temporal = any(isinstance(prop, y.Temporal) for prop in properties)
         any_member = y.Start(None, x.whole(key))
         #: The variable that names the moving subsystem.
         self._focus = replace(internal(own("focus"), key), start=any_member)
@@ -110,9 +121,13 @@ class _Focus:
         Raises `_DependentError` if the subsystems are not independent.
         """
         system = self._system
-        actions = tuple(map(self._restrict_action, system.actions))
+        owners = [(action, self._find_step_owner(action)) for action in system.actions]
+        actions = tuple(self._restrict_action(action, owner) for action, owner in owners)
         if actions == system.actions:
             return None
+        if self._is_temporal and (shared := find_shared_fairness(self._ownership, owners)):
+            reason = f"they share the fairness of `{shared.origin.title}`"
+            raise _DependentError(reason, shared.origin.span)
 
         member = x.Local(own("focused"), self._ownership.key)
         pick_member = s.Pick(member.name, member.type, x.whole(member.type))
@@ -151,24 +166,25 @@ class _Focus:
 
     # ------------------------------------------------------------ steps
 
-    def _restrict_action(self, action: y.Action) -> y.Action:
-        """Let a step of one subsystem run only if that has the focus. A shared step stays as it is.
+    def _restrict_action(self, action: y.Action, owner: Owner) -> y.Action:
+        """Let a step of one subsystem run only if that has the focus. A shared step stays as it is."""
+        if isinstance(owner, Extent):
+            return action
+        return replace(action, guard=conj(action.guard, self._is_in_focus(owner)))
 
-        Raises `_DependentError` if it is neither.
-        """
+    def _find_step_owner(self, action: y.Action) -> Owner:
+        """Return the subsystem that a step belongs to, or `SHARED`. Raises `_DependentError` if neither."""
         accesses = list(dict.fromkeys(self._ownership.list_accesses(action)))
         shared = [access for access in accesses if access.owner is Extent.SHARED]
         owned = [access for access in accesses if access.owner is not Extent.SHARED]
         if not owned:
-            return action
+            return Extent.SHARED
 
         obstacle = self._find_obstacle(action, owned, shared)
         if obstacle is None:
-            owner = owned[0].owner
-            assert not isinstance(owner, Extent)
-            return replace(action, guard=conj(action.guard, self._is_in_focus(owner)))
+            return owned[0].owner
         if self._may_run_under_any_focus(action, owned):
-            return action
+            return Extent.SHARED
         raise _DependentError(f"`{action.origin.title}` {obstacle}", action.origin.span)
 
     def _find_obstacle(
@@ -221,15 +237,17 @@ class _Focus:
         """Return whether a variable is a budget of which more disables no step, and prevents no rest.
 
         The idle subsystems spend nothing, so the moving one may have more left than in the original run.
-        That can only enable faults, and a state is at rest whether or not a fault is enabled.
+        That can only enable faults, and an enabled fault prevents neither rest nor fairness.
         """
         system = self._system
         if name not in y.Purpose.BUDGET.select(system.variables):
             return False
         if not is_only_spent(system, system.variable(name)):
             return False
-        all_but_faults = (action for action in system.actions if action.origin.kind.is_own)
-        return not any(name in s.assigned(action.body) for action in all_but_faults)
+        spenders = [action for action in system.actions if name in s.assigned(action.body)]
+        if self._is_temporal and any(action.fairness is not y.Fairness.NONE for action in spenders):
+            return False
+        return not any(action.origin.kind.is_own for action in spenders)
 
     def _may_run_under_any_focus(self, action: y.Action, owned: Sequence[Access]) -> bool:
         """Return whether a step does the same to each subsystem, whichever of them has moved."""
@@ -261,6 +279,9 @@ class _Focus:
                     return replace(prop, expr=self._restrict_condition(prop.expr, sought=False))
                 case y.NoDeadlock():
                     return replace(prop, final=self._restrict_condition(prop.final, sought=False))
+                case y.Temporal() if not f.has_next(prop.formula):
+                    conjuncts = map(self._restrict_formula, f.list_conjuncts(prop.formula))
+                    return replace(prop, formula=functools.reduce(f.Both, conjuncts))
                 case y.Assertion() | y.NoError() | y.Fires():
                     return prop  # a single step decides it
                 case _:
@@ -268,6 +289,28 @@ class _Focus:
         except _InseparableError:
             reason = f"`{prop.name}` may depend on several of them"
             raise _DependentError(reason, prop.span) from None
+
+    def _restrict_formula(self, formula: f.Formula) -> f.Formula:
+        """Return a formula that fails under some focus if this one fails. Raises `_InseparableError`."""
+        conditions = tuple(f.conditions(formula))
+        together = x.Make(t.Tuple((t.BOOL,) * len(conditions)), conditions)
+        owners = self._find_owners(together)
+        if not owners:
+            return formula
+        if owner := _find_single_member(owners, together):
+            return assume(self._is_in_focus(owner), formula)
+
+        match formula:
+            case f.Always(f.Now(condition)):
+                return f.Always(f.Now(self._restrict_condition(condition, sought=False)))
+            case f.Eventually(f.Now(goal) | f.Always(f.Now(goal))) | f.Always(
+                f.Eventually(f.Now(goal))
+            ):
+                # The subsystems might meet their parts of the goal in turn, and never all at once.
+                # So each must meet its part from some time on.
+                own_part = f.Now(self._restrict_condition(goal, sought=False))
+                return f.Eventually(f.Always(own_part))
+        raise _InseparableError
 
     def _find_owners(self, expression: x.Expr) -> set[Owner]:
         """Return the subsystems whose steps may change the value of an expression."""

@@ -180,7 +180,7 @@ class Ownership:
                 return  # nodes of different roles always differ, so every message is kept
             names_owner = isinstance(field, x.Field) and field.index == self._owner_fields.get(bag)
             if names_owner and x.free_names(field) == {sweep.element.name}:
-                owner = self._find_owner(node)
+                owner = self.find_owner(node)
         yield Access(bag, owner, Use.WRITE)
         yield from self.list_reads(is_kept)
 
@@ -223,17 +223,17 @@ class Ownership:
     def _access_message(self, bag: str, message: x.Expr, use: Use = Use.READ) -> Access:
         """Return the use of one message in a bag whose messages have owners."""
         owner_field = fields_of(message)[self._owner_fields[bag]]
-        return Access(bag, self._find_owner(owner_field), use)
+        return Access(bag, self.find_owner(owner_field), use)
 
     def _find_first_owner(self, keys: Iterable[x.Expr]) -> Owner:
         """Return the owner that the outermost key of a subsystem selects; `SHARED` if there is none."""
         for key in keys:
-            owner = self._find_owner(key)
+            owner = self.find_owner(key)
             if owner is not Extent.SHARED:
                 return owner
         return Extent.SHARED
 
-    def _find_owner(self, key: x.Expr) -> Owner:
+    def find_owner(self, key: x.Expr) -> Owner:
         """Return the subsystem that a key names; `SHARED` if its type cannot name one."""
         key = _strip_widening(key)
         if key.type == self.key:

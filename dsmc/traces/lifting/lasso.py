@@ -19,7 +19,7 @@ from dsmc.base.frozen import replace
 from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir.system import Fairness, Purpose
+from dsmc.ir.system import Fairness, Purpose, System
 from dsmc.ir.types import sort_key
 from dsmc.reduce.delays.step import TICKS_IN_REACH, find_delay
 from dsmc.reduce.interface import Expand, Reduced
@@ -45,7 +45,7 @@ def select_along(
     stem = lifter.lift_path(_connect(reduced, part, lasso.states[: start + 1]), name)
     if not isinstance(stem, Run):
         return set()
-    project = _make_projection(part)
+    project = _make_projection(original.system, part)
     cycle = {project(reduced.decode(state)) for state in lasso.states[start:]}
     is_above = functools.cache(lambda state: project(original.decode(state)) in cycle)
     return {*stem.states, *_dive(original, stem.states[-1], is_above)}
@@ -133,14 +133,16 @@ def _connect(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> 
     return Run(tuple(run))
 
 
-def _make_projection(part: Reduced) -> Callable[[Any], object]:
+def _make_projection(original: System, part: Reduced) -> Callable[[Any], object]:
     """Return a function that is equal for a reduced state and the original states above it."""
     hidden = set(list_forgotten(part.applied))
     hidden.update(observer.variable for observer in part.system.observers)
     if any(isinstance(record.lift, Expand) for record in part.applied):
         hidden.update(part.system.channels)
     hidden.update(Purpose.OPTIONAL.select(part.system.variables))
-    shown = tuple(v for v in part.system.variables if v.name not in hidden)
+    # A reduction may add variables, such as the one that names the moving subsystem.
+    compared = {variable.name for variable in original.variables} - hidden
+    shown = tuple(v for v in part.system.variables if v.name in compared)
     if not part.hints.symmetric:
         return lambda state: tuple(state[variable.name] for variable in shown)
 
