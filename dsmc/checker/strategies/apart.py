@@ -7,10 +7,11 @@ from collections.abc import Callable
 
 from dsmc.backends.python.laws import Cases
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.limits import no_overtime
+from dsmc.base.limits import enforce, no_overtime
 from dsmc.checker.findings import Findings, Outcome
 from dsmc.checker.ledger import Entry, Ledger, Open, record_law, record_scenario
-from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop
+from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, cause_of
+from dsmc.engine.time_left import TimeLeft
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.ops import RangeError
@@ -22,6 +23,10 @@ from dsmc.traces.scenarios.enact import Enacted, enact
 SCENARIO_STATES = 1_000_000
 #: A law with at most this many cases is enumerated faster than the solver answers.
 FEW = 100_000
+#: The part of the time limit that laws and scenarios may use before the search.
+_EARLY_SHARE = 0.25
+#: The same without a time limit.
+_EARLY_SECONDS = 2.0
 _WRONG_PROOF = "warning[D825]: the proof by Z3 failed its audit"
 
 
@@ -35,15 +40,44 @@ class Apart:
         self._states = states or SCENARIO_STATES
         self._seconds_left = seconds_left
         self._enacted: dict[int, Enacted] = {}
+        self._properties = {
+            number: prop
+            for number, prop in enumerate(machine.system.properties)
+            if isinstance(prop, y.Law | y.Scenario)
+        }
+        self._decided: dict[int, Entry] = {}
+
+    def check_early(self, notice: Callable[[str], None]) -> None:
+        """Decide the quick ones before a search, which may leave them no time.
+
+        A hard one must starve neither the search nor the others, so it waits for `check`.
+        `notice` learns of Ctrl-C.
+        """
+        left = self._seconds_left()
+        share = TimeLeft(_EARLY_SECONDS if left is None else left * _EARLY_SHARE)
+        for number, prop in self._properties.items():
+            is_last = number == max(self._properties)
+            seconds = share(among=1 if is_last else 2)
+            attempt = Apart(self._machine, self._states, TimeLeft(seconds))
+            with enforce(seconds):
+                entry = attempt._check_one(number, prop)
+
+            if not isinstance(entry, Open):
+                self._decided[number] = entry
+                self._enacted |= attempt._enacted
+            elif cause_of(entry.note) is Cause.INTERRUPTED:
+                notice(INTERRUPTED)
+                return
 
     def check(self, searched: Outcome) -> Findings:
         """Add the laws and scenarios to the outcome of the searches."""
         is_interrupted = searched.statistics.cause is Cause.INTERRUPTED
-        entries = {
-            number: Open(INTERRUPTED) if is_interrupted else self._check_one(number, prop)
-            for number, prop in enumerate(self._machine.system.properties)
-            if isinstance(prop, y.Law | y.Scenario)
-        }
+        entries = dict(self._decided)
+        for number, prop in self._properties.items():
+            if number not in entries:
+                entries[number] = (
+                    Open(INTERRUPTED) if is_interrupted else self._check_one(number, prop)
+                )
         return Findings(searched.add(Ledger(entries)), self._enacted)
 
     def _has_time(self) -> bool:

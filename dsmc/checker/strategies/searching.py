@@ -48,6 +48,8 @@ from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.wording import growth
 
+_APART = "checking laws and scenarios"
+
 
 class PlanStep(NamedTuple):
     """A variant that the plan of a check asks for. `decide_side` decides its side checks."""
@@ -143,6 +145,9 @@ def _check_variant(check: Check, step: PlanStep) -> CheckedVariant:
     side = SideChecks(variant, target.system, query, step.decide_side)
     watcher = announcer if known and known.has_listener else None
     tasks = side.tasks if step.has_side_checks and query.may_reduce else ()
+    apart = Apart(target.machine, options.limits.states, runner.seconds_left)
+    with phase(_APART):
+        apart.check_early(runner.notice)
     searched = _search(check, target, variant, query, previous, watcher, tasks)
     if announcer:
         announcer.announce_verdicts(searched.ledger.runs)
@@ -151,8 +156,8 @@ def _check_variant(check: Check, step: PlanStep) -> CheckedVariant:
         watcher.announce_runs()
     searched = side.finish(searched)
 
-    with phase("checking laws and scenarios"):
-        findings = Apart(target.machine, options.limits.states, runner.seconds_left).check(searched)
+    with phase(_APART):
+        findings = apart.check(searched)
     runner.notice(*findings.outcome.list_stops())
     # This cannot wait until the plan has ended, because a minimised run may be free of a doubt.
     findings, cut_short = minimise_counterexamples(check, target, findings)
