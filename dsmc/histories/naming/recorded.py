@@ -53,11 +53,11 @@ def explain_operations(
     undecided = []
     for key, group in groups.items():
         if key in blamed:
-            failing[key] = _summarise(verdict, explanation)
+            failing[key] = _summarise(name, verdict, explanation)
             continue
         key_verdict = _check_key(group, name, spec, budget)
         if isinstance(key_verdict, Violated):
-            failing[key] = _summarise(key_verdict, _explain(group, name, spec, key_verdict))
+            failing[key] = _summarise(name, key_verdict, _explain(group, name, spec, key_verdict))
         elif isinstance(key_verdict, Undecided):
             undecided.append(key)
     explanation = replace(
@@ -79,8 +79,10 @@ def _check_key(
         return Undecided(str(error))
 
 
-def _summarise(verdict: Violated, explanation: Explanation) -> str:
+def _summarise(name: str, verdict: Violated, explanation: Explanation) -> str:
     """Return the anomaly and the place of its culprit, as in `stale read, line 8`."""
+    if name == "linearizable" and not verdict.reasons:
+        return verdict.anomaly  # a limit ended the search for the culprit
     breach = explanation.breach
     anomaly = breach.name if breach and breach.is_specific else verdict.anomaly
     *_, culprit = breach.cited if breach and breach.cited else verdict.involved
