@@ -10,6 +10,7 @@ from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime, require_time
 from dsmc.checker.configuration import evaluate_constants, read_configuration
@@ -74,7 +75,7 @@ def explain_run(
     note = ""
     if tests_causes:
         try:
-            with overtime(SHORT_OVERTIME):
+            with overtime(SHORT_OVERTIME), contain_defect("the search for causes"):
                 trace = add_causes(recorded, machine, machine.system.properties[number], job)
         except LimitReached as limit:
             note = f"the search for its causes stopped: {limit}"

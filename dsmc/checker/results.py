@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
 #: The note of a verdict whose run is validated, until it is replaced by one with a trace.
 UNEXPLAINED = "the run is validated, but the check stopped before it had a trace"
+#: The same if a defect in dsmc has prevented the trace.
+UNEXPLAINABLE = "the run is validated, but an internal error left it without a trace"
 
 
 class Vacuous(enum.Enum):
@@ -148,7 +150,7 @@ class Result(Frozen):
     @property
     def is_unexplained(self) -> bool:
         """Whether a validated run decides the property, but has no trace yet."""
-        return self.note == UNEXPLAINED
+        return self.note in (UNEXPLAINED, UNEXPLAINABLE)
 
     @property
     def name(self) -> str:

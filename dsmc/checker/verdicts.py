@@ -12,6 +12,7 @@ from functools import partial
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
+from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, no_overtime
 from dsmc.checker.coverage.vacuity import Probed, Vacuity
@@ -32,7 +33,7 @@ from dsmc.checker.ledger import (
 )
 from dsmc.checker.options import Options, Report
 from dsmc.checker.recording import limit_recording
-from dsmc.checker.results import UNEXPLAINED, Result, Vacuous
+from dsmc.checker.results import UNEXPLAINABLE, UNEXPLAINED, Result, Vacuous
 from dsmc.checker.subject import Subject
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.outcome import Run, Verdict
@@ -49,6 +50,7 @@ from dsmc.traces.scenarios.matching import find_unmatchable
 SAFETY_REFINEMENT = "safety refinement; abstract fairness is not checked"
 PROBABILISTIC = "unless two fingerprints collided"
 _DOUBTS = {Artefact.MISSING_STEP, Artefact.MISSING_ARRIVAL}
+_TRACING = "building a trace"
 _INCONCLUSIVE = "some histories are inconclusive"
 _ENDED_EARLY = "the search ended when all other properties were decided"
 _UNDECIDED = "the search ended before it was decided"
@@ -289,7 +291,11 @@ class Evidence:
         traces, runs = {}, self._searched.runs
         for number, prop in enumerate(self.system.properties):
             if number in numbers:
-                with suppress(LimitReached), limit_recording(runs.get(number)):
+                with (
+                    suppress(LimitReached),
+                    limit_recording(runs.get(number)),
+                    contain_defect(_TRACING),
+                ):
                     traces[prop.name] = self.find_trace(number)
         return traces
 
@@ -314,7 +320,10 @@ class Evidence:
         """Add the trace, note and vacuity to the verdict on a decided property."""
         prop, entry = self.system.properties[number], self._searched.entries[number]
         if isinstance(entry, RunFound):
-            return self._describe_run(number, verdict, entry)
+            self.find_artefacts(number)  # an invalid run is no mere failure to explain
+            with contain_defect(_TRACING):
+                return self._describe_run(number, verdict, entry)
+            return replace(self.judge_unexplained(number), note=UNEXPLAINABLE)
         assert isinstance(entry, Proved | CaseFound)
         if isinstance(prop, y.Scenario):
             return self._describe_scenario(number, verdict, prop)
@@ -403,7 +412,7 @@ class Evidence:
                 notes.append(found.note)
         note = "; ".join(filter(None, dict.fromkeys(notes)))
         result = Result(prop, verdict, steps, trace, note, shortest=shortest, artefacts=artefacts)
-        with suppress(LimitReached), no_overtime():
+        with suppress(LimitReached), no_overtime(), contain_defect("the search for a hint"):
             shown = other.run if other and faultless else run
             hint = find_hint(
                 self._machine, prop, shown, faultless or trace, fair=self._options.fair
@@ -430,14 +439,18 @@ class Evidence:
 
     def _describe_scenario(self, number: int, verdict: Verdict, scenario: y.Scenario) -> Result:
         """Return the result of a scenario. It has a length only if a run follows all its steps."""
-        enacted, trace = self.findings.enacted[number], self._replay_scenario(number, scenario)
-        if trace is None:
+        enacted = self.findings.enacted[number]
+        if enacted.stuck is not None and scenario.impossible:
             vacuity = self._find_vacuity(scenario, enacted.undefined)
             return Result(scenario, verdict, vacuity=vacuity)
         from dsmc.traces.wording.components import add_lanes
 
-        trace = add_lanes(trace)
-        return Result(scenario, verdict, trace.length if enacted.stuck is None else None, trace)
+        with contain_defect(_TRACING):
+            trace = self._replay_scenario(number, scenario)
+            assert trace is not None
+            steps = trace.length if enacted.stuck is None else None
+            return Result(scenario, verdict, steps, add_lanes(trace))
+        return Result(scenario, verdict)
 
     def _find_vacuity(self, scenario: y.Scenario, undefined: tuple[str, ...]) -> Vacuity | None:
         """Say why a scenario is impossible for a reason that its author may not intend."""

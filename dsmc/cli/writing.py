@@ -50,18 +50,23 @@ def _pause_collection() -> Iterator[None]:
 
 
 def within_memory(what: object, make: Callable[[], T]) -> T | None:
-    """Return the result of `make`, or None after a message that `what` needs too much memory."""
+    """Return the result of `make`, or None after a message that `what` needs too much memory or met a bug."""
+    from dsmc.base.defects import contain_defect
+
     context = click.get_current_context(silent=True)
     if context is None:
         return make()
     ceiling = context.meta.setdefault(_CEILING, SharedCeiling(context.params.get("max_memory")))
     try:
-        with ceiling.enforce(), _pause_collection():
+        with ceiling.enforce(), _pause_collection(), contain_defect(f"writing {what}"):
             return make()
     except (LimitReached, MemoryError) as error:
         if isinstance(error, LimitReached) and error.resource == "time":
             raise
         stop = stop_of(error)
+    else:
+        context.meta[INCOMPLETE] = True
+        return None
     gc.collect()  # the next output may reuse this memory
     context.meta[INCOMPLETE] = True
     click.echo(f"error[D753]: {what} could not be written within memory ({stop})", err=True)

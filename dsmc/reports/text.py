@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import click
 
+from dsmc.base.defects import contain_defect
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table
 from dsmc.reports.excuses import list_excuse_lines
@@ -63,8 +64,10 @@ def render_trace(trace: Trace, options: TextOptions, printed: Iterable[Trace] = 
 
     if options.is_quiet:
         return f"{trace.name}: {title(trace)}" if trace.diagnosis else title(trace)
-    reference = render_if_repeated(trace, printed) if options.detail is Detail.NORMAL else ""
-    return reference or render_for_terminal(trace, options.detail)
+    with contain_defect("printing a trace"):
+        reference = render_if_repeated(trace, printed) if options.detail is Detail.NORMAL else ""
+        return reference or render_for_terminal(trace, options.detail)
+    return trace.headline
 
 
 def _render_traces(document: Document, options: TextOptions) -> list[str]:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from dsmc.backends.python.events import Emitted, Event, Partitioned, Stopped
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.aliases import forward
+from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import build_copier, replace
 from dsmc.base.limits import polled
 from dsmc.engine.machine import State
@@ -67,6 +68,8 @@ from dsmc.traces.wording.untaken import list_refusals
 
 __getattr__ = forward(__name__, "dsmc.traces.runs.steps", "ReplayError")
 
+_EXPLAINING = "the explanation of a trace"
+
 
 def replay(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model: str) -> Trace:
     """The trace of a run that decided a property. Raises `ReplayError` if it cannot be taken."""
@@ -81,8 +84,11 @@ def record(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model
     assert run.start is not None
     steps_of(machine, prop, run)  # only a valid lasso can be explained
     states = [machine.decode(state) for state in run.states]
-    claims = explain_lasso(machine.system, prop.shown or prop.formula, states, run.start)
-    return teller.tell(unroll(run, claims[-1].time), claims=claims)
+    claims: list[Claim] = []
+    with contain_defect(_EXPLAINING):
+        claims = explain_lasso(machine.system, prop.shown or prop.formula, states, run.start)
+        run = unroll(run, claims[-1].time)
+    return teller.tell(run, claims=claims)
 
 
 def retell(
@@ -184,8 +190,7 @@ class _Teller:
             verdict=_verdict(self._prop),
             headline=self._headline(run, len(steps)), doc=getattr(self._prop, "doc", ""),
             lanes=self._lanes, steps=tuple(told), messages=tuple(self._ledger.messages),
-            reasons=(*describe_claims(claims), *self._reasons(run, steps, states, told, claims)),
-            states=tuple(states),
+            reasons=(), states=tuple(states),
             variables=self._variables(), loop=run.start,
             relevant=find_relevant(self._system, self._prop, states),
             decisive=find_decisive(self._prop, len(steps)),
@@ -194,7 +199,18 @@ class _Teller:
             or any(message.copy_of is not None for message in self._ledger.messages),
             execution=self._record_execution(run.states[0], begun, steps) if run.states else None,
         )  # fmt: skip
-        if self._system.observers or any(step.said for step in told):
+        # The plain trace must survive, because it tells whether the run of an approximation is real.
+        with contain_defect(_EXPLAINING):
+            why = (*describe_claims(claims), *self._reasons(run, steps, states, told, claims))
+            trace = replace(trace, reasons=why)
+            return self._explain(trace, story, claims)
+        return trace
+
+    def _explain(
+        self, trace: Trace, story: list[tuple[Event, ...]], claims: Sequence[Claim]
+    ) -> Trace:
+        """Add the diagnosis of a history, the witness of the violation, and the dependences of the steps."""
+        if self._system.observers or any(step.said for step in trace.steps):
             from dsmc.traces.wording.diagnosis import diagnose
 
             trace = diagnose(trace, self._system, self._prop, story, claims)

@@ -7,7 +7,11 @@ from dsmc.histories.linearization import linearizable
 
 
 def summarise(path):
-    output = CliRunner().invoke(main, ["history", "check", str(path)]).output
+    output = (
+        CliRunner()
+        .invoke(main, ["history", "check", "--keyed", "-g", "linearizable", str(path)])
+        .output
+    )
     return [line for line in output.splitlines() if line.strip().startswith("key ")]
 
 

@@ -1400,6 +1400,12 @@ CODES: dict[str, Page] = {
         " and a verdict depends on the assumption that the thread is punctual. Declare the thread"
         " `punctual` or `not punctual`.",
     ),
+    "D847": Page(
+        "an explanation failed with an internal error",
+        "This is a bug in dsmc, not in the spec. The verdicts stand, but a trace, a cause or a picture"
+        " is missing. With the environment variable `DSMC_STRICT_REDUCTIONS=1` the check ends instead,"
+        " with the details that a bug report needs.",
+    ),
     "D850": Page(
         "a statement outside its transaction",
         "Outside a transaction a statement commits at once, which releases its lock, and an `on commit`"

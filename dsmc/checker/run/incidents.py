@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import os
 
+from dsmc.base.defects import STRICT
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import NOWHERE
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.reduce.plan import FLAGS, SWITCHES
 
-#: If this environment variable is not empty, a defect in a reduction ends the check. The tests set it.
-STRICT = "DSMC_STRICT_REDUCTIONS"
 _WARNINGS = {
     DoubtKind.FAILED_AUDIT: ("D820", "the audit of a reduced search failed"),
     DoubtKind.FAILED_REPLAY: ("D821", "a trace found with reductions does not replay"),

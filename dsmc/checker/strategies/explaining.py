@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple, TypeAlias, TypeVar
 
+from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.phases import phase
@@ -129,7 +130,8 @@ def _analyse_faults(
         return explain(findings, target.machine, effort, check.job, ask, check.options.fair, scope)
 
     explained, cut_short = _try_to_explain(check, "fault analysis", findings, analyse)
-    finish_replay(check, lambda: evidence.revise(explained))
+    with contain_defect("fault analysis"):
+        finish_replay(check, lambda: evidence.revise(explained))
     done.cache.store(evidence.findings, check.runner, cut_short)
     done.cache.remember_traces(evidence)
     return cut_short
@@ -146,9 +148,10 @@ def _try_to_explain(
         catch_stop(runner.notice) as caught,
         phase("simplifying a trace"),
         overtime(SHORT_OVERTIME),
+        contain_defect(name),
     ):
         return improve(), ""
-    return findings, f"{name} stopped: {caught.reason}"
+    return findings, f"{name} stopped: {caught.reason or 'internal error'}"
 
 
 def _count_states(runner: Runner) -> int:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dsmc.base.aliases import forward
+from dsmc.base.defects import contain_defect
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render_message
 from dsmc.base.frozen import Frozen, replace
@@ -198,14 +199,17 @@ def _describe_surprise(report: Report, surprise: Surprise, settings: Settings) -
         return finding
 
     if result.verdict is Verdict.VIOLATED:
-        finding = replace(finding, cause=locate_cause(job, result))
+        with contain_defect("locating a cause"):
+            finding = replace(finding, cause=locate_cause(job, result))
     if trace := result.shown:
         finding = replace(
             finding,
             trace=TraceName(folder, trace.property_name),
             headline=str(words.title(trace)),
-            diagram=trace.render("mermaid") if settings.with_diagrams else "",
         )
+        if settings.with_diagrams:
+            with contain_defect("drawing a trace"):
+                finding = replace(finding, diagram=trace.render("mermaid"))
     return _add_counterexample(job, finding, result)
 
 

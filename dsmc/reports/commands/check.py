@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from dsmc.base.aliases import forward
+from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.base.source import COMMAND_LINE, Span
@@ -212,7 +213,9 @@ def _is_printed(trace: Trace, early: Trace) -> bool:
     from dsmc.traces.render.text import render_for_terminal
 
     trace = trace if early.needs else replace(trace, needs=())
-    return trace == early or render_for_terminal(trace) == render_for_terminal(early)
+    with contain_defect("printing a trace"):
+        return trace == early or render_for_terminal(trace) == render_for_terminal(early)
+    return False
 
 
 def _measure(trace: Trace) -> tuple[int, int]:

@@ -12,6 +12,7 @@ from contextlib import suppress
 from weakref import WeakKeyDictionary
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import LimitReached, no_overtime
 from dsmc.engine.outcome import Run
@@ -24,6 +25,7 @@ from dsmc.traces.minimal.gathering import gather_handlers
 from dsmc.traces.minimal.order import is_same_size
 from dsmc.traces.minimal.switches import list_regroupings
 from dsmc.traces.minimal.values import list_smaller_values
+from dsmc.traces.runs.steps import ReplayError
 
 
 class Minimal(Frozen):
@@ -55,7 +57,10 @@ def minimal(machine: PythonMachine, number: int, run: Run, effort: int = 1) -> M
     machine.admit(run.path)
     known = _known.setdefault(machine, {})
     if (number, run, effort) not in known:
-        known[number, run, effort] = _minimise(machine, number, run, effort)
+        smallest = Minimal(run)
+        with contain_defect("minimisation", ReplayError):
+            smallest = _minimise(machine, number, run, effort)
+        known[number, run, effort] = smallest
     return known[number, run, effort]
 
 
