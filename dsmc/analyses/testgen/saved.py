@@ -6,36 +6,31 @@ number. So a saved run stays valid while the spec is edited in ways that leave t
 
 from __future__ import annotations
 
+import enum
 import json
-from collections.abc import Iterator, Sequence
+import warnings
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from dsmc.analyses.testgen.choose import PassingRun
-from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue, make_start_cue
-from dsmc.analyses.testgen.external.values import encode
-from dsmc.analyses.testgen.steps import (
-    describe_events,
-    list_arguments,
-    list_choices,
-    list_step_nodes,
-)
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.analyses.testgen.cues import CuedMachine
+from dsmc.analyses.testgen.entries import Describer, find_wide_value, name_step
+from dsmc.analyses.testgen.probes import Probe
+from dsmc.backends.python.machine import TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import show_controls
 from dsmc.base.files import format_json, make_folder, write_named_file
 from dsmc.base.limits import poll
 from dsmc.base.source import NOWHERE
 from dsmc.engine.machine import State
-from dsmc.ir import types as t
-from dsmc.ir.stmt import EMIT
-from dsmc.ir.system import Action, Purpose
 
 FORMAT = "dsmc-mismatch-1"
-#: The title of the entry for the initialisation, which precedes those of the steps.
-_START = "start"
-_MALFORMED = (ValueError, TypeError, LookupError, OverflowError)
+#: The most runs with one last state that a replay takes, if a file does not determine its run.
+_MOST_FITS = 200
 
 
 class SavedRun(NamedTuple):
@@ -80,145 +75,110 @@ def read_runs(path: Path, models: Sequence[str]) -> dict[str, SavedRun]:
     return {model: runs[model] for model in models if model in runs}
 
 
-def describe_run(machine: PythonMachine, run: PassingRun, model: str) -> SavedRun:
+def describe_run(describer: Describer, run: PassingRun, model: str) -> SavedRun:
     """Return the description of each step of a run."""
     states = (run.first, *(step.target for step in run.steps))
-    steps = map(partial(_describe_step, machine), states, run.steps)
-    return SavedRun(model, [_describe_start(machine, run.first), *steps])
+    steps = map(describer.describe_step, states, run.steps)
+    return SavedRun(model, [describer.describe_start(run.first), *steps])
 
 
-def find_run(machine: CuedMachine, saved: SavedRun) -> PassingRun:
-    """Return a run that has the saved description. Raises `Mistakes` if the spec has none."""
-    start, *entries = saved.steps
-    states = machine.list_starts(partial(_find_wide_value, start))
-    # Several runs may fit the description so far. One is kept for each last state.
-    runs = {
-        state: PassingRun(state, [])
-        for state in states
-        if _agree(_describe_start(machine, state), start)
-    }
-    if not runs:
-        raise _reject_step("its initial state")
-    for number, entry in enumerate(entries, 1):
-        runs = {
-            step.target: PassingRun(run.first, [*run.steps, step])
-            for state, run in runs.items()
-            for step in _list_steps(machine, state, entry)
-        }
-        if not runs:
-            raise _reject_step(f"its step {number}, `{entry['step'][:80]}`")
-    return next(iter(runs.values()))
+class _Fit(enum.Enum):
+    """How closely the steps of a run match their entries. Each member demands less than the one before."""
+
+    SAME_STATES = enum.auto()  # the fingerprints agree
+    SAME_CHANGES = enum.auto()  # the same variables change, of those that both specs have
+    SAME_VALUES = enum.auto()  # a variable that changes in both gets the same value
 
 
-def _list_steps(machine: CuedMachine, state: State, entry: dict[str, Any]) -> Iterator[TracedStep]:
-    """Yield the steps that fit a description. Several may, such as those of two idle threads."""
-    poll()
-    for action in machine.system.actions:
-        if _name_step(action) == entry["step"]:
-            for _, raw in machine.list_steps(state, action, partial(_find_wide_value, entry)):
-                step = machine.decode_step(raw)
-                if _agree(_describe_step(machine, state, step), entry):
-                    yield step
+def find_runs(
+    machine: CuedMachine, probes: Mapping[str, Probe], saved: SavedRun
+) -> list[PassingRun]:
+    """Return the runs that fit a description best. Raises `Mistakes` if the spec has none.
 
-
-def _agree(actual: dict[str, Any], saved: dict[str, Any]) -> bool:
-    """Do two descriptions stand for the same step?
-
-    Variables that only one of them has are ignored, so that a spec can gain or lose some.
+    There may be several if the spec was edited, or if an earlier release wrote the file. The code must
+    pass them all, because any of them may be the one in which it failed.
     """
-    common = actual["variables"].keys() & saved["variables"].keys()
-    if any(actual["variables"][name] != saved["variables"][name] for name in common):
-        return False
-    return all(saved.get(key) == actual[key] for key in actual if key != "variables")
+    for fit in (_Fit.SAME_STATES, _Fit.SAME_CHANGES):
+        with suppress(Mistakes):
+            return _Matcher(machine, probes, saved, fit).find_runs()
+    return _Matcher(machine, probes, saved, _Fit.SAME_VALUES).find_runs()
 
 
-def _name_step(action: Action) -> str:
-    """Return the name under which a step is saved. It is only ever compared as a whole."""
-    return action.origin.title
+class _Matcher:
+    """Follows a saved run in all the ways that have a given fit."""
 
+    def __init__(
+        self, machine: CuedMachine, probes: Mapping[str, Probe], saved: SavedRun, fit: _Fit
+    ) -> None:
+        self._machine = machine
+        self._describer = Describer(machine, probes)
+        self._fit = fit
+        self._start, *self._entries = saved.steps
+        # The entry of the initialisation lists every variable.
+        self._common_variables = self._start["variables"].keys() & self._describer.variables.keys()
 
-def _describe_start(machine: PythonMachine, state: State) -> dict[str, Any]:
-    cue = make_start_cue(machine.starts[state])
-    return {"step": _START, **_describe_cue(machine, cue, {}, machine.decode(state))}
+    def find_runs(self) -> list[PassingRun]:
+        """Return the runs that fit. Raises `Mistakes`."""
+        states = self._machine.list_starts(partial(find_wide_value, self._start))
+        by_last_state = {
+            state: [PassingRun(state, [])]
+            for state in states
+            if self._agree(self._describer.describe_start(state), self._start)
+        }
+        if not by_last_state:
+            raise _reject_step("its initial state")
 
+        is_complete = True
+        for number, entry in enumerate(self._entries, 1):
+            longer = defaultdict[State, list[PassingRun]](list)
+            for state, runs in by_last_state.items():
+                for step in self._list_steps(state, entry):
+                    longer[step.target] += [
+                        PassingRun(run.first, [*run.steps, step]) for run in runs
+                    ]
+            if not longer:
+                raise _reject_step(f"its step {number}, `{entry['step'][:80]}`")
+            is_complete &= all(len(runs) <= _MOST_FITS for runs in longer.values())
+            by_last_state = {state: runs[:_MOST_FITS] for state, runs in longer.items()}
 
-def _describe_step(machine: PythonMachine, before: State, step: TracedStep) -> dict[str, Any]:
-    """Return the entry of a step in a saved run."""
-    acting = list_step_nodes(machine.system, step)
-    nodes = [
-        encode(role, index)
-        for role in machine.system.roles
-        for index in range(role.size)
-        if role.first + index in acting
-    ]
-    old_values = machine.decode(before)
-    new_values = machine.decode(step.target)
-    return {
-        "step": _name_step(step.action),
-        "nodes": nodes,
-        "arguments": list_arguments(step, encode),
-        **_describe_cue(machine, make_cue(step), old_values, new_values),
-    }
+        found = [run for runs in by_last_state.values() for run in runs]
+        if not is_complete:
+            message = (
+                f"only {len(found)} of the runs that fit the saved one are replayed; save a new run"
+            )
+            warnings.warn(message, stacklevel=1)
+        return found
 
+    def _list_steps(self, state: State, entry: dict[str, Any]) -> list[TracedStep]:
+        """Return the steps that fit an entry, without those that only repeat the effects of another."""
+        poll()
+        by_effects: dict[object, TracedStep] = {}
+        wide_values = partial(find_wide_value, entry)
+        for action in self._machine.system.actions:
+            if name_step(action) != entry["step"]:
+                continue
+            for _, raw in self._machine.list_steps(state, action, wide_values):
+                step = self._machine.decode_step(raw)
+                if self._agree(self._describer.describe_step(state, step), entry):
+                    by_effects.setdefault((step.target, step.events), step)
+        return list(by_effects.values())
 
-def _describe_cue(
-    machine: PythonMachine, cue: Cue, before: dict[str, t.Value], after: dict[str, t.Value]
-) -> dict[str, Any]:
-    """Return the keys that the entries of a step and of the initialisation share. Probes are left out."""
-    declared = {event.name for event in machine.system.events}
-    events = [event for event in cue.events if event.kind != EMIT or event.text in declared]
-    changed = {
-        name: encode(variable.type, after[name])
-        for name, variable in Purpose.DECLARED.select(machine.system.variables).items()
-        if not variable.is_hidden and before.get(name) != after[name]
-    }
-    return {
-        "choices": list_choices(events, encode),
-        "events": list(describe_events(events, machine.system, encode)),
-        "variables": changed,
-        "wide": [[wide.name, _flatten(wide.value)] for wide in cue.list_wide_decisions()],
-    }
+    def _agree(self, actual: dict[str, Any], saved: dict[str, Any]) -> bool:
+        """Do two entries stand for the same step?"""
+        changes = actual["variables"]
+        saved_changes = saved["variables"]
+        for name in changes.keys() & saved_changes.keys():
+            if changes[name] != saved_changes[name]:
+                return False
+        changed_by_one = changes.keys() ^ saved_changes.keys()
+        if self._fit is not _Fit.SAME_VALUES and changed_by_one & self._common_variables:
+            return False
 
-
-def _flatten(value: t.Value) -> Any:
-    """Return a value as nested arrays of integers. Each integer is a string, so no tool rounds it."""
-    if isinstance(value, tuple | frozenset):
-        return list(map(_flatten, value if isinstance(value, tuple) else sorted(value)))
-    return str(int(value))
-
-
-def _find_wide_value(entry: dict[str, Any], name: str, of: t.Type, turn: int) -> t.Value | None:
-    """See `WideValues`. A value that does not fit the type counts as missing, so the step will not agree."""
-    try:
-        saved = [data for saved_name, data in entry["wide"] if saved_name == name]
-        return _unflatten(of, saved[turn])
-    except _MALFORMED:
-        return None
-
-
-def _unflatten(of: t.Type, data: Any) -> t.Value:
-    """Return the value that `_flatten` has written. Raises one of `_MALFORMED`."""
-    if isinstance(of, t.VARIANTS):
-        case = _unflatten(t.Int(0, len(t.cases(of)) - 1), data[0])
-        fields = zip(t.field_types(of, case), data[1:], strict=True)
-        return (case, *(_unflatten(field_type, field) for field_type, field in fields))
-    if isinstance(of, t.SCALARS):
-        low = of.low if isinstance(of, t.Int) else 0
-        if not 0 <= int(data) - low < (t.size(of) or 0):
-            raise ValueError(data)
-        return int(data)
-
-    element_type = t.parts(of)[-1]
-    elements = tuple(_unflatten(element_type, element) for element in data)
-    if isinstance(of, t.Set):
-        return frozenset(elements)
-    if isinstance(of, t.Map):
-        fits = len(elements) == t.size(of.key)
-    else:
-        fits = len(elements) <= (getattr(of, "bound", None) or 0)
-    if not fits:
-        raise ValueError(data)
-    return elements
+        # Files of earlier releases lack the operations and faults.
+        ignored = {"variables", *({"operations", "faults"} - saved.keys())}
+        if self._fit is not _Fit.SAME_STATES:
+            ignored.add("fingerprint")
+        return all(saved.get(key) == actual[key] for key in actual.keys() - ignored)
 
 
 def _is_run(data: Any) -> bool:

@@ -11,12 +11,13 @@ from dsmc.analyses.testgen.activations import NOTHING_DRIVEN, Tracker
 from dsmc.analyses.testgen.adapter import GUARDS, Adapter, AdapterError, RunAbandoned
 from dsmc.analyses.testgen.choose import PassingRun, Walker
 from dsmc.analyses.testgen.cluster import Cluster
+from dsmc.analyses.testgen.entries import Describer
 from dsmc.analyses.testgen.guards import Guards
 from dsmc.analyses.testgen.mismatches import CodeFailure, Mismatch
 from dsmc.analyses.testgen.offers import Offers
 from dsmc.analyses.testgen.omissions import Omissions, list_omissions
 from dsmc.analyses.testgen.probes import Prober, Routine
-from dsmc.analyses.testgen.saved import SavedRun, describe_run, find_run
+from dsmc.analyses.testgen.saved import SavedRun, describe_run, find_runs
 from dsmc.analyses.testgen.vocabulary import Vocabulary
 from dsmc.backends.python.events import INTERNAL_CHOICE, Event
 from dsmc.base.diagnostics import Mistakes
@@ -131,8 +132,8 @@ class _Controls:
 class Tester:
     """The test of some roles of a spec. Its attributes say how far it got, also after an exception.
 
-    With a `saved` run, it takes that one alone. Raises `Mistakes` for a bad spec or one without that run,
-    and `AdapterError` for names that the spec lacks.
+    With a `saved` run, it takes only those that fit it. Raises `Mistakes` for a bad spec or one without
+    such a run, and `AdapterError` for names that the spec lacks.
     """
 
     def __init__(
@@ -149,16 +150,16 @@ class Tester:
         program = _keep_faults(job, faults)
         prober = Prober(program, roles)
         self._walker = Walker(prober.program, plan, finishes_work=finishes_work)
-        self._saved: PassingRun | None = None
+        self._saved: list[PassingRun] = []
         if saved:
             try:
-                self._saved = find_run(self._walker.cued, saved)
+                self._saved = find_runs(self._walker.cued, prober.probes, saved)
             except Mistakes as error:
                 # Earlier releases made fewer choices, as in a crash. Their runs are still valid.
                 program = replace(program, lowered_as=Release.V0_6)
                 self._walker = Walker(replace(prober.program, lowered_as=Release.V0_6), plan)
                 try:
-                    self._saved = find_run(self._walker.cued, saved)
+                    self._saved = find_runs(self._walker.cued, prober.probes, saved)
                 except Mistakes:
                     raise error from None
 
@@ -237,7 +238,7 @@ class Tester:
     def save_failure(self, model: str) -> SavedRun:
         """Return the failing run in a form that a later test can replay."""
         assert self.failure is not None
-        return describe_run(self._machine, self.failure.run, model)
+        return describe_run(Describer(self._machine, self.names.probes), self.failure.run, model)
 
     def list_untested(self) -> tuple[str, ...]:
         """Return the roles of which nothing was compared, and the routines that began but never ended."""
@@ -284,8 +285,9 @@ class Tester:
     def _list_runs(self, effort: Effort) -> Iterable[tuple[PassingRun, bool]]:
         """Return the runs of the test, and whether each covers something that no earlier one has."""
         if self._saved:
-            self._machine.admit([self._saved.first])
-            return [(self._saved, True)]
+            for first in {run.first for run in self._saved}:
+                self._machine.admit([first])
+            return [(run, True) for run in self._saved]
         return self._walker.generate_runs(self.names.probes, self._driven, effort.min_runs)
 
     def _replay_all(self, effort: Effort) -> Iterator[Replay]:
