@@ -12,7 +12,6 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import Options, Report, program_of
-from dsmc.checker.configuration import list_fault_clauses
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.parallel import run_checks
 from dsmc.checker.results import Result
@@ -24,6 +23,7 @@ from dsmc.frontend.guarantees import find_subject, state_guarantee
 from dsmc.frontend.lower.convergent import ENDS
 from dsmc.frontend.pitfalls import has_partition, warn_of_guarantees
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.objects import kept_keys
 from dsmc.frontend.variants import derive

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping
-from itertools import pairwise
 
 from dsmc.base.caveats import Caveat, CaveatKind
-from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.lower.requests import Inference, is_majority, list_inferences
@@ -16,9 +15,14 @@ from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.pitfalls.disks import describe_disk_assumptions
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides
+from dsmc.frontend.quoting import (
+    describe_clause,
+    list_fault_clauses,
+    quote,
+    quote_qualified,
+    quote_span,
+)
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.layout import Layout
-from dsmc.frontend.syntax.parser import tokenize
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
@@ -27,10 +31,8 @@ from dsmc.frontend.typecheck.expansion.networks import (
 )
 from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
-from dsmc.frontend.typecheck.traffic import children
 from dsmc.frontend.unpartitioned import list_unpartitioned
 from dsmc.ir.faults import PAUSE, SERVERS
-from dsmc.ir.names import written
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.show import show
 
@@ -284,13 +286,6 @@ def _list_bounds(job: Job, items: list[ast.Declaration]) -> Iterator[Caveat]:
             yield Caveat(CaveatKind.BOUND, f"within `{quote(item.condition)}`", span=item.span)
 
 
-def list_fault_clauses(job: Job) -> list[ast.FaultClause]:
-    """Return the fault lines of the model, or else of its spec."""
-    declared = [item for item in list_items(job.files) if isinstance(item, ast.Faults)]
-    blocks = [job.instance.faults] if job.instance.faults else declared
-    return [c for block in blocks for c in block.clauses if isinstance(c, ast.FaultClause)]
-
-
 def write_overrides(
     job: Job, constants: Mapping[str, str], budgets: Mapping[int, int | None]
 ) -> Overrides:
@@ -322,39 +317,6 @@ def format_flags(overrides: Overrides) -> str:
     return shlex.join(words if overrides.faults is None else [*words, "--faults", overrides.faults])
 
 
-def describe_clause(
-    clause: ast.FaultClause, limit: int | None = None, words: Mapping[str, str] | None = None
-) -> str:
-    """Return a fault line with the names that the outermost file uses, and maybe with another `limit`
-    or with some `words` replaced.
-    """
-    changes: dict[Span, str] = {}
-    for part in clause.parts:
-        if isinstance(part, ast.AtMost) and limit is not None:
-            changes[part.span] = f"at most {limit}"
-        elif isinstance(part, ast.AtMost) and isinstance(part.limit, ast.Number):
-            gap = "" if part.span.text else " "  # `set_budget` changes and adds budgets
-            changes[part.span] = f"{gap}at most {part.limit.value}"
-        elif isinstance(part, ast.Word) and words and part.text in words:
-            changes[part.span] = words[part.text]
-    unchanged = [part for part in (*clause.parts, clause.when) if part and part.span not in changes]
-    for node in unchanged:
-        changes.update(_list_qualified(node))
-    return quote(clause, changes)
-
-
-def _list_qualified(node: Node) -> Iterator[tuple[Span, str]]:
-    """Yield the place and the full text of each name in a node that an import qualifies."""
-    match node:
-        case ast.Word(name, ast.Number(number)) | ast.Numbered(ast.Name(ast.Ident(name)), number):
-            yield node.span, f"{name}.{number}"
-        case ast.Word(name) | ast.Ident(name) if "." in name:
-            yield node.span, written(name)
-        case _:
-            for child in (node.of,) if isinstance(node, ast.Member) else children(node):
-                yield from _list_qualified(child)
-
-
 def _describe_network(
     job: Job, items: list[ast.Declaration], constants: Mapping[str, str]
 ) -> Iterator[str]:
@@ -365,7 +327,7 @@ def _describe_network(
     networks = [item for item in (*items, job.instance.network) if isinstance(item, ast.Network)]
     common = networks[-1] if networks else UNORDERED
     yield (
-        f"{common.kind.text} {_describe_delay(common.delay)}" if common.delay else common.kind.text
+        f"{common.kind.text} {quote_qualified(common.delay)}" if common.delay else common.kind.text
     )
     by_options: dict[str, list[str]] = {}
     for message in messages:
@@ -389,12 +351,8 @@ def _describe_options(job: Job, message: ast.Message, common: ast.Network) -> st
         if common.delay and not delay and kind != NetworkKind.SYNCHRONOUS.value:
             words.append("without delay bound")
     if delay:
-        words.append(_describe_delay(delay))
+        words.append(quote_qualified(delay))
     return " ".join(words)
-
-
-def _describe_delay(delay: ast.Delay) -> str:
-    return quote(delay, dict(_list_qualified(delay.limit)))
 
 
 def _is_unset(delay: ast.Delay | None, constants: Mapping[str, str]) -> bool:
@@ -403,39 +361,3 @@ def _is_unset(delay: ast.Delay | None, constants: Mapping[str, str]) -> bool:
         case ast.Delay(limit=ast.Name(name)) if is_prelude(name.span.source):
             return constants.get(name.text) == "0"
     return False
-
-
-def quote(node: Node, changes: Mapping[Span, str] | None = None) -> str:
-    """Return the source of a node on one line, without comments, with other text in some places."""
-    return quote_span(node.span, changes)
-
-
-def quote_span(place: Span, changes: Mapping[Span, str] | None = None) -> str:
-    """Like `quote`, for any part of a source."""
-    source, position, end = place
-    replacements = _find_line_ends(place)
-    replacements.update(changes or {})
-    text = ""
-    for span in sorted(replacements, key=lambda span: (span.start, span.end)):
-        text += source.text[position : span.start] + replacements[span]
-        position = span.end
-    text += source.text[position:end]
-
-    without_comments = (line.partition("#")[0] for line in text.splitlines())
-    return " ".join(word for line in without_comments for word in line.split())
-
-
-def _find_line_ends(span: Span) -> dict[Span, str]:
-    """Return a `;` for each line break that separates two parts, such as the arms of a `match`."""
-    if "\n" not in span.text:
-        return {}
-    ends = {}
-    for last, token in pairwise(Layout().arrange(tokenize(span.source))):
-        end = last.end_pos or 0
-        if (
-            token.type == "_SEP"
-            and span.start < end < span.end
-            and span.source.text[token.start_pos or 0] == "\n"
-        ):
-            ends[Span(span.source, end, end)] = ";"
-    return ends

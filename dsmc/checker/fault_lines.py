@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Container
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.configuration import list_fault_clauses
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax import ast
 from dsmc.ir.protocol import Fault
 

@@ -14,12 +14,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.source import Span
-from dsmc.checker.configuration import (
-    Configuration,
-    evaluate_configuration,
-    quote_span,
-    read_configuration,
-)
+from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.checker.review.punctuality import list_unexamined_waits
@@ -27,6 +22,7 @@ from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import quote_span
 
 _WIDTH = 110
 _INDENT = "  "

@@ -6,13 +6,14 @@ import pytest
 
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_variant, load
-from dsmc.checker.configuration import list_fault_clauses, read_configuration
+from dsmc.checker.configuration import read_configuration
 from dsmc.checker.fault_lines import list_fault_lines
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED
 from dsmc.frontend.project import Overrides
+from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.variants import derive, set_budget
 

@@ -149,3 +149,44 @@ def test_a_path_that_no_import_can_name_is_given_as_the_reason(tmp_path, name):
     exported = export_scenario(job, check(job).result("zero").shown, name)
     assert exported.startswith("# Rename the spec")
     assert reproduces(job, exported)
+
+
+CHARGE = """
+const COPIES = 1
+const FLAKY = true
+const FIXED = false
+const MOST = COPIES + 1
+message Charge
+role Order { on start { send Charge to Bank } }
+role Bank { var debits: 0..MOST; on Charge when debits == 0 or not FIXED { debits += 1 } }
+faults { duplicate at most COPIES when FLAKY }
+invariant charged_once { Bank.debits <= 1 }
+"""
+LOSSY = """
+message Note lossy
+role A { var got: bool; on start { send Note to A }; on Note { got := true } }
+quiescent arrives { A.got }
+"""
+OVERTAKES = """
+message Put(n: 1..2)
+role A { var last: 0..2; on start { send Put(1) to A; send Put(2) to A }; on Put(n) { last := n } }
+quiescent ordered { A.last == 2 }
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "old", "new", "code"),
+    [
+        (CHARGE, "faults {", "# {", 1),
+        (CHARGE, "COPIES = 1", "COPIES = 0", 1),
+        (CHARGE, "FLAKY = true", "FLAKY = false", 1),
+        (CHARGE, "FIXED = false", "FIXED = true", 0),
+        (LOSSY, " lossy", "", 1),
+        (OVERTAKES, "message", "network fifo\nmessage", 1),
+    ],
+    ids=["fault", "number", "switch of a fault", "switch of a fix", "lossy", "network"],
+)
+def test_only_a_fix_passes_and_not_a_kinder_environment(spec, tmp_path, text, old, new, code):
+    run("check", spec(text), "--save-scenarios", tmp_path / "saved")
+    assert run("check", spec(text.replace(old, new))).exit_code == 0
+    assert run("test", tmp_path / "saved").exit_code == code

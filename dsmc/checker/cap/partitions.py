@@ -5,10 +5,10 @@ from __future__ import annotations
 import enum
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import Topology, list_nodes
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import describe_clause, list_fault_clauses
 from dsmc.frontend.syntax import ast
 from dsmc.ir.faults import FLAP, PARTITION, SEPARATING, SERVERS
 from dsmc.ir.protocol import Program

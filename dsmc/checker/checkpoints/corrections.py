@@ -17,7 +17,6 @@ from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.checkpoints import lost_paths, lost_self_loops, overflows, spellings
 from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
 from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
-from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
@@ -26,6 +25,7 @@ from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual, list_pu
 from dsmc.frontend.lower.flow.waits import is_timed
 from dsmc.frontend.lower.procs import inline_procs, procs
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import describe_clause, list_fault_clauses
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec

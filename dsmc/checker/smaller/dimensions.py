@@ -6,10 +6,11 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from dsmc.base.frozen import Node
-from dsmc.checker.configuration import describe_clause, list_fault_clauses, write_overrides
+from dsmc.checker.configuration import write_overrides
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.quantities import find_durations, find_sizes, find_thresholds, list_names
+from dsmc.frontend.quoting import describe_clause, list_fault_clauses
 from dsmc.frontend.resizing import FEW_NODES, list_fixed_roles
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items

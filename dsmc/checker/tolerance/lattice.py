@@ -10,11 +10,11 @@ from typing import TypeAlias
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
-from dsmc.checker.configuration import describe_clause
 from dsmc.checker.fault_lines import list_fault_lines
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import describe_clause
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import JobVariant, derive, set_budget
 from dsmc.ir import stmt as s

@@ -117,11 +117,11 @@ def tolerate(
 
 def _analyse(options: Options, is_overridden: bool, job: Job, watch: Watcher) -> Tolerance:
     from dsmc.checker.api import check_variant
-    from dsmc.checker.configuration import list_fault_clauses
     from dsmc.checker.options import apply_settings
     from dsmc.checker.tolerance.lattice import add_default_faults
     from dsmc.checker.tolerance.pins import compare_pins
     from dsmc.checker.tolerance.search import find_tolerance
+    from dsmc.frontend.quoting import list_fault_clauses
 
     options = apply_settings(job, options)
     is_default = not (is_overridden or list_fault_clauses(job))

@@ -36,6 +36,7 @@ from dsmc.traces.record.terms import Shown, Term, expand
 from dsmc.traces.record.threads import find_node
 from dsmc.traces.record.timers import is_tick
 from dsmc.traces.scenarios.enact import enact, match_steps
+from dsmc.traces.scenarios.environment import write_environment
 from dsmc.traces.scenarios.matching import OF_MESSAGES
 
 #: `reproduces` gives up after this many states.
@@ -83,13 +84,9 @@ def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
 
 def _write_model(job: Job, trace: TraceData, name: str) -> list[str]:
     """Return the lines of a model that checks the scenario in the job's own configuration."""
-    instance = job.instance
-    environment = (instance.faults, instance.network, instance.detector)
-    settings = (*environment, *instance.explore, *_find_settings(job, trace))
-
-    lines = [f"model {name} {{"]
-    lines += [f"const {ident.text} = {value.span.text}" for ident, value in instance.constants]
-    lines += [setting.span.text for setting in settings if setting is not None]
+    settings = (*job.instance.explore, *_find_settings(job, trace))
+    lines = [f"model {name} {{", *write_environment(job)]
+    lines += [setting.span.text for setting in settings]
     return [*lines, *_write_expectations(job, trace, name), "}\n"]
 
 

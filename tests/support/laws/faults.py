@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from dsmc.checker.configuration import describe_clause, list_fault_clauses
+from dsmc.frontend.quoting import describe_clause, list_fault_clauses
 from dsmc.frontend.syntax import ast
 from dsmc.ir.faults import FAULTS
 

@@ -7,9 +7,9 @@ condition, `lose at most 1` may have no budget, and messages are duplicated alth
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.checker.configuration import list_fault_clauses
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir.protocol import Fault
