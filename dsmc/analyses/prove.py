@@ -158,6 +158,7 @@ def _prove_system(
         has_tried_all = not inductions.stopped
 
     safety = frozenset(n for n, p in enumerate(system.properties) if not isinstance(p, y.APART))
+    safety -= {n for n in safety if y.is_never_stuck(system.properties[n])}
     known = inductions.invariants
     rest = safety - inductions.proved - inductions.reached
     if rest and may_continue():

@@ -109,6 +109,16 @@ def add_vacuity_doubts(results: Iterable[Result], doubts: Mapping[str, str]) -> 
     )
 
 
+def adopt_vacuity(results: Iterable[Result], restated: Result) -> tuple[Result, ...]:
+    """Give a property the vacuity of its stricter form, which has the same name."""
+    return tuple(
+        replace(result, vacuity=restated.vacuity, vacuity_doubt=restated.vacuity_doubt)
+        if result.name == restated.name
+        else result
+        for result in results
+    )
+
+
 def inherit_verdict(whole: Result) -> Result:
     """Return the result of a clause whose whole guarantee holds, or is unknown."""
     result = Result(whole.prop, whole.verdict, own=whole.own, vacuity_doubt=whole.vacuity_doubt)

@@ -28,6 +28,7 @@ from dsmc.ir.history import (
     REQUEST,
     History,
     Method,
+    ProgressForm,
     Promise,
     RowsPromise,
 )
@@ -174,7 +175,8 @@ def write_guarantee(promise: Promise) -> str:
     arguments = [promise.history, *promise.words]
     if isinstance(promise, RowsPromise):
         arguments.append(" ".join(promise.rows.span.text.split()))
-    return f"{keyword} {promise.guarantee}({', '.join(arguments)})"
+    modifier = " never stuck" if promise.progress is ProgressForm.NEVER_STUCK else ""
+    return f"{keyword} {promise.guarantee}({', '.join(arguments)}){modifier}"
 
 
 def list_properties(program: Program, promise: Promise) -> list[str]:

@@ -14,11 +14,12 @@ from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower import lower
+from dsmc.frontend.lower.work_steps import restate_as_recurring
 from dsmc.frontend.project import Job, Overrides, apply_overrides
 from dsmc.frontend.syntax import ast
-from dsmc.ir.history import Promise
+from dsmc.ir.history import ProgressForm, Promise
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Property, System
+from dsmc.ir.system import Property, Quiescent, System
 
 #: A change to the spec itself that no option expresses, such as the safe form of a pitfall.
 Rewrite: TypeAlias = Callable[[Program], Program]
@@ -110,9 +111,18 @@ def probe(properties: tuple[Property, ...], program: Program) -> Program:
     return replace(program, properties=properties, promises=())
 
 
-def add_liveness_probe(prop: Property, program: Program) -> Program:
-    """A `Rewrite`, once it has its `prop`, that adds it and counts merged sends and throws as steps."""
-    return replace(program, properties=(*program.properties, prop), counts_merges=True)
+def restate_progress(form: ProgressForm, program: Program) -> Program:
+    """A `Rewrite`, once it has its `form`, that gives this form to everything that is judged at rest."""
+
+    def restate(prop: Property) -> Property:
+        if not isinstance(prop, Quiescent):
+            return prop
+        if form is ProgressForm.ALWAYS_EVENTUALLY:
+            return restate_as_recurring(prop)
+        return replace(prop, is_never_stuck=form is ProgressForm.NEVER_STUCK)
+
+    promises = tuple(replace(promise, progress=form) for promise in program.promises)
+    return replace(program, properties=tuple(map(restate, program.properties)), promises=promises)
 
 
 def make_fair(program: Program) -> Program:

@@ -6,6 +6,8 @@ number of what an observer remembers (`dsmc.histories.observing.observers`).
 
 from __future__ import annotations
 
+import enum
+
 from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen, Node
 from dsmc.ir.expr import TRUE, Expr, Function
@@ -123,6 +125,15 @@ class History(Node):
         return key, value
 
 
+class ProgressForm(enum.Enum):
+    """The kind of property that the quiescent part of a guarantee becomes."""
+
+    QUIESCENT = enum.auto()
+    NEVER_STUCK = enum.auto()
+    #: No spec can ask for this form. It serves to prove the one above.
+    ALWAYS_EVENTUALLY = enum.auto()
+
+
 class Promise(Node):
     """A guarantee of a history; `words` say which form of it. `property` is its name as a property."""
 
@@ -135,6 +146,7 @@ class Promise(Node):
     taken: frozenset[str] = frozenset()
     #: The guarantee in the spec that stands for this one and others, such as `acid`.
     stated_by: str = ""
+    progress: ProgressForm = ProgressForm.QUIESCENT
 
     def name_quiescent_part(self) -> str:
         """Return the name of the property for what the guarantee requires of quiescent states."""

@@ -167,7 +167,8 @@ def _property(prop: y.Property, names: dict[str, str]) -> str:
             start = f"\nltl {name}_initially {{ {expr(prop.initial)} }}"
             return f"transition {name} {{ {expr(e)} }}" + start * (prop.initial != x.TRUE)
         case y.Quiescent(name, e):
-            return f"quiescent {name} {{ {expr(e)} }}"
+            keyword = "never stuck" if prop.is_never_stuck else "quiescent"
+            return f"{keyword} {name} {{ {expr(e)} }}"
         case y.Reachable(name, e):
             return f"reachable {name} {{ {expr(e)} }}"
         case y.Fires(name, actions):

@@ -388,6 +388,9 @@ class Quiescent(Node):
     expr: Expr
     doc: str = ""
     shown: Expr | None = None
+    #: Whether work must also be able to make it true from every other state. The engines ignore this,
+    #: so their counterexamples are valid, but only `checker.stuck` can complete their proofs.
+    is_never_stuck: bool = False
 
 
 class Reachable(Node):
@@ -583,6 +586,11 @@ def order_actions(actions: Iterable[Action]) -> tuple[Action, ...]:
 def is_time_passes(prop: Property) -> bool:
     """Is it the assertion without which the other properties may hold only because time stops?"""
     return isinstance(prop, Assertion) and prop.doc in STANDSTILLS
+
+
+def is_never_stuck(prop: Property) -> bool:
+    """Is it a `never stuck` property, or the quiescent part of a guarantee with that modifier?"""
+    return isinstance(prop, Quiescent) and prop.is_never_stuck
 
 
 def find_refinement(prop: Property) -> Refinement | None:

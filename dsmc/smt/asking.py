@@ -27,6 +27,8 @@ class Conditions(Protocol):
 def refusal(prop: y.Property) -> str:
     """Why a property is not decided by formulas of states and steps; empty if it is."""
     match prop:
+        case y.Quiescent(is_never_stuck=True):
+            return "`never stuck` needs the state graph, which a plain `dsmc check` builds"
         case y.Quiescent() | y.NoDeadlock():
             return "the SMT encoding does not support quiescence"
         case y.Temporal():

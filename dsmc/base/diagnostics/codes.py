@@ -750,6 +750,16 @@ CODES: dict[str, Page] = {
         "var x: 0..3 = 0\naction a { while x < 2 { x += 1 }; require x == 2 }\nreachable r { enabled(a) }",
         "var x: 0..3 = 0\naction a when x <= 2 { while x < 2 { x += 1 } }\nreachable r { enabled(a) }",
     ),
+    "D607": Page(
+        "`never stuck` on a guarantee without a goal",
+        "The modifier requires that the part of a guarantee that is judged at rest can always still become"
+        " true. A guarantee that only forbids something has no such part, and one that is judged on fair"
+        " runs needs no modifier.",
+        "history k: commit<P>\nrole P { on start { k.vote(true); k.decide(true) } }\n"
+        "guarantee atomicity(k) never stuck",
+        "history k: commit<P>\nrole P { on start { k.vote(true); k.decide(true) } }\n"
+        "guarantee atomic_commit(k, ac5) never stuck",
+    ),
     "D610": Page(
         "refinement that maps no variable",
         "`refines` compares the variables of two specs. The named file must be a spec with variables, not a"
@@ -1307,14 +1317,12 @@ CODES: dict[str, Page] = {
     "D830": Page(
         "a run never comes to rest",
         "A `quiescent` property, like the `_at_rest` part of a guarantee, is evaluated only where "
-        "the system has no work left. It says nothing about a run that stays busy forever, such as "
-        "one that retries a call to a dead server. A liveness property judges every fair run.",
-        "var tries: 0..1\nvar down: bool\nvar done: bool\naction stop_server when not done { down := "
-        "true }\nfair action retry when not done { tries := 1 - tries; done := not down }\n"
-        "quiescent served { done }",
-        "var tries: 0..1\nvar down: bool\nvar done: bool\naction stop_server when not done { down := "
-        "true }\nfair action retry when not done { tries := 1 - tries; done := not down }\n"
-        "eventually always served { done }",
+        "the system has no work left. For a run that stays busy, dsmc asks whether work can still make "
+        "the condition true. It warns if the condition keeps turning false again, or if the question "
+        "is undecided. `never stuck` requires only that the condition can become true, and its search "
+        "has no budget. See `dsmc manual properties stuck`.",
+        "var locked: bool\nfair action sweep { locked := not locked }\nquiescent free { not locked }",
+        "var locked: bool\nfair action sweep { locked := not locked }\nnever stuck free { not locked }",
     ),
     "D831": Page(
         "a number in a pattern is out of range",

@@ -43,6 +43,8 @@ class Vacuity(Frozen):
 
     reasons: tuple[str, ...]
     whole: bool
+    #: Whether one reason is that no run comes to rest.
+    never_rests: bool = False
 
     @property
     def text(self) -> str:
@@ -92,7 +94,9 @@ class Probed(Frozen):
         reasons = tuple(dict.fromkeys(one.never for one in first if one is not None))
         if not claims:
             return Vacuity((_SAYS_NOTHING,), whole=True)
-        return Vacuity(reasons, whole=None not in first) if reasons else None
+        if not reasons:
+            return None
+        return Vacuity(reasons, whole=None not in first, never_rests=_AT_REST.never in reasons)
 
     def may_be_vacuous(self, number: int, reached: Container[int]) -> bool:
         """Return whether a property is wholly vacuous if no further probe can be `reached`."""
@@ -173,6 +177,8 @@ class _Prober:
     def _claims(
         self, prop: y.Invariant | y.Transition | y.Quiescent
     ) -> Iterator[tuple[Asked, ...]]:
+        if y.is_never_stuck(prop):  # it judges every state, as an invariant does
+            prop = y.Invariant(prop.name, prop.expr, shown=prop.shown)
         first = (_AT_REST,) if isinstance(prop, y.Quiescent) else ()
         for claim in claims(prop.shown or prop.expr, _EVALUATED_IN.get(type(prop), "")):
             yield tuple(self._asked(prop, a) for a in (*first, *claim.antecedents))

@@ -2,36 +2,54 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from functools import partial
 
 from dsmc.base.caching import cached_property
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.excuses.saga_steps import require_all_steps, write_declaration
 from dsmc.checker.excuses.search import Answer, ReadingSearch
+from dsmc.checker.excuses.stuck import (
+    StuckReading,
+    check_stuck_readings,
+    needs_reading,
+    warn_of_endless_run,
+    write_never_stuck,
+)
 from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import schedule
+from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Excuse, Result, Vacuous
-from dsmc.checker.verdicts import add_details, rename_result
+from dsmc.checker.review.needs import find_vacuous_guarantees
+from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.checker.stuck.search import StuckQuestion
+from dsmc.checker.verdicts import add_details, adopt_vacuity, find_named_result, rename_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.guarantees import find_parts, list_properties, write_guarantee
+from dsmc.frontend.guarantees import (
+    has_quiescent_part,
+    list_properties,
+    write_guarantee,
+)
 from dsmc.frontend.lower.topology import find_topology
 from dsmc.frontend.readings import StatedReading, find_readings
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.variants import JobVariant, derive
+from dsmc.frontend.variants import JobVariant, derive, restate_progress
 from dsmc.histories.declarations.model import Premise, Reading
-from dsmc.ir.history import Promise
+from dsmc.ir.history import ProgressForm, Promise
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Purpose
+from dsmc.ir.system import Purpose, Quiescent
 
 #: The warnings that stand at a property and say what it excuses.
 _WARNED_RUNS = {
@@ -41,6 +59,8 @@ _WARNED_RUNS = {
     "D883": "a run in which a role outside the group never delivers",
     "D884": "a run in which a dependency travels outside the history",
 }
+#: The name of the reading that forbids stuck states.
+_STUCK = "stuck"
 #: The names of the readings that change the model instead of the guarantee.
 _CHANGED_MODELS = {Premise.HEALING: "lasting_partition", Premise.UNDECLARED_STEPS: "skipped_steps"}
 
@@ -52,11 +72,17 @@ def add_excuses(
     check = Check.follow_up(report, options, watch, cache)
     review = _Review(check, report)
     system = report.system
+    review.check_stuck_states()
     if system.observers or Purpose.PROGRESS.select(system.variables):
         review.check_guarantees()
     review.adopt_warnings()
-    report = add_details(report, tuple(map(review.complete, report.results)))
-    report = replace(report, warnings=tuple(review.warnings), interrupted=check.runner.interrupted)
+    report = add_details(report, tuple(map(review.complete, review.results)))
+    report = replace(
+        report,
+        warnings=tuple(sorted(review.warnings, key=lambda warning: warning.order)),
+        notes=(*report.notes, *review.notes),
+        interrupted=check.runner.interrupted,
+    )
     return check.runner.add_log(report)
 
 
@@ -66,11 +92,14 @@ class _Review:
     def __init__(self, check: Check, report: Report) -> None:
         self._check = check
         self._job = report.job
-        self._results = report.results
+        self.results = report.results
+        self._report = report
         self.warnings = list(report.warnings)
+        self.notes: list[Caveat] = []
 
         work = sum(entry.work for entry in report.attempts)
-        self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, work))
+        self._work = max(schedule.LEAST_READINGS_WORK, work)
+        self._search = ReadingSearch(check, self._work)
         #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
         self._answers: dict[tuple[Promise, str, bool], Answer] = {}
         #: By the name of the property.
@@ -82,11 +111,86 @@ class _Review:
     def _program(self) -> Program:
         return unchosen(self._job)
 
+    def check_stuck_states(self) -> None:
+        """Look for stuck states, for all properties that hold at rest together."""
+        holding = list(filter(needs_reading, self.results))
+        if not holding:
+            return
+        variant = derive(self._job, properties=[result.name for result in holding])
+        is_full = any(self._needs_full_search(result, _STUCK) for result in holding)
+        readings = self._read_stuck(variant, is_full=is_full)
+
+        recovering = []
+        for result in holding:
+            reading = readings[result.name]
+            statement = write_never_stuck(self._program, result.name)
+            if reading.run:
+                self._excuses[result.name].append(
+                    self._excuse_stuck(result, reading, statement, _STUCK)
+                )
+            elif reading.loop:
+                self.warnings.append(warn_of_endless_run(result.prop, reading, statement))
+            elif reading.doubt:
+                doubt = f"the search for stuck states was cut short: {reading.doubt}"
+                self._doubts[result.name][_STUCK] = doubt
+            elif reading.is_endless or _never_rests(result):
+                recovering.append(result.name)
+            if _never_rests(result) and not reading.doubt:
+                self._run_limited(result, _STUCK, partial(self._revise_vacuity, result))
+        if recovering:
+            note = (
+                f"{', '.join(recovering)}: never stuck; retries are assumed to succeed in the end"
+            )
+            self.notes.append(Caveat(CaveatKind.ASSUMPTION, note))
+
+    def _read_stuck(self, variant: JobVariant, *, is_full: bool) -> dict[str, StuckReading]:
+        """Return the readings of a variant's selected properties, within the time that is left."""
+        report = self._report
+        runner = self._check.runner
+        names = variant.properties or ()
+        with (
+            catch_stop(runner.notice) as caught,
+            enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
+        ):
+            runner.raise_if_stopped()
+            # Lowering the variant is worth its cost only if that changes what the states record.
+            system = variant.system if self._program.promises else report.system
+            at_rest = [prop.name for prop in system.properties if isinstance(prop, Quiescent)]
+            question = StuckQuestion(
+                variant.program,
+                system,
+                tuple(name for name in names if name in at_rest),
+                report.statistics,
+                growing=report.shortcut.unbounded if report.shortcut else frozenset(),
+                work=math.inf if is_full else self._work,
+            )
+            return check_stuck_readings(self._check, question)
+        return dict.fromkeys(names, StuckReading(doubt=caught.reason))
+
+    def _excuse_stuck(
+        self, result: Result, reading: StuckReading, statement: str, name: str
+    ) -> Excuse:
+        violation = reading.counterexample if self._needs_full_search(result, name) else None
+        counterexample = rename_result(violation, name) if violation else None
+        return Excuse(reading.run, statement, name=name, counterexample=counterexample)
+
+    def _revise_vacuity(self, result: Result) -> None:
+        """Test a property for vacuity as `never stuck`, since it was judged although no run rests."""
+        restate = partial(restate_progress, ProgressForm.NEVER_STUCK)
+        variant = derive(self._job, properties=[result.name], rewrite=restate)
+        compiled = ProgramVariant.compile(variant, find_vacuous_guarantees)
+        compiled = compiled._replace(deadline=Deadline(self._work))
+        report = run_nested(self._check, compiled, CheckPurpose.READINGS)
+
+        restated = find_named_result(report, result.name)
+        if restated.verdict is not Verdict.UNKNOWN:
+            self.results = adopt_vacuity(self.results, restated)
+
     def check_guarantees(self) -> None:
         """Check the stricter readings of each guarantee that holds, and not just vacuously."""
         for promise in self._program.promises:
             names = list_properties(self._program, promise)
-            parts = [result for result in self._results if result.name in names]
+            parts = [result for result in self.results if result.name in names]
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
                 self._check_guarantee(promise, parts[0])
@@ -137,11 +241,15 @@ class _Review:
                 changes_model=stated.reading.premise in _CHANGED_MODELS,
                 counterexample=rename_result(violation, name) if violation else None,
             )
-        if answer.is_endless and not self._has_progress_part(promise):
-            run = f"a run that never comes to rest, in which {stated.reading.excused}"
-            return Excuse(run, name=name)
-        if answer.doubt:
-            doubt = f"the stricter check with `{statement}` was cut short: {answer.doubt}"
+
+        reason = answer.doubt
+        if not reason and self._may_get_stuck(promise, stated):
+            *_, stuck = self._read_stuck(variant, is_full=is_full).values()
+            if stuck.run:
+                return self._excuse_stuck(result, stuck, f"{statement} never stuck", name)
+            reason = stuck.doubt
+        if reason:
+            doubt = f"the stricter check with `{statement}` was cut short: {reason}"
             self._doubts[result.name][name] = doubt
         elif warning:
             self.warnings.remove(warning)  # the search has refuted it
@@ -149,7 +257,7 @@ class _Review:
 
     def _is_strict(self, result: Result) -> bool:
         """Would an excuse of this property fail the check?"""
-        return self._check.options.fail_on_caveats and should_hold(self._job, result, self._results)
+        return self._check.options.fail_on_caveats and should_hold(self._job, result, self.results)
 
     def _needs_full_search(self, result: Result, reading: str) -> bool:
         """Does the exit code depend on a reading? It then gets the full limits, and keeps its trace."""
@@ -171,9 +279,13 @@ class _Review:
         self._doubts[result.name][reading] = f"the stricter checks were cut short: {caught.reason}"
         return None
 
-    def _has_progress_part(self, promise: Promise) -> bool:
-        """If so, D830 or a note of vacuity already reports its runs that never come to rest."""
-        return any(part.progress for part in find_parts(self._program, promise))
+    def _may_get_stuck(self, promise: Promise, stated: StatedReading) -> bool:
+        """Is a reading judged at rest, and has no stuck run of the guarantee itself been reported?"""
+        if stated.reading.premise in _CHANGED_MODELS:
+            return False
+        excuses = self._excuses.get(list_properties(self._program, promise)[-1], [])
+        is_reported = any(excuse.name == _STUCK for excuse in excuses)
+        return has_quiescent_part(self._program, stated.promise) and not is_reported
 
     def _derive_variant(self, stated: StatedReading) -> tuple[JobVariant, str]:
         """Return the variant that checks a reading, and the line with which a spec does the same."""
@@ -205,7 +317,7 @@ class _Review:
     def adopt_warnings(self) -> None:
         """Record an excuse for each warning that states one, unless a reading has done so."""
         for warning in self.warnings:
-            parts = [result for result in self._results if result.prop.span == warning.span]
+            parts = [result for result in self.results if result.prop.span == warning.span]
             if warning.code not in _WARNED_RUNS or not parts:
                 continue
             known = [excuse.warning for part in parts for excuse in self._excuses[part.name]]
@@ -224,6 +336,10 @@ class _Review:
             excuse_doubt=next(iter(doubts.values()), ""),
             undecided_readings=tuple(doubts.items()),
         )
+
+
+def _never_rests(result: Result) -> bool:
+    return result.vacuity is not None and result.vacuity.never_rests
 
 
 def _name_reading(stated: StatedReading) -> str:

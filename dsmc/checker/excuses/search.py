@@ -5,18 +5,16 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.excuses.stuck import NO_BUDGET
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Result
-from dsmc.checker.review.hazards.endless import fails_forever
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.variants import JobVariant
-
-_NO_BUDGET = "it needs a longer search"
 
 
 class Answer(NamedTuple):
@@ -27,8 +25,6 @@ class Answer(NamedTuple):
     clause: str = ""
     #: Why the reading is undecided.
     doubt: str = ""
-    #: Whether it holds only because a fair run that never meets it also never comes to rest.
-    is_endless: bool = False
     #: The violation, with its trace. Only a full search keeps it.
     counterexample: Result | None = None
 
@@ -56,15 +52,13 @@ class ReadingSearch:
         options = self._check.options
         key = key_of("reading", variant.program, options.fair, options.engine, options.reductions)
         match cache.answers.get(key):
-            case [bool(is_violated), str(clause), str(doubt), bool(is_endless)]:
+            case [bool(is_violated), str(clause), str(doubt)]:
                 if not (is_full and (is_violated or doubt)):  # the cache has no traces
-                    return Answer(is_violated, clause, doubt, is_endless)
+                    return Answer(is_violated, clause, doubt)
         answer = self._search(variant, is_full)
         # The budget is counted, so it would run out again. The user's limits may be raised.
-        if answer.doubt in ("", _NO_BUDGET):
-            cache.answers.put(
-                key, [answer.is_violated, answer.clause, answer.doubt, answer.is_endless]
-            )
+        if answer.doubt in ("", NO_BUDGET):
+            cache.answers.put(key, [answer.is_violated, answer.clause, answer.doubt])
         return answer
 
     def _search(self, variant: JobVariant, is_full: bool) -> Answer:
@@ -82,7 +76,5 @@ class ReadingSearch:
                 return Answer(is_violated=True, clause=clause, counterexample=kept)
             if result.verdict is Verdict.UNKNOWN:
                 is_abandoned = cause_of(result.note) is Cause.ABANDONED
-                doubt = result.note if result.note and not is_abandoned else _NO_BUDGET
-        if doubt:
-            return Answer(doubt=doubt)
-        return Answer(is_endless=fails_forever(variant, fair=self._check.options.fair))
+                doubt = result.note if result.note and not is_abandoned else NO_BUDGET
+        return Answer(doubt=doubt)

@@ -32,6 +32,7 @@ class CheckPurpose(enum.Enum):
     FAULTS = "the fault analysis asks whether a violation needs a fault"
     CLAUSES = "which other clauses of a violated guarantee are violated?"
     READINGS = "is a stricter reading of a guarantee that holds violated?"
+    RECURRENCE = "is a condition true again and again on every fair run, and so never stuck?"
     KINDS = "which other statements break a violated property?"
     VACUITY = "do the events that a guarantee needs occur?"
     ANTECEDENTS = "are the antecedents of the properties reachable?"
@@ -185,6 +186,7 @@ POLICIES: Mapping[CheckPurpose, Policy] = {
         "clauses", Log.COPIED, uses_cache=True, is_optional=True, work=5.0, analyses_faults=True
     ),
     CheckPurpose.READINGS: Policy("stricter readings", Log.COPIED, is_optional=True),
+    CheckPurpose.RECURRENCE: Policy("stuck states", Log.COPIED, is_optional=True),
     CheckPurpose.KINDS: Policy("counterexamples", Log.SHARED),
     CheckPurpose.VACUITY: Policy("vacuity", Log.COPIED),
     CheckPurpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),
@@ -200,7 +202,13 @@ LABELS = tuple(dict.fromkeys(policy.label for policy in POLICIES.values() if pol
 
 _WARNINGS = (CheckPurpose.PITFALLS, CheckPurpose.IMPOSSIBLE_FAULTS, CheckPurpose.WAITS)
 _PROBES = (CheckPurpose.ANTECEDENTS, CheckPurpose.COVERED, CheckPurpose.HANDLERS)
-REVIEWS = (CheckPurpose.VACUITY, CheckPurpose.READINGS, *_PROBES, *_WARNINGS)
+REVIEWS = (
+    CheckPurpose.VACUITY,
+    CheckPurpose.READINGS,
+    CheckPurpose.RECURRENCE,
+    *_PROBES,
+    *_WARNINGS,
+)
 _EXPLANATIONS = (CheckPurpose.FAULTS, CheckPurpose.KINDS, *REVIEWS)
 _OTHER_FAULTS = (
     CheckPurpose.TOLERANCE,
@@ -279,7 +287,7 @@ OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
     },
     "strict": _set(False, *REVIEWS),
     "fail_on_caveats": _set(False, *REVIEWS),
-    "fair": {},
+    "fair": {CheckPurpose.RECURRENCE: True},
     "narrow": {},
     "compiler": {},
     # Only the outermost check reads the rest. Reviews reset them, as they would vary a cache key.

@@ -174,11 +174,6 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                     )
                     if is_relied_on:  # these warnings only qualify a proof
                         report = replace(report, notes=(*report.notes, *undecided))
-                    rest = examine_rest(
-                        report.job, report.results, report.system, fair=options.fair, cache=cache
-                    )
-                    warnings += rest.warnings
-                    report = replace(report, notes=(*report.notes, *rest.notes))
 
     if caught.reason:
         notes = (*report.notes, f"not checked for warnings ({caught.reason})")

@@ -134,7 +134,8 @@ class Announcer:
             return
         with catch_stop(self._notice):
             for number, prop in enumerate(self._properties):
-                if number in found.ledger.proved and not isinstance(prop, y.Temporal):
+                is_final = not (isinstance(prop, y.Temporal) or y.is_never_stuck(prop))
+                if number in found.ledger.proved and is_final:
                     self._announce(found, number)
 
     def _announce(self, found: Outcome, number: int) -> None:

@@ -43,6 +43,7 @@ from dsmc.checker.verdicts import (
     add_vacuity_doubts,
     build_results,
     end_at_first,
+    find_named_result,
     find_result,
     list_omitted,
 )
@@ -158,6 +159,12 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         announced = one.checked.announced  # a check of fewer properties numbers them differently
         announced = announced.transfer(Relation.REFINEMENT, one.checked.evidence, own.system)
         ledger = _keep_announced(ledger, announced)
+    if any(map(y.is_never_stuck, own.system.properties)):
+        from dsmc.checker.stuck.verdicts import complete_never_stuck
+
+        at_rest = replace(decision, ledger=ledger)
+        ledger, sources = complete_never_stuck(check, original, at_rest, list_holding)
+        done += sources
     notes = explain_counterexamples(
         check,
         list_cited(done, ledger, own),
@@ -209,6 +216,17 @@ def _may_unorder(check: Check, variant: Variant) -> bool:
     is_limited = variant.states or (options.limits.states or math.inf) <= variants.STATES_IN_QUEUES
     is_exhaustive = options.to_the_end or expects_counts(check.job)
     return options.reductions.quorums and not (is_exhaustive or is_limited)
+
+
+def list_holding(
+    check: Check, program: Program, system: y.System, names: tuple[str, ...], work: float
+) -> list[str]:
+    """Check some liveness properties for the search for stuck states, and return those that hold."""
+    deadline = Deadline(work) if work < math.inf else None
+    job = replace(check.job, expectations=())
+    variant = ProgramVariant(job, program, system, names, deadline=deadline)
+    report = run_nested(check, variant, Purpose.RECURRENCE)
+    return [name for name in names if find_named_result(report, name).verdict is Verdict.HOLDS]
 
 
 def decide_with_fewer_faults(check: Check, system: y.System, fewer: JobVariant) -> Answer:

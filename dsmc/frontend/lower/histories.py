@@ -24,6 +24,7 @@ from dsmc.frontend.lower.convergent import Convergence
 from dsmc.frontend.lower.occurrences import Occurrence, OccurrenceFlags
 from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.frontend.lower.related_messages import RelatedMessages
+from dsmc.frontend.lower.work_steps import restate_as_recurring
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -38,6 +39,7 @@ from dsmc.ir.history import (
     RECOVERED,
     History,
     Occasion,
+    ProgressForm,
     Promise,
     RowsPromise,
 )
@@ -153,7 +155,11 @@ class _Histories:
             return always
         ended = apply(Op.NE, self._observe_rest(promise, variable), lit(BROKEN, _NUMBER))
         name = promise.name_quiescent_part() if always else name
-        return (*always, Quiescent(name, ended, doc).at(promise.span))
+        is_never_stuck = promise.progress is ProgressForm.NEVER_STUCK
+        at_rest = Quiescent(name, ended, doc, is_never_stuck=is_never_stuck).at(promise.span)
+        if promise.progress is ProgressForm.ALWAYS_EVENTUALLY:
+            return (restate_as_recurring(at_rest),)
+        return (*always, at_rest)
 
     def _observe_rest(self, promise: Promise, variable: Variable) -> x.Expr:
         """Return the state of an observer if the run ends here."""

@@ -1035,6 +1035,7 @@ class NoAnomaly(Node):
 class Guarantee(Node):
     name: str
     arguments: tuple[Expr | NamedArgument, ...]
+    is_never_stuck: bool = False
 
 
 class Explore(Node):

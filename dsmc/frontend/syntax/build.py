@@ -271,7 +271,9 @@ _MAKERS: dict[str, Maker] = {
     "witness_action": ast.WitnessAction,
     "no_deadlock": ast.NoDeadlock,
     "no_anomaly": lambda name, arguments: ast.NoAnomaly(name, arguments or ()),
-    "guarantee": lambda name, arguments: ast.Guarantee(name, arguments or ()),
+    "guarantee": lambda name, arguments, *modifier: ast.Guarantee(
+        name, arguments or (), is_never_stuck=bool(modifier)
+    ),
     "explore": ast.Explore,
     "refines": lambda name, path, *items: ast.Refines(name, path, _many(*items)),
     "mapped": ast.Mapped,

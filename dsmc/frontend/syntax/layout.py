@@ -40,7 +40,7 @@ _STARTERS = frozenset(
 )
 #: Declarations whose braces hold a value, not statements.
 _VALUE_HEADS = frozenset(
-    "INVARIANT TRANSITION QUIESCENT LTL EVENTUALLY ALWAYS REACHABLE FINAL LAW".split()
+    "INVARIANT TRANSITION QUIESCENT LTL EVENTUALLY ALWAYS REACHABLE FINAL LAW NEVER STUCK".split()
 )
 #: The kinds of the braces of a `match`: as a statement and as a value.
 _MATCHES = ("match code", "match value")
@@ -59,6 +59,8 @@ TIMED_WAIT = r"\b(?:sleep|timeout +after)(?= +(?!(?:and|in|of|or|then|else|when|
 #: The words that can follow the modifier `punctual`, and its pattern for highlighting.
 _ROUTINES = ("action", "deadline", "fair", "on", "process", "strong", "timeout")
 PUNCTUAL = rf"\bpunctual(?= +(?:{'|'.join(_ROUTINES)})\b)"
+#: For highlighting: each of these words alone is a name.
+NEVER_STUCK = r"\bnever +stuck\b"
 #: Keywords only at the beginning of a declaration, a role member or a line of a model.
 _DECLARING = frozenset(("DEADLINE", "DETECTOR", "TIMER"))
 #: Keywords only at the beginning of a declaration or a statement, with a name after them on the same line.
@@ -131,6 +133,10 @@ class Layout:
                     token = Token.new_borrow_pos("_AFTER", token.value, token)
                 elif token.value == "punctual" and self._is_modifier(_find_next(told, position)):
                     token = Token.new_borrow_pos("_PUNCTUAL", token.value, token)
+                elif token.value == "never" and self._is_never_stuck(_find_next(told, position)):
+                    token = Token.new_borrow_pos("NEVER", token.value, token)
+                elif self._previous == "NEVER":
+                    token = Token.new_borrow_pos("STUCK", token.value, token)
                 yield self._placed(token)
 
     def _is_name(self, kind: str, following: str) -> bool:
@@ -179,6 +185,13 @@ class Layout:
         """Does `punctual` or `not punctual` begin a declaration, with code after it?"""
         begins = self._previous in ("_SEP", "_LBRACE") or (self._head, self._length) == ("NOT", 1)
         return begins and self._open[-1:] in ([], ["members"]) and following.value in _ROUTINES
+
+    def _is_never_stuck(self, following: Token) -> bool:
+        """Does `never stuck` begin a declaration, or follow the arguments of a guarantee?"""
+        begins = self._previous in ("_SEP", "_LBRACE")
+        ends_guarantee = self._head == "GUARANTEE" and self._previous == "RPAR"
+        is_declaration = self._open[-1:] in ([], ["members"])
+        return (begins or ends_guarantee) and is_declaration and following.value == "stuck"
 
     def _is_in_receive(self) -> bool:
         """Do the innermost braces hold the arms of a `receive`?"""

@@ -21,7 +21,16 @@ from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarante
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.histories.declarations import DECLARATIONS, expand_guarantee, judges_recoveries
 from dsmc.ir import types as t
-from dsmc.ir.history import ANY_ORDER, EACH, PER_KEY, RECOVERED, History, Promise, RowsPromise
+from dsmc.ir.history import (
+    ANY_ORDER,
+    EACH,
+    PER_KEY,
+    RECOVERED,
+    History,
+    ProgressForm,
+    Promise,
+    RowsPromise,
+)
 from dsmc.ir.types import Type
 
 _ASSUMED_OF_DATABASES = {
@@ -160,6 +169,8 @@ def promises(scope: Scope, items: list[tuple[Node, str]]) -> tuple[Promise, ...]
                 help="declare each guarantee once, and do not reuse its name for another property",
             )  # fmt: skip
         elif made is not None:
+            if isinstance(node, ast.Guarantee) and node.is_never_stuck:
+                made = replace(made, progress=ProgressForm.NEVER_STUCK)
             found[made.property] = made
     return tuple(found.values())
 

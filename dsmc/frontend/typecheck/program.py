@@ -36,6 +36,7 @@ from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_i
 from dsmc.frontend.typecheck.expansion.argument_errors import AttributedProblems, move_to_uses
 from dsmc.frontend.typecheck.expansion.renaming import DatabaseName
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
+from dsmc.frontend.typecheck.never_stuck import check_modifiers
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.roles import role_env
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
@@ -175,7 +176,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     # All expressions are checked by now: what they use of functions and variables is known.
     pure = functions.pure(scope)
     detectors = [node for node, _ in declared_as(items, ast.Detector)]
-    return Program(
+    program = Program(
         name=_name(items), roles=scope.roles, messages=messages, codes=codes,
         procs=tuple(scope.procs.values()), faults=found_faults, variables=started,
         functions=pure, starts=starts, actions=actions, properties=every,
@@ -195,6 +196,8 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         ),
         declared=declared, label_tests=frozenset(scope.label_tests),
     )  # fmt: skip
+    check_modifiers(scope, program)
+    return program
 
 
 def _name(items: Items) -> str:

@@ -139,6 +139,8 @@ def _formula(scope: Scope, node: ast.Formula, env: Env, doc: str) -> y.Property:
             return y.Invariant(name.text, e, doc)
         case "transition":
             return y.Transition(name.text, e, doc)
+        case "never stuck":
+            return y.Quiescent(name.text, e, doc, is_never_stuck=True)
         case "quiescent":
             return y.Quiescent(name.text, e, doc)
         case _:

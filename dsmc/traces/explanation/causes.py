@@ -41,6 +41,8 @@ def add_causes(
     trace = drop_untested(trace)
     if not isinstance(prop, (y.Invariant, y.Transition, y.Assertion, y.Temporal, *y.AT_REST)):
         return trace
+    if trace.loop is not None and y.is_never_stuck(prop):
+        return trace  # its point of no return is marked already
     if not can_replay(trace, machine):
         return trace
 

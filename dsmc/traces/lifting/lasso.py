@@ -42,7 +42,7 @@ def select_along(
 ) -> set[State]:
     """Return the states of the original system that lie above a reduced lasso of the named property."""
     start = lasso.start or 0
-    stem = lifter.lift_path(_connect(reduced, part, lasso.states[: start + 1]), name)
+    stem = lifter.lift_path(connect_symmetric(reduced, part, lasso.states[: start + 1]), name)
     if not isinstance(stem, Run):
         return set()
     project = _make_projection(original.system, part)
@@ -123,7 +123,7 @@ def _continue_fairly(machine: PythonMachine, path: Sequence[State]) -> tuple[lis
         visited.add(state)
 
 
-def _connect(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> Run:
+def connect_symmetric(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> Run:
     """Return a run whose states are symmetric to the given ones, which need not form a run themselves."""
     form = forms(machine, part.hints.symmetric) or (lambda state: state)
     run = [states[0]]

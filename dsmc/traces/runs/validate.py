@@ -24,6 +24,7 @@ from dsmc.ir.stmt import TAKES_MERGED
 from dsmc.traces.runs.alike import arrive_as_one, overtakes_merged
 from dsmc.traces.runs.lasso import is_broken
 from dsmc.traces.runs.steps import ReplayError, steps_of
+from dsmc.traces.runs.stuck import get_work_explorer
 
 
 class Artefact(enum.Enum):
@@ -50,6 +51,7 @@ def validate(
 ) -> frozenset[Artefact]:
     """Check that a run starts in an initial state, takes steps of the system within the state constraint,
     and decides a property. A lasso must also close and, if `fair`, satisfy every fairness constraint.
+    That of `never stuck` needs no fairness: its cycle must consist of work, and be stuck.
 
     Raises `ReplayError` otherwise. Returns the reasons why it may not be a run without merging.
     """
@@ -62,6 +64,8 @@ def validate(
         raise ReplayError("the run continues beyond the `explore while` constraint")
     if not decides(machine, number, run):
         raise ReplayError(f"the run does not decide {prop.name}")
+    if run.start is not None and y.is_never_stuck(prop):
+        return _find_stuck_artefacts(machine, prop, run, steps)
     if fair and run.start is not None:
         if _depends_on_hidden_steps(machine, run):
             return frozenset({Artefact.MISSING_STEP})
@@ -89,6 +93,8 @@ def decides(machine: PythonMachine, number: int, run: Run) -> bool:
     if isinstance(prop, y.Temporal):
         states = [machine.decode(state) for state in run.states]
         return run.start is not None and is_broken(machine.system, prop.formula, states, run.start)
+    if run.start is not None and y.is_never_stuck(prop):
+        return get_work_explorer(machine, prop).is_stuck_loop(run.states[run.start :])
     return _is_decided_by_steps(machine, number, run)
 
 
@@ -213,6 +219,26 @@ def _find_artefacts(
             yield artefact
     if is_about_end and _ignores_merged_send(machine, prop, run):
         yield Artefact.MISSING_STEP
+
+
+def _find_stuck_artefacts(
+    machine: PythonMachine, prop: y.Property, run: Run, steps: Sequence[TracedStep]
+) -> frozenset[Artefact]:
+    """Return the ways in which a run into a stuck loop depends on the merging of identical messages.
+
+    A state is stuck whatever further copies of its messages arrive. So a merged copy matters only if
+    its message has left the network before the point of no return, or if it would block a queue.
+    """
+    if not machine.system.enough:
+        return frozenset()
+    point = get_work_explorer(machine, prop).find_point_of_no_return(run)
+    story = [machine.starts[run.states[0]], *(step.events for step in steps)]
+    before = story[: point.step + 1]
+    return frozenset(
+        artefact
+        for mark, artefact in _MARKS.items()
+        if arrive_as_one(before, mark) or overtakes_merged(machine.system, story, mark)
+    )
 
 
 def _ignores_merged_send(machine: PythonMachine, prop: y.Property, run: Run) -> bool:

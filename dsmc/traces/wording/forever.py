@@ -77,7 +77,7 @@ def sentences(machine: PythonMachine, told: ReplayedLasso, cone: Cone | None = N
     missed = _missed(machine, told, cone)
     said = [one.sentence for one in missed[:_MOST]]
     said += [f"enabled but never taken: {len(missed) - _MOST} more"] if len(missed) > _MOST else []
-    undelivered = _undelivered(machine, told, [states[place] for place in _places(run)])
+    undelivered = describe_undelivered(machine, told, [states[place] for place in _places(run)])
     return [
         *said,
         *_stuck(machine, run, states[-1]),
@@ -201,7 +201,9 @@ def _title(step: TracedStep) -> str:
 # ---------------------------------------------------------------- messages
 
 
-def _undelivered(machine: PythonMachine, told: ReplayedLasso, round_: States) -> Iterator[str]:
+def describe_undelivered(
+    machine: PythonMachine, told: ReplayedLasso, round_: States
+) -> Iterator[str]:
     """Yield why each message that is in flight throughout the cycle never arrives."""
     for message in told.messages:
         if arrives_in_cycle(message, told.messages, told.run.start):

@@ -107,6 +107,8 @@ def _find_facts(
 
 def _describe_rest(trace: TraceData, system: y.System) -> str:
     """A message can be in flight in a quiescent state, if its receiver is slow or cannot take it."""
+    if trace.loop is not None:
+        return "the system is stuck in a loop"
     slow = read_status(system, trace.states[-1], SLOW)
     stuck = []
     for message in trace.messages:

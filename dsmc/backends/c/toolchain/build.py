@@ -36,7 +36,7 @@ PARTS = (
     "table.c", "store.c", "records.c", "put.c", "grow.c", "worker.c", "level.c", "search.c",
     "depth.c", "trace.c", "checkpoint.c", "cold.c", "live_graph.c", "live_cycles.c",
     "live_inside.c", "live_near.c", "live_ways.c", "live_fair.c", "live_reduced.c", "observe.c",
-    "partition.c", "boxes.c", "tree.c", "cover.c", "whole.c",
+    "partition.c", "boxes.c", "tree.c", "cover.c", "whole.c", "live_reach.c",
 )  # fmt: skip
 _PLATFORM = ("model.h", "compiler.h", "platform.h", "platform_posix.h", "platform_windows.h")
 _COMMON = (*_PLATFORM, "thresholds.h", "values.h", "observe.h")

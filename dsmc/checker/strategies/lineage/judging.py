@@ -18,6 +18,8 @@ from dsmc.ir.ops import RangeError
 
 def is_judged(prop: y.Property) -> bool:
     """Do runs of rounds decide it?"""
+    if y.is_never_stuck(prop):
+        return False
     return isinstance(prop, y.Invariant | y.Quiescent) or goal(prop) is not None
 
 

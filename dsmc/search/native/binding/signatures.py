@@ -81,6 +81,12 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_all_inside": (POINTER, POINTER),
     "dsmc_inside": (POINTER, POINTER),
     "dsmc_way_back": (U64, POINTER, U64, POINTER, POINTER),
+    "dsmc_reach_open": (POINTER, POINTER),
+    "dsmc_reach_close": (None, POINTER),
+    "dsmc_reach_select": (None, POINTER, U64, POINTER),
+    "dsmc_reach_backward": (None, POINTER, POINTER, POINTER),
+    "dsmc_reach_endless": (None, POINTER, POINTER, POINTER),
+    "dsmc_reach_path": (U64, POINTER, POINTER, POINTER, POINTER),
     # Storage and checkpoints
     "dsmc_box": (U32, POINTER, U32, POINTER),
     "dsmc_cool": (INT, POINTER, I64),

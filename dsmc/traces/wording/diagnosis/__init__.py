@@ -13,7 +13,7 @@ from dsmc.histories import words
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.histories.declarations.transactions import NO_UNCOMMITTED_READ
 from dsmc.ir.history import BROKEN, REQUEST, History
-from dsmc.ir.system import Observer, Property, Purpose, Quiescent, System
+from dsmc.ir.system import Observer, Property, Purpose, Quiescent, System, Temporal
 from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.data import AnyTrace, Tag
 from dsmc.traces.record.events import DOES, Entry, Story, list_entries
@@ -41,7 +41,7 @@ def diagnose(
     """Return the trace with the operations and events of its histories, and their anomaly if any."""
     observers = [observer for observer in system.observers if observer.refines is None]
     for observer in observers:
-        if trace.name in observer.properties:
+        if trace.name in observer.properties and not isinstance(prop, Temporal):
             return _diagnose_safety(trace, system, prop, observer, story)
 
     entries = list(list_entries(story))

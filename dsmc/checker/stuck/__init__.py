@@ -1,0 +1,10 @@
+"""Finds the states from which a design can no longer succeed, although it keeps working.
+
+Example: a shard polls forever for a decision that its coordinator has forgotten. The run never comes to
+rest, so no `quiescent` property judges it. But its states are *stuck*: no sequence of work steps leads
+from them to a state in which the property's condition is true.
+
+`graphs` searches one state graph, `proofs` has the arguments that need none, and `search` chooses among
+them. `verdicts` uses the result for `never stuck`, and `excuses.stuck` for the stricter reading.
+docs/design/stuck-states.md gives the reasons.
+"""

@@ -1,0 +1,78 @@
+"""Turns a path to a stuck state into a validated counterexample."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import NamedTuple
+
+from dsmc.backends.python.wide import build_machine
+from dsmc.base.frozen import replace
+from dsmc.checker.coverage.vacuity import Probed
+from dsmc.checker.options import Options
+from dsmc.checker.subject import Subject
+from dsmc.checker.verdicts import Evidence, collect_evidence
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.frontend.project import Job
+from dsmc.ir import system as y
+from dsmc.traces.runs.steps import ReplayError, steps_of
+from dsmc.traces.runs.stuck import UndecidedError, get_work_explorer
+from dsmc.traces.runs.validate import Artefact, validate
+
+
+class Counterexample(NamedTuple):
+    """A real run that gets stuck. It belongs to a system of its own, which may merge messages."""
+
+    subject: Subject
+    number: int
+    run: Run
+
+    def collect_evidence(self, options: Options) -> Evidence:
+        """Return the evidence from which a result is built. The run is minimised if the options say so."""
+        machine = self.subject.machine
+        run = self.run
+        if options.minimise:
+            from dsmc.traces.minimal import minimise_in_time
+
+            smaller, _ = minimise_in_time(machine, self.number, run)
+            if _is_real(self._replace(run=smaller)):
+                run = smaller
+        return collect_evidence(self.subject.job, machine, self.number, run, options)
+
+
+def make_subject(job: Job, system: y.System, names: Collection[str]) -> Subject:
+    """Return a system with only the named properties, as `never stuck`, and its machine."""
+    properties: list[y.Property] = []
+    for prop in system.properties:
+        if isinstance(prop, y.Quiescent) and prop.name in names:
+            properties.append(replace(prop, is_never_stuck=True))
+        elif isinstance(prop, y.NoError | y.Assertion):
+            properties.append(prop)
+    system = replace(system, properties=tuple(properties))
+    return Subject(job, system, Probed(system, asked={}, untold={}), build_machine(system))
+
+
+def confirm_stuck(
+    subject: Subject, prop: y.Quiescent, stem: Sequence[State]
+) -> Counterexample | None:
+    """Continue a run into its loop. Return None unless the validator confirms that it is stuck."""
+    if not stem:
+        return None
+    try:
+        run = get_work_explorer(subject.machine, prop).continue_into_loop(stem)
+    except UndecidedError:
+        return None
+    found = Counterexample(subject, subject.system.properties.index(prop), run)
+    return found if _is_real(found) else None
+
+
+def _is_real(found: Counterexample) -> bool:
+    """Is the run valid, and possible without the merging of messages?"""
+    machine = found.subject.machine
+    try:
+        artefacts = validate(machine, found.number, found.run)
+    except ReplayError:
+        return False
+    steps = steps_of(machine, machine.system.properties[found.number], found.run)
+    invents_copy = any(step.action.origin.copy_of is not None for step in steps)
+    return artefacts <= {Artefact.IMPLICIT_LOSS} and not invents_copy

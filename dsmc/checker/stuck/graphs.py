@@ -1,0 +1,256 @@
+"""Builds the labelled state graph of one system, in Python or in C, and reads its stuck states from it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.nested import Check
+from dsmc.checker.plan.attempts import PYTHON_STATES
+from dsmc.checker.plan.requests import Attempt, Reason
+from dsmc.checker.run.costs import make_meter
+from dsmc.engine.liveness.properties import list_predicates
+from dsmc.engine.liveness.state_graph import Graph
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Limits, Pump, Run, SearchConfig, Statistics
+from dsmc.engine.progress import Progress
+from dsmc.engine.pumps import find_pump
+from dsmc.engine.stop import CUT_OFF, Cause, Stop, cause_of, raise_stop
+from dsmc.engine.stuck.analysis import EdgeLabels, GraphAnswer, analyse_condition
+from dsmc.engine.stuck.reachability import NodeSet, PythonReachability, Reachability
+from dsmc.frontend.lower.work_steps import StepClass, label_steps
+from dsmc.ir import system as y
+from dsmc.ir.temporal import conditions
+from dsmc.reduce.delays.leaping import add_leaps
+from dsmc.reduce.interface import Reduced, describe
+from dsmc.search.temporal.python_graph import explore_graph
+
+#: Searching a state, adding its edges and analysing them costs about as much as this many transitions.
+_TRANSITIONS_PER_STATE = 30
+#: The share of the transitions that miss C's cache of observers, for the same estimate.
+_OBSERVER_CALL_RATE = 0.002
+#: The size of a first graph if the solver has to find the steps of each state.
+_SAMPLED_STATES = 100
+#: The number of states that are examined for signs of an unbounded channel.
+_GROWTH_SUSPECTS = 4
+TOO_WIDE = "a choice has too many values for the state graph"
+_LONG_WAITS = "the waits are too long for the state graph"
+#: After these stops, the part of the graph that was found is still examined.
+_PARTIAL = (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL)
+
+
+class GraphResult(NamedTuple):
+    """What one graph has shown. The mappings are by the names of the properties."""
+
+    answers: Mapping[str, GraphAnswer]
+    #: The runs of the unreduced system into the states that the graph shows to be stuck.
+    stems: Mapping[str, Sequence[State]]
+    #: The action of each edge label.
+    actions: Sequence[y.Action]
+    has_work_loop: bool
+    #: The kinds of message that pile up without bound.
+    growing: frozenset[str]
+    #: Its field `stopped` says why the graph is incomplete, if it is.
+    statistics: Statistics
+
+
+class _OpenGraph(NamedTuple):
+    paths: Reachability
+    statistics: Statistics
+    pump: Pump | None = None
+
+
+class GraphSearch:
+    """The graphs for some properties of one machine's system. A limit on time or memory raises."""
+
+    def __init__(self, check: Check, machine: PythonMachine, goals: Sequence[y.Quiescent]) -> None:
+        self._check = check
+        self._machine = machine
+        self.labelled, self._classes = label_steps(machine.system, goals)
+
+    def search_nearest(self) -> GraphResult:
+        """Examine the first states in Python. Wide choices are sampled, and long waits leap."""
+        leaping = add_leaps(self.labelled)
+        machine = self._machine.for_system(leaping)
+        budget = _SAMPLED_STATES if machine.is_sampled else PYTHON_STATES
+        built = self._build_in_python(machine, self._limit_states(budget))
+
+        omitted = ""
+        if leaping is not self.labelled:
+            omitted = _LONG_WAITS
+        elif machine.is_sampled:
+            graph = built.paths.graph
+            states = (None, *map(graph.get_state, range(graph.size)))
+            omitted = "" if all(map(machine.has_all_steps, states)) else TOO_WIDE
+        return self._analyse(built, machine, Reduced(leaping), omitted)
+
+    def search_fully(self, part: Reduced, work: float) -> GraphResult:
+        """Examine the labelled system, or a reduction of it, within a budget."""
+        from dsmc.backends.c.codegen.generate import supports_liveness
+
+        options = self._check.options
+        machine = PythonMachine(part.system)
+        if options.engine != "python" and supports_liveness(part.system):
+            config = SearchConfig(threads=options.threads, compiler=options.compiler, engine="c")
+            limits = self._limit_states(work / estimate_state_work(part, "c"))
+            with self._build_in_c(machine, part, config, limits) as built:
+                if built is not None:
+                    return self._analyse(built, machine, part)
+
+        limits = self._limit_states(work / estimate_state_work(part, "python"))
+        return self._analyse(self._build_in_python(machine, limits), machine, part)
+
+    def _limit_states(self, budget: float) -> Limits:
+        limits = self._check.runner.restrict(self._check.options.limits)
+        states = min(budget, limits.states or math.inf)
+        return replace(limits, states=None if states == math.inf else max(int(states), 1))
+
+    def _watch(self, now: Progress) -> None:
+        runner = self._check.runner
+        if runner.watch is not None:
+            runner.watch(replace(now, note="looking for stuck states", find_run=None))
+        runner.raise_if_stopped()
+
+    def _build_in_python(self, machine: PythonMachine, limits: Limits) -> _OpenGraph:
+        graph, _ = explore_graph(machine, limits, self._watch)
+        _require_usable(graph.stopped)
+        statistics = Statistics(
+            graph.size, len(graph.targets), len(graph.initial), depth=0, complete_depth=0
+        )
+        paths = PythonReachability(graph)
+        return _OpenGraph(paths, statistics, _find_growth(machine, paths))
+
+    @contextmanager
+    def _build_in_c(
+        self, machine: PythonMachine, part: Reduced, config: SearchConfig, limits: Limits
+    ) -> Iterator[_OpenGraph | None]:
+        """Yield the graph, or None if C cannot run the system. Symmetry needs no unfolding here."""
+        from dsmc.search.api import open_space
+        from dsmc.search.goal import Goal
+        from dsmc.search.loop import explore
+        from dsmc.search.native.binding.reachability import NativeReachability
+        from dsmc.search.native.space import NativeSpace
+        from dsmc.search.temporal.limits import LimitMonitor
+        from dsmc.search.temporal.native_builder import GraphBuilder
+
+        errors = frozenset({machine.error})
+        goal = Goal(errors, untraced=errors, exhaustive=True)
+        with open_space(machine, goal, config, limits, part.hints.symmetric) as space:
+            if not isinstance(space, NativeSpace):
+                yield None
+                return
+            found = explore(space, goal, limits, self._watch)
+            _require_usable(found.statistics.stopped)
+            if found.statistics.stopped and not found.statistics.depth:
+                raise_stop(found.statistics.stopped)  # not even the initial states are stored
+
+            builder = GraphBuilder(
+                space.search,
+                part.system,
+                found.end,
+                has_range_error=machine.error in found.hit,
+                fair=True,
+                monitor=LimitMonitor(limits, began=space.requested),
+            )
+            built = builder.build_full()
+            with built.native:
+                _require_usable(built.view.stopped)
+                with NativeReachability(built.native, built.view) as paths:
+                    yield _OpenGraph(paths, found.statistics, found.pump)
+
+    def _analyse(
+        self, built: _OpenGraph, machine: PythonMachine, part: Reduced, omitted: str = ""
+    ) -> GraphResult:
+        """Answer for each property. `omitted` says why the machine lacks some steps, if it does."""
+        paths = built.paths
+        graph = paths.graph
+        by_name = {action.name: action for action in self.labelled.actions}
+        actions = [by_name[str(name)] for (name,) in filter(None, graph.constraints)]
+        labels = self._classify_labels(actions)
+
+        answers = {}
+        stems = {}
+        predicates = list_predicates(part.system)
+        for prop in part.system.properties:
+            if isinstance(prop, y.Temporal):
+                (condition,) = conditions(prop.formula)
+                answer = analyse_condition(paths, labels, predicates.index(condition))
+                answers[prop.name] = answer
+                path = list(map(graph.get_state, answer.stuck_path))
+                stems[prop.name] = self._lift(path, machine, part, prop.name)
+
+        growing: frozenset[str] = frozenset()
+        if built.pump:
+            from dsmc.traces.wording import growth
+
+            growing = growth.kinds(machine, built.pump)
+
+        stopped = omitted or self._explain_stop(graph)
+        statistics = replace(
+            built.statistics, complete=not stopped, stopped=stopped, reductions=describe([part])
+        )
+        all_nodes = ~NodeSet(bytes(graph.size))
+        has_work_loop = bool(paths.find_endless(all_nodes, labels.work))
+        return GraphResult(answers, stems, actions, has_work_loop, growing, statistics)
+
+    def _classify_labels(self, actions: Sequence[y.Action]) -> EdgeLabels:
+        def select(wanted: StepClass) -> frozenset[int]:
+            return frozenset(n for n, a in enumerate(actions) if self._classes[a.name] is wanted)
+
+        real = frozenset(n for n, action in enumerate(actions) if action.origin.copy_of is None)
+        return EdgeLabels(work=select(StepClass.WORK), copies=select(StepClass.COPY), real=real)
+
+    def _explain_stop(self, graph: Graph) -> str:
+        """Say why a graph is incomplete. The engines cannot tell a budget from the user's limit."""
+        stopped = graph.stopped
+        if isinstance(stopped, Stop) and stopped.cause is Cause.STATE_LIMIT:
+            is_users = stopped.limit == self._check.options.limits.states
+            return stopped if is_users else Stop(Cause.STATE_BUDGET, stopped.limit)
+        return stopped or (CUT_OFF if graph.has_range_error else "")
+
+    def _lift(
+        self, path: Sequence[State], reduced: PythonMachine, part: Reduced, name: str
+    ) -> Sequence[State]:
+        """Return a run of the unreduced system along a path of the graph, or nothing."""
+        if not (path and part.applied):
+            return path
+        from dsmc.traces.lifting.lasso import connect_symmetric
+        from dsmc.traces.lifting.lifter import Lifter
+
+        lifter = Lifter(PythonMachine(self.labelled), part, reduced)
+        lifted = lifter.lift_path(connect_symmetric(reduced, part, path), name)
+        return lifted.states if isinstance(lifted, Run) else ()
+
+
+def estimate_state_work(part: Reduced, engine: str) -> float:
+    """Return the work for one state of a graph."""
+    attempt = Attempt(Reason.LIVENESS, frozenset(), SearchConfig(engine=engine), part=part)
+    meter = make_meter(attempt, part.system, _OBSERVER_CALL_RATE)
+    return meter(
+        Progress(states=1, transitions=_TRANSITIONS_PER_STATE, depth=0, frontier=0, seconds=0)
+    )
+
+
+def _require_usable(stopped: str) -> None:
+    if cause_of(stopped) not in _PARTIAL:
+        raise_stop(stopped)
+
+
+def _find_growth(machine: PythonMachine, paths: Reachability) -> Pump | None:
+    """Look for an unbounded channel on the paths to the fullest states of an incomplete graph."""
+    graph = paths.graph
+    load = machine.load
+    if load is None or not graph.stopped:
+        return None
+
+    fullest = sorted(range(graph.size), key=lambda node: -load(graph.get_state(node)))
+    for node in fullest[:_GROWTH_SUSPECTS]:
+        goal = NodeSet(bytes(other == node for other in range(graph.size)))
+        path = paths.find_path(goal, range(len(graph.constraints)))
+        if pump := find_pump(machine, tuple(map(graph.get_state, path))):
+            return pump
+    return None

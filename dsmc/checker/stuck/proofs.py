@@ -1,0 +1,61 @@
+"""The static arguments about stuck states: termination, reductions, merged messages and fairness."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.lower import lower
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.access import find_observed_channels
+from dsmc.ir.protocol import Program
+from dsmc.reduce.interface import Goal, Reduced, list_names
+from dsmc.reduce.plan import SWITCHES, Reductions
+
+#: These map each state to one that has the same work ahead of it, apart from steps without effect.
+#: `any_order` would add ways out, and partial-order reduction would remove some.
+PRESERVING = ("symmetry", "dead_values", "slices", "dead_messages")
+
+
+def prove_work_ends(program: Program, system: y.System) -> bool:
+    """Return whether work alone always comes to rest. A condition that holds at rest is then never stuck."""
+    from dsmc.reduce.protocol.network import Network
+    from dsmc.reduce.termination import prove_termination
+    from dsmc.smt.interrupts import heeded
+
+    if system.enough:
+        # A merged send changes no state, but it keeps the system from being at rest.
+        system = lower(replace(program, counts_merges=True))
+    work = tuple(action for action in system.actions if action.origin.kind.is_work)
+    with heeded():
+        return prove_termination(Network(replace(system, actions=work)))
+
+
+def reduce_labelled(system: y.System, allowed: Reductions) -> Reduced:
+    """Apply the reductions that preserve stuck states. Raises `ReductionError`."""
+    from dsmc.reduce.passes import reduce_system
+
+    # Range errors are left out, because the check at rest has looked for them.
+    names = list_names(prop for prop in system.properties if isinstance(prop, y.Temporal))
+    preserving = allowed.without(name for name in SWITCHES if name not in PRESERVING)
+    (part,) = reduce_system(system, Goal(names, traced=names, allowed=preserving, temporal=True))
+    return part
+
+
+def can_ignore_copies(system: y.System) -> bool:
+    """Return whether a way out in the graph is also one with further copies of the merged messages.
+
+    They can simply stay in flight, unless they block a queue, or a guard or property notices them.
+    """
+    if not system.enough:
+        return True
+    has_queues = any(not isinstance(system.variable(name).type, t.Bag) for name in system.channels)
+    return not (has_queues or system.watched or find_observed_channels(system))
+
+
+def is_only_work_fair(system: y.System) -> bool:
+    """Return whether work alone can extend every run to a fair one.
+
+    A condition that is true again and again on every fair run is then never stuck.
+    """
+    fair_actions = (action for action in system.actions if action.fairness is not y.Fairness.NONE)
+    return all(action.origin.kind.is_work for action in fair_actions)

@@ -1,0 +1,308 @@
+"""Decides whether the conditions of some `quiescent` properties can get stuck, by the cheapest method.
+
+1. The graph of the first states decides a small system.
+2. If work always comes to rest, the check at rest has said everything. A large system begins with this.
+3. The whole graph is searched, with the reductions that preserve stuck states.
+4. `always eventually` implies that nothing is stuck, and has abstractions for FIFO links and delay bounds.
+
+If a channel grows, its messages are merged. If the answer depends on their copies, more are distinguished.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Collection, Iterable, Sequence
+from typing import NamedTuple, TypeAlias
+
+from dsmc.backends.python.enumeration import is_too_wide
+from dsmc.base.frozen import Frozen, replace
+from dsmc.base.limits import no_overtime
+from dsmc.base.phases import phase
+from dsmc.base.work import limit_work
+from dsmc.checker.nested import Check
+from dsmc.checker.plan.attempts import PYTHON_STATES
+from dsmc.checker.plan.requests import Auditing
+from dsmc.checker.plan.variants import with_copies
+from dsmc.checker.plan.variants.approximations import _add_replies, list_duplicable
+from dsmc.checker.results import LogEntry
+from dsmc.checker.run.context import Cost, measure_cost
+from dsmc.checker.run.incidents import warn
+from dsmc.checker.run.proved import PendingClaims
+from dsmc.checker.stuck import proofs
+from dsmc.checker.stuck.counterexamples import Counterexample, confirm_stuck, make_subject
+from dsmc.checker.stuck.graphs import TOO_WIDE, GraphResult, GraphSearch, estimate_state_work
+from dsmc.engine.doubts import ReductionError, blame
+from dsmc.engine.outcome import Statistics
+from dsmc.engine.stop import GROWS, catch_stop
+from dsmc.frontend.lower import lower
+from dsmc.frontend.variants import make_fair, restate_progress
+from dsmc.ir import system as y
+from dsmc.ir.access import find_observed_channels
+from dsmc.ir.history import ProgressForm
+from dsmc.ir.protocol import Program
+from dsmc.reduce.interface import Reduced, list_switches
+
+#: The label of its attempts in the log.
+LABEL = "stuck states"
+#: The most identical messages that are distinguished.
+_MOST_ALIKE = 4
+#: The most work for the solver in one analysis.
+_SOLVER_WORK = 3.0
+_BEYOND_BOUND = "a loop has no way out within the `explore while` bound"
+_COPIES = "the answer depends on how many identical messages are in flight"
+_UNCONFIRMED = "a state seems stuck, but that could not be confirmed"
+
+#: Checks the named properties of a program within some work, and returns those that hold.
+Prover: TypeAlias = Callable[[Check, Program, y.System, tuple[str, ...], float], Collection[str]]
+
+
+class StuckQuestion(NamedTuple):
+    """The properties to examine, and what the check at rest has found out about their program."""
+
+    program: Program
+    system: y.System
+    names: tuple[str, ...]
+    statistics: Statistics | None = None
+    #: The kinds of message that pile up without bound.
+    growing: frozenset[str] = frozenset()
+    #: The budget.
+    work: float = math.inf
+
+
+class StuckAnswer(Frozen):
+    """The result for one property.
+
+    Without a counterexample or a doubt, no state is stuck, provided that the property holds at rest.
+    """
+
+    counterexample: Counterexample | None = None
+    #: Why the question is undecided.
+    doubt: str = ""
+    #: Whether work was seen to go on forever.
+    is_endless: bool = False
+    #: The titles of the steps of a loop on which the condition is false, if one was seen.
+    failing_loop: tuple[str, ...] = ()
+    #: The same for a loop after which the condition can never stay true.
+    unsettled_loop: tuple[str, ...] = ()
+
+
+def find_stuck_states(
+    check: Check, question: StuckQuestion, prove: Prover
+) -> dict[str, StuckAnswer]:
+    """Return the answer for each property. A limit or Ctrl-C leaves doubts. Raises `Mistakes`."""
+    search = _Search(check, question, prove)
+    with (
+        catch_stop(check.runner.notice) as caught,
+        phase("looking for stuck states"),
+        no_overtime(),
+    ):
+        check.runner.raise_if_stopped()
+        search.run()
+    if caught.reason:
+        search.set_doubt(search.open, caught.reason)
+    return search.answers
+
+
+class _Search:
+    def __init__(self, check: Check, question: StuckQuestion, prove: Prover) -> None:
+        self._check = check
+        self._question = question
+        self._prove = prove
+        self._work_left = question.work
+        #: The program whose graph is searched. It merges the messages that were seen to pile up.
+        self._program = question.program
+        self._system = question.system
+        self.answers = dict.fromkeys(question.names, StuckAnswer(doubt="it was not examined"))
+
+    @property
+    def open(self) -> tuple[str, ...]:
+        """The names of the undecided properties."""
+        return tuple(name for name, answer in self.answers.items() if answer.doubt)
+
+    def set_doubt(self, names: Iterable[str], doubt: str) -> None:
+        """Say why some properties are undecided, or with "" that they are never stuck."""
+        for name in names:
+            self.answers[name] = replace(self.answers[name], doubt=doubt)
+
+    def run(self) -> None:
+        """Try the methods in turn, until every property is decided."""
+        options = self._check.options
+        statistics = self._question.statistics
+        is_large = statistics and (statistics.applied or statistics.states > PYTHON_STATES)
+        begins_with_proof = is_large and not self._question.growing
+        if begins_with_proof and self._prove_termination():
+            return
+
+        self._merge(self._question.growing)
+        reduces_at_once = options.reductions.any and not options.reductions.after
+        insists_on_c = options.engine == "c" or reduces_at_once
+        is_complete = not insists_on_c and self._search_graphs(self._search_nearest)
+        if not self.open:
+            return
+
+        is_endless = any(answer.is_endless for answer in self.answers.values())
+        if not (begins_with_proof or is_endless) and self._prove_termination():
+            return
+        if not is_complete:
+            if is_too_wide(self._system):
+                self.set_doubt(self.open, TOO_WIDE)
+            else:
+                self._search_graphs(self._search_fully)
+        if self.open and self._work_left > 0:
+            self._prove_recurrence()
+
+    # ------------------------------------------------------------ graphs
+
+    def _search_graphs(self, search: Callable[[GraphSearch], GraphResult]) -> bool:
+        """Search, and again while merging or refining may help. Return whether the graph is complete."""
+        while True:
+            subject = make_subject(self._check.job, self._system, self.open)
+            goals = [prop for prop in subject.system.properties if isinstance(prop, y.Quiescent)]
+            found = search(GraphSearch(self._check, subject.machine, goals))
+            for prop in goals:
+                counterexample = confirm_stuck(subject, prop, found.stems[prop.name])
+                self._record(prop.name, found, counterexample, subject.system)
+
+            is_complete = found.statistics.complete
+            if not self.open or self._work_left <= 0:
+                return is_complete
+            if not (self._merge(found.growing) or self._refine(found)):
+                return is_complete
+
+    def _search_nearest(self, graphs: GraphSearch) -> GraphResult:
+        began = measure_cost()
+        found = graphs.search_nearest()
+        self._log_graph(began, Reduced(graphs.labelled), found.statistics)
+        return found
+
+    def _search_fully(self, graphs: GraphSearch) -> GraphResult:
+        """Search with reductions, and without if one of them turns out to be defective."""
+        began = measure_cost()
+        claims = PendingClaims()
+        try:
+            with claims.collect(), limit_work(min(_SOLVER_WORK, self._work_left)):
+                part = proofs.reduce_labelled(graphs.labelled, self._check.options.reductions)
+            found = graphs.search_fully(part, self._work_left)
+            if found.statistics.complete:
+                self._audit(graphs.labelled, list_switches(part.applied), claims, part)
+        except ReductionError as error:
+            self._check.runner.add_warning(warn(error.doubt))
+            part = Reduced(graphs.labelled)
+            found = graphs.search_fully(part, self._work_left)
+        self._log_graph(began, part, found.statistics)
+        return found
+
+    def _record(
+        self, name: str, found: GraphResult, counterexample: Counterexample | None, system: y.System
+    ) -> None:
+        shown = found.answers[name]
+        earlier = self.answers[name]
+        self.answers[name] = StuckAnswer(
+            counterexample,
+            doubt="" if counterexample else _find_doubt(name, found, system),
+            is_endless=earlier.is_endless or found.has_work_loop,
+            failing_loop=_list_titles(found, shown.failing_loop) or earlier.failing_loop,
+            unsettled_loop=_list_titles(found, shown.unsettled_loop),
+        )
+
+    def _merge(self, growing: frozenset[str]) -> bool:
+        """Merge identical messages of some kinds from now on. Return whether that changes anything."""
+        merged = list_duplicable(self._program)
+        if growing <= merged or "" in merged:
+            return False
+        if self._system.watched or find_observed_channels(self._system):
+            return False  # a guard or a property would notice
+        self._program = with_copies(self._program, _add_replies(self._system, growing))
+        self._system = lower(self._program)
+        return True
+
+    def _refine(self, found: GraphResult) -> bool:
+        """Distinguish more identical messages, if the answer may depend on that."""
+        if not self._system.enough or self._program.alike >= _MOST_ALIKE:
+            return False
+        if all(found.answers[name].can_always_escape for name in self.open):
+            return False
+        coarser = self._system
+        self._program = replace(self._program, alike=2 * self._program.alike)
+        self._system = lower(self._program)
+        return self._system != coarser
+
+    # ------------------------------------------------------------ proofs
+
+    def _prove_termination(self) -> bool:
+        """Decide all open properties if work always comes to rest, and return whether it does."""
+        if not self._check.options.reductions.quiescence:
+            return False
+        began = measure_cost()
+        question = self._question
+        claims = PendingClaims()
+        try:
+            with claims.collect(), limit_work(_SOLVER_WORK), blame("quiescence"):
+                ends = proofs.prove_work_ends(question.program, question.system)
+            if ends:
+                self._audit(question.system, ("quiescence",), claims)
+        except ReductionError as error:
+            self._check.runner.add_warning(warn(error.doubt))
+            ends = False
+
+        self._log("termination of work", measure_cost(began), "proved" if ends else "not proved")
+        if ends:
+            self.set_doubt(self.open, "")
+        return ends
+
+    def _prove_recurrence(self) -> None:
+        """Try `always eventually`. Any fairness of work may be assumed, so every message is `fair`."""
+        selected = self._question.program.select_properties(self.open)
+        program = make_fair(restate_progress(ProgressForm.ALWAYS_EVENTUALLY, selected))
+        system = lower(program)
+        if proofs.is_only_work_fair(system):
+            proved = self._prove(self._check, program, system, self.open, self._work_left)
+            self.set_doubt(proved, "")
+
+    def _audit(
+        self, system: y.System, switches: tuple[str, ...], claims: PendingClaims, *parts: Reduced
+    ) -> None:
+        """Test the reductions behind a proof on random runs. Raises `ReductionError` if one fails."""
+        length = self._check.options.audit_length
+        if not (length and switches):
+            return
+        from dsmc.backends.python.wide import build_machine
+        from dsmc.checker.run.audits import run_audit
+
+        request = Auditing(frozenset(), switches, transitions=0, parts=parts, length=length)
+        outcome, _ = run_audit(build_machine(system), request, claims, seed=0)
+        if outcome.doubts:
+            raise ReductionError(outcome.doubts[0])
+
+    # ------------------------------------------------------------ the log
+
+    def _log_graph(self, began: Cost, part: Reduced, statistics: Statistics) -> None:
+        cost = measure_cost(began)
+        searching = statistics.states * estimate_state_work(part, statistics.engine.name)
+        self._log("state graph", Cost(cost.seconds, cost.work + searching), statistics=statistics)
+
+    def _log(
+        self, description: str, cost: Cost, outcome: str = "", statistics: Statistics | None = None
+    ) -> None:
+        self._work_left -= cost.work
+        self._check.runner.log.append(
+            LogEntry("stuck", description, LABEL, cost.seconds, statistics, outcome, work=cost.work)
+        )
+
+
+def _find_doubt(name: str, found: GraphResult, system: y.System) -> str:
+    """Say why a graph does not prove that a property is never stuck, or return "" if it does."""
+    shown = found.answers[name]
+    if shown.stuck_path:
+        return _UNCONFIRMED
+    if found.statistics.stopped:
+        return GROWS if found.growing else found.statistics.stopped
+    if not (shown.can_always_escape and proofs.can_ignore_copies(system)):
+        return _COPIES
+    return _BEYOND_BOUND if shown.has_hopeless_loop else ""
+
+
+def _list_titles(found: GraphResult, loop: Sequence[int]) -> tuple[str, ...]:
+    origins = (found.actions[label].origin for label in loop)
+    titles = (f"{origin.role}: {origin.title}".removeprefix(": ") for origin in origins)
+    return tuple(dict.fromkeys(titles))

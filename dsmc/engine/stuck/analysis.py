@@ -1,0 +1,80 @@
+"""Says what one state graph shows about the stuck states of a condition.
+
+A state is *stuck* if no sequence of work steps leads from it to a state in which the condition is true.
+A backward search from those states finds all that are not stuck.
+
+The graph may be partial, and it may merge identical messages, so that a receipt can leave a *copy* in flight.
+Each answer therefore gives the other one the benefit of the doubt:
+
+* A node is stuck only if a real run reaches it, and neither copies nor unexpanded nodes offer a way out.
+* No node is stuck only if every one has a way out without copies.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+from dsmc.engine.liveness.ltl import may_be
+from dsmc.engine.stuck.reachability import NodeSet, Reachability
+
+
+class EdgeLabels(NamedTuple):
+    """The labels of a graph's edges, by what their steps mean."""
+
+    work: frozenset[int]
+    copies: frozenset[int]
+    #: Those of all steps that the spec allows, including faults. An abstraction has added the others.
+    real: frozenset[int]
+
+
+class GraphAnswer(NamedTuple):
+    """What a graph shows about one condition. A loop is a list of labels, and empty if there is none."""
+
+    #: The nodes of a shortest real path to a stuck node, if there is one.
+    stuck_path: list[int]
+    #: Whether work without copies leads from every node to the condition or to an unexpanded node.
+    can_always_escape: bool
+    #: A loop of work on which the condition is false.
+    failing_loop: list[int]
+    #: Whether there is such a loop from which the graph shows no way to the condition.
+    has_hopeless_loop: bool
+    #: A loop of work after which the condition can never stay true.
+    unsettled_loop: list[int]
+
+
+def analyse_condition(paths: Reachability, labels: EdgeLabels, predicate: int) -> GraphAnswer:
+    """Examine the state predicate with a number. Where it is undefined, it counts as false."""
+    false = paths.select(may_be(predicate, False))
+    ways_out = ~false | paths.unexpanded
+
+    stuck = ~paths.find_ancestors(ways_out, labels.work | labels.copies)
+    doubtful = ~paths.find_ancestors(ways_out, labels.work)
+    hopeless = ~paths.find_ancestors(~false, labels.work)
+
+    settled = ~paths.find_ancestors(false, labels.work)
+    unsettled = ~paths.find_ancestors(settled | paths.unexpanded, labels.work)
+    return GraphAnswer(
+        stuck_path=paths.find_path(stuck, labels.real),
+        can_always_escape=not doubtful,
+        failing_loop=find_loop(paths, false, labels.work),
+        has_hopeless_loop=bool(paths.find_endless(hopeless, labels.work)),
+        unsettled_loop=find_loop(paths, unsettled, labels.work),
+    )
+
+
+def find_loop(paths: Reachability, nodes: NodeSet, labels: Collection[int]) -> list[int]:
+    """Return the labels along some cycle among the nodes, or an empty list."""
+    endless = paths.find_endless(nodes, labels)
+    if not endless:
+        return []
+
+    node = endless.first
+    positions: dict[int, int] = {}
+    taken: list[int] = []
+    while node not in positions:
+        positions[node] = len(taken)
+        edges = paths.graph.list_edges(node)
+        node, label = next((to, label) for to, label in edges if to in endless and label in labels)
+        taken.append(label)
+    return taken[positions[node] :]

@@ -1,0 +1,253 @@
+"""Confirms that a state is stuck, and finds the loop in which its work ends.
+
+It follows the work steps from that state with the reference engine, and without reductions. Where identical
+messages are merged, it lets any number of further copies arrive. So it trusts nothing about the graph in
+which the state was found.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from itertools import pairwise
+from typing import NamedTuple
+from weakref import WeakKeyDictionary, proxy
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.frozen import replace
+from dsmc.base.limits import poll
+from dsmc.engine.judge import is_within
+from dsmc.engine.liveness.ltl import may_be
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.frontend.lower.work_steps import StepClass, label_steps
+from dsmc.ir import system as y
+
+#: One search may visit this many states. It gets fewer if it only adds detail, or if each needs the solver.
+MOST_STATES = 100_000
+_DETAIL_STATES = 10_000
+_SAMPLED_STATES = 300
+#: The events of a send that changes nothing, because its message is in flight already.
+_MERGES = ("merge", "join")
+
+_explorers: WeakKeyDictionary[PythonMachine, dict[str, WorkExplorer]] = WeakKeyDictionary()
+
+
+class UndecidedError(Exception):
+    """A budget, `explore while`, a range error or a wide choice hides some of the work after a state."""
+
+
+class PointOfNoReturn(NamedTuple):
+    """The step of a run from which on every state is stuck. Step 0 is the start."""
+
+    step: int
+    #: Whether the state before it is known to have a way out.
+    is_exact: bool
+
+
+class _Move(NamedTuple):
+    """A step of work or of a copy."""
+
+    action: str
+    target: State
+
+
+def get_work_explorer(machine: PythonMachine, prop: y.Property) -> WorkExplorer:
+    """Return the explorer for a property, which remembers its answers for as long as the machine lives."""
+    assert isinstance(prop, y.Quiescent)
+    known = _explorers.setdefault(machine, {})
+    if prop.name not in known:
+        known[prop.name] = WorkExplorer(proxy(machine), prop)
+    return known[prop.name]
+
+
+class WorkExplorer:
+    """Explores the work that can follow the states of a machine, in search of a property's condition."""
+
+    def __init__(self, machine: PythonMachine, prop: y.Quiescent) -> None:
+        self._original = machine
+        system, self._classes = label_steps(machine.system, [prop])
+        actions = tuple(a for a in system.actions if self._classes[a.name] is not StepClass.OTHER)
+        self._machine = machine.for_system(replace(system, actions=actions))
+        self._actions = list(zip(actions, self._machine.apart(), strict=True))
+        self._evaluate = self._machine.facts([prop.expr])
+        self._moves: dict[State, list[_Move]] = {}
+        self._stuck: set[State] = set()
+
+    def is_stuck_loop(self, cycle: Sequence[State]) -> bool:
+        """Return whether work leads along some states, and they are certainly stuck."""
+        try:
+            for here, there in pairwise(cycle):
+                if all(move.target != there for move in self._list_work(here)):
+                    return False
+            return not self._can_escape(cycle[0], MOST_STATES)
+        except UndecidedError:
+            return False
+
+    def find_point_of_no_return(self, run: Run) -> PointOfNoReturn:
+        """Go back from the loop of a validated run to the last state that may have a way out."""
+        assert run.start is not None
+        for step in range(run.start, 0, -1):
+            try:
+                if self._can_escape(run.states[step - 1], _DETAIL_STATES):
+                    return PointOfNoReturn(step, is_exact=True)
+            except UndecidedError:
+                return PointOfNoReturn(step, is_exact=False)
+        return PointOfNoReturn(0, is_exact=True)
+
+    def list_helpful_requests(self, run: Run) -> list[TracedStep]:
+        """Return a step of each plain action that opens a way out of the loop of a run."""
+        requests = [a for a in self._original.system.actions if a.origin.kind is y.Kind.REQUEST]
+        helpful = []
+        for action in requests:
+            loop = run.states[run.start :]
+            steps = (step for state in loop for step in self._original.steps_from(state, [action]))
+            with suppress(UndecidedError):
+                for step in steps:
+                    if step.target is not None and self._can_escape(step.target, _DETAIL_STATES):
+                        helpful.append(step)
+                        break
+        return helpful
+
+    def continue_into_loop(self, stem: Sequence[State]) -> Run:
+        """Continue a run by work into a loop that work cannot leave, or until it comes to rest.
+
+        The loop has a step of each action that keeps running. Raises `UndecidedError`.
+        """
+        component = self._find_bottom_component(stem[-1])
+        states = list(stem)
+        if states[-1] not in component:
+            way_in = self._find_moves(states[-1], lambda _, move: move.target in component)
+            states += (move.target for move in way_in)
+
+        start = len(states) - 1
+        constraints = []
+        for move in self._cover_component(states[-1], component):
+            constraints.append(self._trace(states[-1], move)[0].owed)
+            states.append(move.target)
+        if not constraints:
+            return Run(tuple(states))
+        return Run(tuple(states), start=start, owed=(*[None] * start, *constraints))
+
+    def _can_escape(self, start: State, budget: int) -> bool:
+        """Return whether work and copies can make the condition true. Raises `UndecidedError`."""
+        seen = {start}
+        stack = [start]
+        while stack:
+            state = stack.pop()
+            if state in self._stuck:
+                continue
+            if not self._evaluate(state) & may_be(0, False):
+                return True
+            self._require_budget(len(seen), budget)
+            for move in reversed(self._list_moves(state)):
+                if move.target not in seen:
+                    seen.add(move.target)
+                    stack.append(move.target)
+        self._stuck |= seen
+        return False
+
+    def _find_bottom_component(self, start: State) -> set[State]:
+        """Return states that work leads to from a state, that all reach each other, and that it cannot leave.
+
+        This is the first component that Tarjan's algorithm completes, so no state has left its stack yet.
+        """
+        numbers = {start: 0}
+        lowest = [0]
+        path = [(0, iter(self._list_work(start)))]
+        while True:
+            number, moves = path[-1]
+            move = next(moves, None)
+            if move is None and lowest[number] == number:
+                return set(list(numbers)[number:])
+            if move is None:
+                path.pop()
+                parent, _ = path[-1]
+                lowest[parent] = min(lowest[parent], lowest[number])
+            elif move.target in numbers:
+                lowest[number] = min(lowest[number], numbers[move.target])
+            else:
+                new = numbers[move.target] = len(numbers)
+                self._require_budget(new, MOST_STATES)
+                lowest.append(new)
+                path.append((new, iter(self._list_work(move.target))))
+
+    def _cover_component(self, entry: State, component: Iterable[State]) -> list[_Move]:
+        """Return a short cycle through a bottom component, with a step of each of its actions."""
+        missing = set()
+        for state in component:
+            missing |= {move.action for move in self._list_work(state) if move.target != state}
+        # A resend changes nothing if nobody receives its message, but it is what the reader looks for.
+        resends = {
+            move.action: move
+            for move in self._list_work(entry)
+            if move.action not in missing and self._merges(entry, move)
+        }
+
+        def is_missing(source: State, move: _Move) -> bool:
+            return move.action in missing and move.target != source
+
+        cycle = list(resends.values())
+        state = entry
+        while missing:
+            cycle += self._find_moves(state, is_missing)
+            missing.remove(cycle[-1].action)
+            state = cycle[-1].target
+        if state != entry:
+            cycle += self._find_moves(state, lambda _, move: move.target == entry)
+        return cycle
+
+    def _find_moves(self, start: State, is_goal: Callable[[State, _Move], bool]) -> list[_Move]:
+        """Return the fewest work steps that end in a goal, among the states that were expanded already."""
+        parents: dict[State, tuple[State, _Move] | None] = {start: None}
+        queue = [start]
+        for state in queue:
+            for move in self._list_work(state):
+                if is_goal(state, move):
+                    moves = [move]
+                    source = state
+                    while parent := parents[source]:
+                        source, earlier = parent
+                        moves.append(earlier)
+                    return moves[::-1]
+                if move.target not in parents and move.target in self._moves:
+                    parents[move.target] = state, move
+                    queue.append(move.target)
+        raise AssertionError("the goal was found from this state before")
+
+    def _merges(self, state: State, move: _Move) -> bool:
+        events = (event for step in self._trace(state, move) for event in step.events)
+        return any(event.kind in _MERGES for event in events)
+
+    def _trace(self, state: State, move: _Move) -> list[TracedStep]:
+        action = next(a for a in self._original.system.actions if a.name == move.action)
+        return [s for s in self._original.steps_from(state, [action]) if s.target == move.target]
+
+    def _list_work(self, state: State) -> list[_Move]:
+        moves = self._list_moves(state)
+        return [move for move in moves if self._classes[move.action] is StepClass.WORK]
+
+    def _list_moves(self, state: State) -> list[_Move]:
+        """Return all steps of work and of copies from a state. Raises `UndecidedError`."""
+        poll()
+        if state in self._moves:
+            return self._moves[state]
+        machine = self._machine
+        if not (is_within(machine, state) and machine.has_all_steps(state)):
+            raise UndecidedError
+
+        moves: list[_Move] = []
+        violated: list[int] = []
+        for action, append_targets in self._actions:
+            targets: list[State] = []
+            append_targets(state, targets, violated)
+            for target in targets:
+                moves.append(_Move(action.name, target))
+        if machine.error in violated:
+            raise UndecidedError
+        self._moves[state] = moves
+        return moves
+
+    def _require_budget(self, states: int, budget: int) -> None:
+        if states > (_SAMPLED_STATES if self._machine.is_sampled else budget):
+            raise UndecidedError
