@@ -41,9 +41,10 @@ def complete_never_stuck(
             violation = evidence.conclude([found.number])
             entries.update(violation.transfer(Relation.REFINEMENT, evidence, system).entries)
 
-            # The fault analysis could replace a run of merged messages by one with invented copies.
-            is_exact = all(action.origin.copy_of is None for action in evidence.system.actions)
-            variant = replace(original, analyses_faults=original.analyses_faults and is_exact)
+            variant = original
+            if any(action.origin.copy_of for action in evidence.system.actions):
+                # The fault analysis must not replace the run by one with invented copies.
+                variant = replace(original, relation=Relation.OVER_APPROXIMATION, parent=original)
             no_cache = VariantCache(replace(check, cache=None), found.subject)
             sources.append(
                 CheckedVariant(variant, Checked(evidence, violation), found.subject, no_cache)

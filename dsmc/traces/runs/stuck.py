@@ -7,9 +7,10 @@ which the state was found.
 
 from __future__ import annotations
 
+import itertools
+from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from itertools import pairwise
 from typing import NamedTuple
 from weakref import WeakKeyDictionary, proxy
 
@@ -27,6 +28,8 @@ from dsmc.ir import system as y
 MOST_STATES = 100_000
 _DETAIL_STATES = 10_000
 _SAMPLED_STATES = 300
+#: With more messages in flight, a channel is taken to be unbounded.
+_MOST_MESSAGES = 500
 #: The events of a send that changes nothing, because its message is in flight already.
 _MERGES = ("merge", "join")
 
@@ -77,7 +80,7 @@ class WorkExplorer:
     def is_stuck_loop(self, cycle: Sequence[State]) -> bool:
         """Return whether work leads along some states, and they are certainly stuck."""
         try:
-            for here, there in pairwise(cycle):
+            for here, there in itertools.pairwise(cycle):
                 if all(move.target != there for move in self._list_work(here)):
                     return False
             return not self._can_escape(cycle[0], MOST_STATES)
@@ -130,20 +133,25 @@ class WorkExplorer:
         return Run(tuple(states), start=start, owed=(*[None] * start, *constraints))
 
     def _can_escape(self, start: State, budget: int) -> bool:
-        """Return whether work and copies can make the condition true. Raises `UndecidedError`."""
+        """Return whether work and copies can make the condition true. Raises `UndecidedError`.
+
+        It takes the newest and the oldest waiting state in turn. Depth reaches a distant goal, and breadth
+        keeps it from following an unbounded channel forever.
+        """
         seen = {start}
-        stack = [start]
-        while stack:
-            state = stack.pop()
+        waiting = deque(seen)
+        turns = itertools.cycle((waiting.pop, waiting.popleft))
+        while waiting:
+            state = next(turns)()
             if state in self._stuck:
                 continue
             if not self._evaluate(state) & may_be(0, False):
                 return True
             self._require_budget(len(seen), budget)
-            for move in reversed(self._list_moves(state)):
+            for move in self._list_moves(state):
                 if move.target not in seen:
                     seen.add(move.target)
-                    stack.append(move.target)
+                    waiting.append(move.target)
         self._stuck |= seen
         return False
 
@@ -234,6 +242,8 @@ class WorkExplorer:
             return self._moves[state]
         machine = self._machine
         if not (is_within(machine, state) and machine.has_all_steps(state)):
+            raise UndecidedError
+        if machine.load and machine.load(state) > _MOST_MESSAGES:
             raise UndecidedError
 
         moves: list[_Move] = []
