@@ -32,7 +32,7 @@ from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.dead import build_dead_test, find_dead, sweep_bag
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step
-from dsmc.reduce.protocol.predicates import Heuristics
+from dsmc.reduce.protocol.predicates import THOROUGH
 from dsmc.smt.abstraction import Prover
 from dsmc.smt.interrupts import heeded
 
@@ -44,7 +44,7 @@ def find_discardable(network: Network) -> dict[Route, x.Expr]:
         return {}
     with heeded():
         prover = Prover(network.system)
-        dead = find_dead(network, prover, [], {}, heuristics=Heuristics(orders_stages=True))
+        dead = find_dead(network, prover, [], {}, heuristics=THOROUGH)
     return {route: dead[route] for route in routes if route in dead}
 
 

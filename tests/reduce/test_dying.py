@@ -43,6 +43,11 @@ def test_the_states_of_successive_retries_add_up(spec):
     assert (words(report)["p"], report.statistics.states) == ("holds", 6 * 4 + 1)
 
 
+def test_a_request_dies_although_its_server_may_still_restart(spec):
+    report = run(spec(write_upload(chunks=3) + "\nfaults { restart Store at most 1 }"))
+    assert (words(report)["p"], report.statistics.states) == ("holds", 3 * (3 * 4 + 1))
+
+
 #: The first two jobs are dead from the start. The lamp puts every state on a cycle.
 BLINKING = """message Job(n: 0..2)
 role Worker {

@@ -197,7 +197,8 @@ class _Finder:
         if is_vote:
             inert = self._unusable_votes[delivery]  # this already takes the order into account
         else:
-            inert = inert_condition(self._network, delivery, self._find_condition_of_sent)
+            step = _attribute_to_crash(delivery) if self._heuristics.sees_all_crashes else delivery
+            inert = inert_condition(self._network, step, self._find_condition_of_sent)
 
         if delivery in self._unread_records:
             inert = any_of((self._unread_records[delivery], inert))
@@ -259,6 +260,15 @@ class _Finder:
         if not is_stable(self._network, self._prover, guess):
             return False
         return self._collections.isdisjoint(self._network.reads(guess))
+
+
+def _attribute_to_crash(delivery: Step) -> Step:
+    """If a crash interrupts a delivery, name it as the step's fault, which may have been `duplicate`."""
+    action = delivery.action
+    if not action.origin.interrupted_by:
+        return delivery
+    origin = replace(action.origin, fault=action.origin.interrupted_by)
+    return replace(delivery, action=replace(action, origin=origin))
 
 
 def _extend_by_decisions(

@@ -42,15 +42,18 @@ COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
 class Heuristics(NamedTuple):
-    """Variations in the choice of features. An old checkpoint needs those of its release."""
+    """Variations in the search for dead messages. An old checkpoint needs those of its release."""
 
     #: The tests on durable copies follow all other tests.
     copies_last: bool = False
     #: Two values of an enum are compared as earlier and later stages too.
     orders_stages: bool = False
+    #: A crash is recognised even where it interrupts the delivery of a duplicate.
+    sees_all_crashes: bool = False
 
 
 BASIC = Heuristics()
+THOROUGH = Heuristics(orders_stages=True, sees_all_crashes=True)
 
 
 def choose_features(

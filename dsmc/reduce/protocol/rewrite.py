@@ -41,7 +41,7 @@ from dsmc.reduce.protocol.network import Network, Route, Step
 from dsmc.reduce.protocol.notifications import deliver_at_once, find_notifications
 from dsmc.reduce.protocol.operations import Operations
 from dsmc.reduce.protocol.postponement import can_postpone, list_queued, preserves_rest
-from dsmc.reduce.protocol.predicates import Heuristics
+from dsmc.reduce.protocol.predicates import THOROUGH, Heuristics
 from dsmc.reduce.protocol.punctual import find_punctual_processes
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import add_unsent, find_rejections
@@ -231,6 +231,9 @@ class Rewriter:
         self._stepwise = keep_whole_groups(
             [quorum for quorum in collecting if quorum.stale_is_final]
         )
+        heuristics = THOROUGH
+        if self._generation is not Generation.CURRENT:
+            heuristics = Heuristics(copies_last=self._generation.is_narrow)
         self.dead = find_dead(
             self._network,
             self._prover,
@@ -240,10 +243,7 @@ class Rewriter:
             decisions=self.decisions,
             detours=self._detours,
             echoes=self._echoes,
-            heuristics=Heuristics(
-                copies_last=self._generation.is_narrow,
-                orders_stages=self._generation is Generation.CURRENT,
-            ),
+            heuristics=heuristics,
         )
 
     @property
