@@ -29,6 +29,8 @@ class Outcome(Frozen):
     graph_note: str = ""
     #: Why the result of a reduced search is not final. The search plan resolves them all.
     doubts: tuple[Doubt, ...] = ()
+    #: Whether the plan cut the search for lassos short, because a channel is unbounded.
+    is_brief: bool = False
 
     def add(self, ledger: Ledger) -> Outcome:
         """Add evidence."""

@@ -333,8 +333,13 @@ class Ledger(Frozen):
         return Ledger(entries)
 
     def fill(self, other: Ledger) -> Ledger:
-        """Replace the entries of the open properties by those of another ledger, if it has any."""
-        return Ledger({**self.entries, **other.select(self.open).entries})
+        """Replace the entries of the open properties by those of another ledger, if it has any.
+
+        A run or a proof also replaces a `Skipped` entry.
+        """
+        skipped = {number for number, entry in self.entries.items() if isinstance(entry, Skipped)}
+        replaced = self.open.keys() | (skipped & other.decided)
+        return Ledger({**self.entries, **other.select(replaced).entries})
 
     def judge(self, probed: Probed, number: int) -> Verdict:
         """Return the verdict on a property of the probed system."""

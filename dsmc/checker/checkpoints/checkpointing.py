@@ -235,6 +235,10 @@ class CheckFolder:
         generation = work.choose_generation(system)
         self._label = replace(self._label, generation=generation, is_corrected=bool(self._errors))
 
+    def has_inherited_work(self) -> bool:
+        """Return whether another version of dsmc has finished some of the saved phases."""
+        return not all(result.is_ours for result in self._work.results.values())
+
     def choose_reductions(self, allowed: Reductions, *, is_variant: bool) -> Reductions:
         """Return the settings under which the saved searches continue."""
         is_plain = self._work.is_unreduced and not is_variant

@@ -128,7 +128,8 @@ def _check_unreduced(
     cut = [n for n, entry in found.ledger.open.items() if cause_of(entry.note) in _OUT_OF_STATES]
     ledger = found.ledger.fill(record_stop(cut, stopped))
     notes = (*found.notes, BRIEF_SEARCH)
-    return replace(found.with_stop(stopped), ledger=ledger, pump=growing.pump, notes=notes)
+    found = found.with_stop(stopped)
+    return replace(found, ledger=ledger, pump=growing.pump, notes=notes, is_brief=True)
 
 
 def _shows_growth(found: Outcome) -> bool:

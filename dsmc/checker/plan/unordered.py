@@ -18,6 +18,11 @@ LABEL = "unordered network"
 PRESERVED = (y.Invariant, y.Reachable, y.Assertion, y.NoError)
 
 
+def has_queues(program: Program) -> bool:
+    """Return whether some messages travel on FIFO links."""
+    return any(decl.network is NetworkKind.FIFO for decl in program.messages)
+
+
 def collects_from_queues(program: Program) -> bool:
     """Return whether a quorum receives messages from FIFO links."""
     queued = {decl.kind.name for decl in program.messages if decl.network is NetworkKind.FIFO}

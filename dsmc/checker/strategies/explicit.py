@@ -152,7 +152,10 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         return done[-1].checked
 
     confirm = functools.partial(audit_unordered, check.runner, check.options.audit_length)
-    plan = plan_variants(original, confirm=confirm if _may_unorder(check, original) else None)
+    original = replace(
+        original, may_cut_queues=_may_unorder(check, original), keeps_systems=_keeps_systems(check)
+    )
+    plan = plan_variants(original, confirm=confirm)
     decision = follow(plan, run)
     ledger, own = decision.ledger, decision.evidence
     for one in done:
@@ -208,6 +211,12 @@ def _keep_announced(ledger: Ledger, announced: Ledger) -> Ledger:
     """Decide open properties by the announced runs, and by the proofs that only a stop has lost."""
     stopped = {number for number, entry in ledger.open.items() if cause_of(entry.note)}
     return ledger.fill(announced.select(stopped | announced.with_run))
+
+
+def _keeps_systems(check: Check) -> bool:
+    """Do expected counts, or the saved searches of another version, depend on the variants' systems?"""
+    folder = check.runner.folder
+    return expects_counts(check.job) or bool(folder and folder.has_inherited_work())
 
 
 def _may_unorder(check: Check, variant: Variant) -> bool:

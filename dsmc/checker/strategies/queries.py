@@ -22,10 +22,13 @@ def make_query(target: Subject, options: Options, variant: Variant, *, may_prove
         minimises=options.minimise,
     )
     purpose = QueryPurpose.SIDE_CHECK if variant.is_side_check else QueryPurpose.MAIN
+    reductions = options.reductions
+    if variant.reduces_at_once:
+        reductions = replace(reductions, after=0)
     return Query(
         question=_make_question(target, options, list_unwanted(target.system, variant)),
         config=replace(options.config, cluster=options.cluster, workers=options.workers),
-        reductions=options.reductions,
+        reductions=reductions,
         limits=options.limits,
         facts=Facts(most_faults=count_most_faults(target.system)),
         policy=allowed.derive(purpose),

@@ -1,8 +1,8 @@
 """Which variants of a program are checked, and how their ledgers add up to that of the program.
 
 Like the search plan, this is pure: it yields variants and receives their ledgers. Doubts about merged
-messages lead to a `refinement`, and unbounded channels to `approximations` or to the caps of `periodic`.
-If a search on FIFO links turns out large, the unordered network is tried first (see `plan.unordered`).
+messages lead to a `refinement`, and unbounded channels to the `ladder` or to the caps of `periodic`.
+If a search on FIFO links turns out large or endless, the unordered network is tried (see `plan.unordered`).
 After a range error, `cut_off` checks the open properties without the observers of the others.
 The pauses of a long search are used to check further variants (`strategies.side_checks`).
 """
@@ -18,21 +18,20 @@ from dsmc.checker.ledger import Relation
 from dsmc.checker.options import Shortcut
 from dsmc.checker.plan import unordered
 from dsmc.checker.plan.requests import BRIEF_SEARCH
-from dsmc.checker.plan.variants.approximations import approximate, with_copies, without_losses
+from dsmc.checker.plan.variants.approximations import with_copies, without_losses
 from dsmc.checker.plan.variants.cut_off import blame_range_error, decide_cut_off
 from dsmc.checker.plan.variants.decisions import (
-    MERGED_REMARK,
     Checked,
     Decision,
     Plan,
     Variant,
-    blame_limit,
 )
+from dsmc.checker.plan.variants.ladder import decide_unbounded
 from dsmc.checker.plan.variants.periodic import decide_periodic
 from dsmc.checker.plan.variants.refinement import MOST_ALIKE, check_variant, plan_side_check, refine
-from dsmc.engine.stop import FIRST_FOUND, GROWS, RESUMABLE, Cause, cause_of, states_limit
+from dsmc.engine.stop import Cause, cause_of, states_limit
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import NoError, Property, System, Temporal
+from dsmc.ir.system import NoError, System, Temporal
 
 __all__ = [
     "MOST_ALIKE",
@@ -74,12 +73,19 @@ def plan_variants(original: Variant, *, confirm: Confirm | None = None) -> Plan:
 
 
 def _decide_fully(original: Variant, confirm: Confirm | None) -> Plan:
-    if confirm and unordered.collects_from_queues(original.program):
+    if confirm and _may_cut_short(original):
         decision = yield from _decide_on_queues(original, confirm)
     else:
         decision = yield from _decide(original)
+    if confirm:
+        decision = yield from _prove_growing_queues(original, decision, confirm)
     decision = yield from decide_cut_off(original, decision, _decide)
     return blame_range_error(decision)
+
+
+def _may_cut_short(original: Variant) -> bool:
+    """Return whether a large search on FIFO links should pause for one on the unordered network."""
+    return original.may_cut_queues and unordered.collects_from_queues(original.program)
 
 
 def _take_shortcut(
@@ -88,8 +94,8 @@ def _take_shortcut(
     """Check the approximations that decided a smaller instance, in place of the `skipped` search."""
     if shortcut.unbounded and not has_delays(skipped.evidence.system):
         reported = replace(skipped.reported, unbounded=shortcut.unbounded)
-        return (yield from _abstract(original, replace(skipped, reported=reported)))
-    if confirm and unordered.collects_from_queues(original.program):
+        return (yield from decide_unbounded(original, replace(skipped, reported=reported)))
+    if confirm and _may_cut_short(original):
         return (yield from _prove_unordered(original.program, skipped, confirm))
     return skipped
 
@@ -99,21 +105,21 @@ def _decide(variant: Variant, first: Decision | None = None) -> Plan:
     if first is None:
         first = yield from check_variant(variant)
     exact = yield from refine(variant, first)
-    if exact.evidence.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
+    if exact.reported.evidence.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
         return exact
 
     if has_delays(exact.evidence.system):
         decision = yield from decide_periodic(variant, exact)
     else:
-        decision = yield from _abstract(variant, exact)
-    if BRIEF_SEARCH in exact.notes:
+        decision = yield from decide_unbounded(variant, exact)
+    if exact.reported.evidence.findings.outcome.is_brief:
         decision = yield from _seek_lassos(variant, decision)
     return decision
 
 
 def _seek_lassos(variant: Variant, decision: Decision) -> Plan:
     """Repeat a brief liveness search in full, for the properties that no approximation has decided."""
-    names = [prop.name for prop in _list_open(decision) if isinstance(prop, Temporal)]
+    names = [prop.name for prop in decision.list_open() if isinstance(prop, Temporal)]
     if not names or decision.is_interrupted or decision.has_enough:
         return decision
     longer = replace(variant.select(names), label=_LONGER, wanted=frozenset(names), is_patient=True)
@@ -122,48 +128,6 @@ def _seek_lassos(variant: Variant, decision: Decision) -> Plan:
     properties = other.evidence.system.properties
     found = other.select([n for n in other.ledger.decided if properties[n].name in names])
     return replace(decision.adopt(found, Relation.REFINEMENT), notes=notes)
-
-
-def _abstract(original: Variant, decision: Decision) -> Plan:
-    """Check approximations of a program with unbounded channels until its properties are decided.
-
-    After one that is too large, only the under-approximation follows, and only to replace spurious runs.
-    """
-    own = decision.reported
-    is_limited = False  # whether the last approximation met a limit
-    is_large = False  # whether it did, or had an unbounded channel of its own
-    has_spurious = False
-    for variant in approximate(original, own.evidence.system, own.unbounded):
-        is_over = variant.relation is Relation.OVER_APPROXIMATION
-        if decision.is_interrupted or (own.stops_at_first and decision.has_counterexample):
-            break
-        if (is_large and is_over) or (is_limited and not has_spurious):
-            continue
-
-        other = yield from _decide(variant)
-        spurious = other.list_spurious(variant)
-        decision = decision.adopt(other, variant.relation, spurious)
-        if not decision.ledger.open:
-            shortcut = Shortcut(GROWS, own.unbounded)
-            return replace(decision.report_as(other), remarks=(MERGED_REMARK,), shortcut=shortcut)
-
-        statistics = other.reported.evidence.statistics
-        stopped = statistics.stopped
-        has_spurious = has_spurious or bool(spurious)
-        is_limited = statistics.cause in RESUMABLE
-        is_large = is_limited or statistics.cause is Cause.UNBOUNDED_CHANNEL
-        has_enough = own.stops_at_first and decision.has_counterexample
-        if is_limited:
-            remark = f"with {variant.label}, stopped after {statistics.states:,} states: {stopped}"
-            decision = decision.remark(remark)
-        if has_enough or (is_limited and is_over):
-            # Without this stop it might have decided the rest, so the channel is not to blame.
-            ledger = blame_limit(decision.ledger, stopped if is_limited else FIRST_FOUND)
-            notes = tuple(filter(None, (own.growth, *other.notes)))
-            decision = replace(decision.report_as(other), ledger=ledger, notes=notes)
-        remarks = [remark for remark in other.remarks if remark != MERGED_REMARK]
-        decision = decision.remark(*remarks)
-    return decision
 
 
 def _decide_on_queues(original: Variant, confirm: Confirm) -> Plan:
@@ -181,7 +145,7 @@ def _decide_on_queues(original: Variant, confirm: Confirm) -> Plan:
         last = yield from _decide(original)
         return last.adopt(first.select(first.ledger.decided), Relation.REFINEMENT)
 
-    rest = _list_open(decision)
+    rest = decision.list_open()
     if not rest:
         return decision
     last = yield from _decide(original.select([prop.name for prop in rest]))
@@ -194,7 +158,7 @@ def _prove_unordered(program: Program, first: Decision, confirm: Confirm) -> Pla
     Return `first` itself unless all of them are proved.
     """
     system = first.evidence.system
-    claims = tuple(p.name for p in _list_open(first) if isinstance(p, unordered.PRESERVED))
+    claims = tuple(p.name for p in first.list_open() if isinstance(p, unordered.PRESERVED))
     bags = unordered.without_order(program, system) if claims else None
     if bags is None:
         return first
@@ -213,14 +177,65 @@ def _prove_unordered(program: Program, first: Decision, confirm: Confirm) -> Pla
     properties = enumerate(other.evidence.system.properties)
     preserved = [number for number, prop in properties if isinstance(prop, unordered.PRESERVED)]
     decision = first.adopt(other.select(preserved), relation)
-    if any(prop.name in claims for prop in _list_open(decision)):
+    if any(prop.name in claims for prop in decision.list_open()):
         return first
     if not decision.ledger.open:
         decision = replace(decision, shortcut=Shortcut(states_limit(STATES_IN_QUEUES)))
     return decision.report_as(other).remark(f"{', '.join(claims)}: {_UNORDERED}")
 
 
-def _list_open(decision: Decision) -> list[Property]:
-    """Return the open properties except `no_range_error`, which every complete search decides."""
-    properties = (decision.evidence.system.properties[number] for number in decision.ledger.open)
-    return [prop for prop in properties if not isinstance(prop, NoError)]
+def _prove_growing_queues(original: Variant, decision: Decision, confirm: Confirm) -> Plan:
+    """Prove what the unordered network can, where FIFO links grow although messages are merged.
+
+    A queue merges a message only with the one before it, so two that alternate make it grow forever.
+    """
+    system = decision.evidence.system
+    causes = [cause_of(entry.note) for entry in decision.ledger.open.values()]
+    is_over = decision.is_interrupted or decision.has_enough or decision.has_range_error
+    if (
+        is_over
+        or Cause.UNBOUNDED_CHANNEL not in causes
+        or not unordered.has_queues(original.program)
+    ):
+        return decision
+
+    claims = [prop.name for prop in decision.list_open() if isinstance(prop, unordered.PRESERVED)]
+    bags = unordered.without_order(original.program, system) if claims else None
+    if bags is None or not confirm(system, bags.select_properties(claims)):
+        return decision
+
+    relation = Relation.OVER_APPROXIMATION
+    whole = Variant(
+        bags, unordered.LABEL, states=original.states, relation=relation, only_proves=True
+    )
+    proved: list[str] = []
+    while claims and not decision.is_interrupted:
+        other = yield from _decide(replace(whole.select(claims), wanted=frozenset(claims)))
+        proofs = _list_unordered_proofs(other, system)
+        decision = decision.adopt(other.select(proofs), relation)
+        still_open = {prop.name for prop in decision.list_open()}
+        proved += [name for name in claims if name not in still_open]
+        if not decision.ledger.open:
+            decision = replace(decision.report_as(other), remarks=other.remarks)
+
+        # A violation ends the search, so the other claims get another one.
+        properties = other.evidence.system.properties
+        refuted = {properties[number].name for number in other.ledger.with_run}
+        if refuted.isdisjoint(claims):
+            break
+        claims = [name for name in claims if name in still_open - refuted]
+    return decision.remark(f"{', '.join(proved)}: {_UNORDERED}") if proved else decision
+
+
+def _list_unordered_proofs(other: Decision, original: System) -> list[int]:
+    """Return the entries for the unordered network that are valid for FIFO links. No run is."""
+    system = other.evidence.system
+    has_all_observers = len(system.observers) == len(original.observers)
+    proofs = []
+    for number in other.ledger.decided - other.ledger.with_run:
+        prop = system.properties[number]
+        if isinstance(prop, NoError) and not has_all_observers:
+            continue  # the observer of another property may fail
+        if isinstance(prop, unordered.PRESERVED):
+            proofs.append(number)
+    return proofs

@@ -7,61 +7,122 @@ and a run without duplication is a real run. The same goes for allowing more los
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import enum
+from collections.abc import Iterable
 
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
 from dsmc.checker.plan.variants.decisions import Variant
-from dsmc.frontend.lower.faults.copies import BACKLOG, JOINED
+from dsmc.engine.liveness.properties import list_temporal
+from dsmc.frontend.lower.faults.copies import BACKLOG, FINITE, JOINED
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
 from dsmc.ir.access import find_observed_channels
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Action, System
+from dsmc.ir.system import Action, Kind, System
 from dsmc.reduce import late
 
 
-def approximate(original: Variant, system: System, unbounded: frozenset[str]) -> Iterator[Variant]:
-    """Yield over-approximations from the coarsest to the finest, then an under-approximation."""
-    if system.watched or find_observed_channels(system):
-        return  # merging would change what guards or properties see
-    program = without_losses(original.program, system)
+class Rung(enum.Enum):
+    """The approximations, from the coarsest to the finest. All but the last have every real run."""
+
+    #: Like the next, but it also merges whatever a timeout sends, so the number of tries hardly matters.
+    ALL_RETRIES = enum.auto()
+    #: Like the next, with any finite number of losses in place of a budget. Copies need no count then.
+    ANY_LOSSES = enum.auto()
+    #: The growing kinds of message are merged, and so are their replies, which would pile up next.
+    MERGED = enum.auto()
+    #: Only the growing kinds are merged.
+    EXACT_REPLIES = enum.auto()
+    #: Copies beyond some number are dropped, and nothing is duplicated.
+    NO_DUPLICATES = enum.auto()
+
+
+def may_merge(program: Program, system: System, growing: frozenset[str]) -> bool:
+    """Return whether some growing kinds of message can be merged, and are not merged already."""
     duplicable = list_duplicable(program)
-    if unbounded <= duplicable or "" in duplicable:
-        return  # these messages are merged already
-
-    # Each duplicate may be answered, so the replies would pile up next.
-    kinds = _add_replies(system, unbounded)
-    under = Variant(
-        with_copies(program, kinds, frozenset({JOINED})),
-        "identical messages merged without duplicates",
-        states=original.states,
-        relation=Relation.UNDER_APPROXIMATION,
-        parent=original,
-    )
-    merged = Variant(
-        with_copies(program, kinds),
-        "identical messages merged",
-        states=original.states,
-        relation=Relation.OVER_APPROXIMATION,
-        parent=original,
-        hunted=(original, under),
-    )
-    if any(f.name == "lose" and f.limit is not None for f in program.faults):
-        yield replace(merged, program=_allow_all_losses(merged.program), loses_more=True)
-    yield merged
-    if kinds != unbounded:
-        yield replace(merged, program=with_copies(program, unbounded))
-    yield under
+    if growing <= duplicable or "" in duplicable:
+        return False
+    # Merging would change what these guards or properties see.
+    return not (system.watched or find_observed_channels(system))
 
 
-def _allow_all_losses(program: Program) -> Program:
-    """Return the program without the budgets of its message losses."""
-    faults = (replace(f, limit=None) if f.name == "lose" else f for f in program.faults)
-    return replace(program, faults=tuple(faults))
+class Approximations:
+    """Builds the approximations of one program, given its system."""
+
+    def __init__(self, original: Variant, system: System) -> None:
+        self._original = original
+        self._system = system
+        self._program = without_losses(original.program, system)
+
+    def build(self, rung: Rung, growing: frozenset[str], copies: int = 1) -> Variant | None:
+        """Return the variant of a rung, or None if it would not differ from that of the next."""
+        kinds = add_replies(self._system, growing)
+        match rung:
+            case Rung.ALL_RETRIES:
+                retried = add_replies(self._system, growing | _list_retried(self._system))
+                return None if retried == kinds else self._remove_budgets(self._merge(retried))
+            case Rung.ANY_LOSSES:
+                variant = self._remove_budgets(self._merge(kinds))
+                return variant if variant.loses_more else None
+            case Rung.MERGED:
+                return self._merge(kinds)
+            case Rung.EXACT_REPLIES:
+                return self._merge(growing)
+            case Rung.NO_DUPLICATES:
+                return self._drop_copies(kinds, copies)
+
+    def _merge(self, kinds: frozenset[str]) -> Variant:
+        """Return the over-approximation in which a message of some kinds stands for a backlog."""
+        program = with_copies(self._program, kinds)
+        merged = self._derive(program, "identical messages merged", Relation.OVER_APPROXIMATION)
+        if merged.only_proves:
+            return merged
+        under = self._drop_copies(add_replies(self._system, kinds), copies=1)
+        return replace(merged, hunted=(self._original, under))
+
+    def _drop_copies(self, kinds: frozenset[str], copies: int) -> Variant:
+        """Return the under-approximation that keeps only some copies of a message in flight."""
+        program = with_copies(self._program, kinds, frozenset({JOINED}))
+        label = "identical messages merged without duplicates"
+        if copies > 1:
+            program = replace(program, alike=copies)
+            label = f"up to {copies} identical messages distinguished"
+        return self._derive(program, label, Relation.UNDER_APPROXIMATION)
+
+    def _derive(self, program: Program, label: str, relation: Relation) -> Variant:
+        original = self._original
+        return Variant(
+            program,
+            label,
+            states=original.states,
+            relation=relation,
+            parent=original,
+            only_proves=original.only_proves,
+            keeps_systems=original.keeps_systems,
+        )
+
+    def _remove_budgets(self, variant: Variant) -> Variant:
+        """Replace each budget of losses by the fact that they are finitely many."""
+        is_finite = bool(list_temporal(self._system)) and not variant.keeps_systems
+        flags = {FINITE} if is_finite else set()
+        faults = []
+        for fault in variant.program.faults:
+            if fault.name == "lose" and fault.limit is not None:
+                faults.append(replace(fault, limit=None, flags=fault.flags | flags))
+            else:
+                faults.append(fault)
+        program = replace(variant.program, faults=tuple(faults))
+        return replace(variant, program=program, loses_more=program != variant.program)
 
 
-def _add_replies(system: System, kinds: frozenset[str]) -> frozenset[str]:
+def _list_retried(system: System) -> frozenset[str]:
+    """Return the kinds of message that timeouts send."""
+    timeouts = (action for action in system.actions if action.origin.kind is Kind.TIMEOUT)
+    return frozenset(kind for action in timeouts for kind in _list_kinds(action, "send"))
+
+
+def add_replies(system: System, kinds: frozenset[str]) -> frozenset[str]:
     """Add to some message kinds all that are sent in reply to them, directly or indirectly."""
     steps = [(_list_kinds(a, "receive"), _list_kinds(a, "send")) for a in system.actions]
     size = 0

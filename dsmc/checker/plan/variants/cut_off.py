@@ -18,7 +18,6 @@ from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants.decisions import Decision, Plan, Variant
 from dsmc.engine.stop import CUT_OFF, Cause, cause_of
 from dsmc.frontend.lower import lower
-from dsmc.ir.system import NoError
 
 _NOTE = "checked without the observers of the other properties"
 
@@ -28,7 +27,7 @@ def decide_cut_off(
 ) -> Plan:
     """After a range error, `decide` the open properties with fewer observers, where that is possible."""
     observers = decision.evidence.system.observers
-    if not (observers and _has_range_error(decision)) or decision.reported.stops_at_first:
+    if not (observers and decision.has_range_error) or decision.reported.stops_at_first:
         return decision
 
     # There is one group for each observer, and before them one for the remaining properties.
@@ -68,17 +67,12 @@ def blame_range_error(decision: Decision) -> Decision:
     entries = decision.ledger.open.items()
     unbounded = [n for n, entry in entries if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL]
     cut_off = [n for n in unbounded if properties[n].name in decision.cut_off]
-    if not (cut_off and _has_range_error(decision)):
+    if not (cut_off and decision.has_range_error):
         return decision
     if cut_off == unbounded:  # bounding the channel would decide nothing
         notes = tuple(note for note in decision.notes if note != decision.reported.growth)
         decision = replace(decision, notes=notes)
     return replace(decision, ledger=decision.ledger.fill(record_stop(cut_off, CUT_OFF)))
-
-
-def _has_range_error(decision: Decision) -> bool:
-    properties = decision.evidence.system.properties
-    return any(isinstance(properties[number], NoError) for number in decision.ledger.with_run)
 
 
 def _list_cut_off(decision: Decision) -> list[str]:

@@ -8,7 +8,9 @@ from typing import TypeAlias
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.ledger import (
     Ledger,
+    Open,
     Relation,
+    Skipped,
     Source,
     Transferred,
     is_witness,
@@ -18,8 +20,9 @@ from dsmc.checker.plan.requests import Hunt, Supervisor
 from dsmc.checker.results import Result
 from dsmc.checker.verdicts import Evidence
 from dsmc.engine.stop import CUT_OFF, Cause, cause_of
+from dsmc.frontend.lower.faults.copies import JOINED
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import NoError, System
+from dsmc.ir.system import NoError, Property, System
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.validate import Artefact
 
@@ -57,6 +60,13 @@ class Variant(Frozen):
     hunt: Hunt | None = None
     #: If given, it is not searched, and counts as having ended in this way.
     shortcut: Shortcut | None = None
+    #: It has no first attempt without reductions.
+    reduces_at_once: bool = False
+    #: Expected counts or saved searches depend on the systems of its variants. These therefore keep all
+    #: properties, and take no shortcut that would change which of them decides.
+    keeps_systems: bool = False
+    #: The options allow its search on FIFO links to be cut short, to try the unordered network.
+    may_cut_queues: bool = False
 
     @property
     def is_side_check(self) -> bool:
@@ -86,6 +96,8 @@ class Variant(Frozen):
             return True
         if self.relation is Relation.REFINEMENT:
             return False  # it adds no fault
+        if any(JOINED in fault.flags for fault in self.program.faults):
+            return False  # nor does this, so any duplicate is a declared one
         has_loss_step = any(step.fault == "lose" for step in trace.steps)
         loses = has_loss_step or Artefact.IMPLICIT_LOSS in artefacts
         return trace.copies or (loses and self.loses_more)
@@ -130,6 +142,8 @@ class Decision(Frozen):
     shortcut: Shortcut | None = None
     #: The names of the properties that only a range error kept an over-approximation from proving.
     cut_off: frozenset[str] = frozenset()
+    #: Whether a refinement had to count merged sends as steps.
+    counts_merges: bool = False
 
     def adopt(
         self, other: Decision, relation: Relation, spurious: Collection[int] = ()
@@ -163,6 +177,38 @@ class Decision(Frozen):
             return trace is not None and variant.is_spurious(trace, source.find_artefacts(number))
 
         return list(filter(is_spurious, self.ledger.decided))
+
+    def list_open(self) -> list[Property]:
+        """Return the open properties except `no_range_error`, which every complete search decides."""
+        properties = (self.evidence.system.properties[number] for number in self.ledger.open)
+        return [prop for prop in properties if not isinstance(prop, NoError)]
+
+    def select_open(self, variant: Variant) -> Variant:
+        """Return a variant of the program without the properties that need no further check."""
+        names = {prop.name for prop in self.list_open()}
+        if variant.keeps_systems or not names:
+            return variant
+
+        if self._may_hide_range_error():
+            # It may be in the observer of a decided property.
+            for observer in self.evidence.system.observers:
+                names.update(observer.properties)
+            if variant.program.unselected.keeps_errors:
+                names.add(variant.program.error_name)
+        return variant.select(names)
+
+    def _may_hide_range_error(self) -> bool:
+        properties = self.evidence.system.properties
+        return any(
+            isinstance(properties[number], NoError) and isinstance(entry, Open | Skipped)
+            for number, entry in self.ledger.entries.items()
+        )
+
+    @property
+    def has_range_error(self) -> bool:
+        """Whether a run has a range error."""
+        properties = self.evidence.system.properties
+        return any(isinstance(properties[number], NoError) for number in self.ledger.with_run)
 
     @property
     def has_counterexample(self) -> bool:

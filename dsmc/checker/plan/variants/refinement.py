@@ -20,6 +20,7 @@ from dsmc.checker.plan.variants.decisions import (
     Variant,
 )
 from dsmc.engine.doubts import DoubtKind
+from dsmc.engine.stop import Cause
 from dsmc.frontend.lower.merged_sends import may_miss_runs
 from dsmc.ir.system import Temporal
 
@@ -59,12 +60,11 @@ def refine(variant: Variant, decision: Decision) -> Plan:
     system = decision.evidence.system
     note = ""
     refined: dict[str, None] = {}
-    while doubts := _list_doubts(decision):
+    while doubts := _list_doubts(replace(variant, program=program), decision):
         misses_step = DoubtKind.MERGED_STEP in doubts.values()
         if decision.is_interrupted or not (misses_step or program.alike < MOST_ALIKE):
             return decision
         if misses_step:
-            assert not program.counts_merges
             events = "merged sends" if system.enough else "throws"
             program = replace(program, counts_merges=True)
             label = f"{events} counted as steps"
@@ -74,14 +74,33 @@ def refine(variant: Variant, decision: Decision) -> Plan:
         # The note names the doubted counterexamples before the doubted proofs.
         numbers = sorted(doubts, key=lambda n: decision.ledger.entries[n] is _DOUBTED_PROOF)
         refined |= dict.fromkeys(system.properties[number].name for number in numbers)
-        finer = yield from check_variant(
-            replace(variant, program=program, label=label, system=None)
-        )
+        finer_variant = replace(variant, program=program, label=label, system=None)
+        finer = yield from check_variant(decision.select_open(finer_variant))
         decision = decision.adopt(finer, Relation.REFINEMENT)
+        decision = replace(decision, counts_merges=program.counts_merges)
+        if _has_ended_at_run(decision):
+            decision = decision.report_as(finer)
         states = finer.evidence.statistics.states
         note = f"{', '.join(refined)}: checked again with {label}, {states:,} states"
     return replace(decision, notes=(*decision.notes, note)) if note else decision
 
 
-def _list_doubts(decision: Decision) -> dict[int, DoubtKind]:
-    return {number: entry.doubt for number, entry in decision.ledger.open.items() if entry.doubt}
+def _has_ended_at_run(decision: Decision) -> bool:
+    """Return whether the reported search ended early, because it took a doubted run for a verdict."""
+    statistics = decision.reported.evidence.statistics
+    return not statistics.complete and statistics.cause in (None, Cause.FIRST_FOUND)
+
+
+def _list_doubts(variant: Variant, decision: Decision) -> dict[int, DoubtKind]:
+    """Return the doubts that a refinement of the variant may resolve."""
+    system = decision.evidence.system
+    doubts = {}
+    for number, entry in decision.ledger.open.items():
+        if entry.doubt is DoubtKind.MERGED_STEP and variant.program.counts_merges:
+            continue  # the lasso needs a step of a backlog that still changes nothing
+        is_lasso = isinstance(system.properties[number], Temporal) and entry is not _DOUBTED_PROOF
+        if is_lasso and system.has_backlogs and variant.loses_more:
+            continue  # the cycle would stay, and the variant with the declared losses comes next
+        if entry.doubt:
+            doubts[number] = entry.doubt
+    return doubts

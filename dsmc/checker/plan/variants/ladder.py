@@ -1,0 +1,168 @@
+"""Decides a program with unbounded channels by its `approximations`, from the coarsest to the finest.
+
+Each rung of this ladder checks only the properties that are still open, and starts with what the earlier
+ones have learnt: which kinds of message grow, whether merged sends must count as steps, and whether the
+system is too large for a search without reductions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+
+from dsmc.base.frozen import replace
+from dsmc.checker.ledger import Relation
+from dsmc.checker.options import Shortcut
+from dsmc.checker.plan.variants.approximations import Approximations, Rung, may_merge
+from dsmc.checker.plan.variants.decisions import (
+    MERGED_REMARK,
+    Checked,
+    Decision,
+    Plan,
+    Variant,
+    blame_limit,
+)
+from dsmc.checker.plan.variants.refinement import MOST_ALIKE, check_variant, refine
+from dsmc.engine.stop import FIRST_FOUND, GROWS, RESUMABLE, Cause
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Temporal
+from dsmc.ir.temporal import has_next
+
+#: The budget of a variant that is only worth a try: the coarsest one, and those with more copies.
+STATES_OF_TRIAL = 500_000
+
+
+def decide_unbounded(original: Variant, decision: Decision) -> Plan:
+    """Check approximations of a program whose channels grow, until its properties are decided."""
+    if not may_merge(original.program, decision.evidence.system, decision.reported.unbounded):
+        return decision
+    return (yield from _Ladder(original, decision).climb())
+
+
+class _Ladder:
+    """The decision so far, and what the variants behind it have shown."""
+
+    def __init__(self, original: Variant, decision: Decision) -> None:
+        self._original = original
+        self._decision = decision
+        self._exact = decision.reported
+        self._approximations = Approximations(original, decision.evidence.system)
+        self._tried: list[Program] = []
+
+        self._growing = self._exact.unbounded
+        self._counts_merges = False
+        self._needs_reductions = False
+        self._has_spurious_run = False
+
+    def climb(self) -> Plan:
+        """Try to prove the open properties, and then look for real runs for the rest."""
+        stop = None
+        if self._list_open_formulas() and not self._original.keeps_systems:
+            yield from self._check(Rung.ALL_RETRIES)
+        for rung in (Rung.ANY_LOSSES, Rung.MERGED, Rung.EXACT_REPLIES):
+            stop = yield from self._check(rung)
+            if stop in (*RESUMABLE, Cause.UNBOUNDED_CHANNEL):
+                break  # a finer one would be larger still
+
+        is_worth_refuting = self._has_spurious_run or stop not in RESUMABLE
+        if is_worth_refuting and not self._original.only_proves:
+            yield from self._refute()
+        return self._decision.remark(*self._explain_next())
+
+    def _refute(self) -> Generator[Variant, Checked, None]:
+        """Search under-approximations. A spurious run may stand for a real one with more copies."""
+        copies = 1
+        while copies <= MOST_ALIKE:
+            stop = yield from self._check(Rung.NO_DUPLICATES, copies)
+            is_cut_off = self._decision.has_range_error
+            if stop or is_cut_off or not self._has_spurious_run:
+                return
+            copies *= 2
+
+    def _check(self, rung: Rung, copies: int = 1) -> Generator[Variant, Checked, Cause | None]:
+        """Check one rung, and again while further kinds of message grow. Return why it stopped early."""
+        stop = None
+        while not self._is_finished():
+            variant = self._approximations.build(rung, self._growing, copies)
+            if variant is None or variant.program in self._tried:
+                return None
+            self._tried.append(variant.program)
+
+            is_trial = rung is Rung.ALL_RETRIES or copies > 1
+            variant = self._apply_lessons(variant, is_trial=is_trial)
+            other = yield from check_variant(variant)
+            if not self._can_merge_more(variant, other):
+                other = yield from refine(variant, other)
+            self._adopt(variant, other, is_trial=is_trial)
+
+            stop = other.reported.evidence.statistics.cause
+            if not self._can_merge_more(variant, other):
+                break
+            self._growing |= other.reported.unbounded
+        return stop
+
+    def _can_merge_more(self, variant: Variant, other: Decision) -> bool:
+        """Return whether a kind of message that a variant does not merge has grown in it."""
+        return may_merge(variant.program, other.evidence.system, other.reported.unbounded)
+
+    def _is_finished(self) -> bool:
+        decision = self._decision
+        return not decision.ledger.open or decision.is_interrupted or decision.has_enough
+
+    def _apply_lessons(self, variant: Variant, *, is_trial: bool) -> Variant:
+        """Adapt a variant to what the earlier ones have shown."""
+        if is_trial:
+            states = min(STATES_OF_TRIAL, variant.states or STATES_OF_TRIAL)
+            variant = replace(variant, states=states)
+        if variant.keeps_systems:
+            return variant
+
+        # The bit that counts merged sends would turn off the reductions for liveness.
+        if self._counts_merges and not self._list_open_formulas():
+            variant = replace(variant, program=replace(variant.program, counts_merges=True))
+        # Only an unreduced search finds a lasso in a part of the graph, so a refutation begins with one.
+        if variant.relation is Relation.OVER_APPROXIMATION:
+            variant = replace(variant, reduces_at_once=self._needs_reductions)
+        return self._decision.select_open(variant)
+
+    def _adopt(self, variant: Variant, other: Decision, *, is_trial: bool) -> None:
+        """Take what is valid of a variant's results, and say why it stopped if that matters."""
+        spurious = other.list_spurious(variant)
+        decision = self._decision.adopt(other, variant.relation, spurious)
+        statistics = other.reported.evidence.statistics
+        is_in_doubt = any(entry.doubt for entry in other.ledger.open.values())
+        self._has_spurious_run |= bool(spurious) or is_in_doubt
+        self._counts_merges |= other.counts_merges
+        self._needs_reductions |= bool(statistics.applied)
+
+        if not decision.ledger.open:
+            shortcut = Shortcut(GROWS, self._growing)
+            decision = decision.report_as(other)
+            self._decision = replace(decision, remarks=(MERGED_REMARK,), shortcut=shortcut)
+            return
+
+        stopped = statistics.stopped
+        is_limited = statistics.cause in RESUMABLE
+        if is_limited:
+            remark = f"with {variant.label}, stopped after {statistics.states:,} states: {stopped}"
+            decision = decision.remark(remark)
+
+        is_over = variant.relation is Relation.OVER_APPROXIMATION
+        is_given_up = is_trial and statistics.cause is Cause.STATE_LIMIT
+        if decision.has_enough or (is_limited and is_over and not is_given_up):
+            # Without this stop it might have decided the rest, so the channel is not to blame.
+            ledger = blame_limit(decision.ledger, stopped if is_limited else FIRST_FOUND)
+            notes = tuple(filter(None, (self._exact.growth, *other.notes)))
+            decision = replace(decision.report_as(other), ledger=ledger, notes=notes)
+        self._decision = decision
+
+    def _list_open_formulas(self) -> list[Temporal]:
+        return [prop for prop in self._decision.list_open() if isinstance(prop, Temporal)]
+
+    def _explain_next(self) -> list[str]:
+        """Name the open formulas that have kept the rule for backlogs from being used."""
+        return [
+            f"{prop.name} uses `next` (line {prop.span.line}), so the abstraction lets a resent"
+            " message arrive forever; --property checks other properties without it"
+            for prop in self._list_open_formulas()
+            if has_next(prop.formula)
+        ]
