@@ -21,8 +21,9 @@ if TYPE_CHECKING:
     from dsmc.analyses.conformance.report import LogReport, LogVerdict
     from dsmc.analyses.state_graph import state_graph
     from dsmc.analyses.testgen.driver import CodeMismatch, CodeReport, check_code
+    from dsmc.base.caveats import Caveat, CaveatKind
     from dsmc.base.diagnostics import Diagnostic, Mistakes, SpecError
-    from dsmc.checker.api import Options, Report, check, load
+    from dsmc.checker.api import Options, Report, check, check_strictly, load
     from dsmc.checker.configuration import Configuration
     from dsmc.checker.options import UnknownPropertyError
     from dsmc.checker.results import Result
@@ -56,13 +57,16 @@ _WHERE = {
     "check_code": "analyses.testgen.driver",
     "CodeMismatch": "analyses.testgen.driver",
     "CodeReport": "analyses.testgen.driver",
+    "check_strictly": "checker.api",
+    "Caveat": "base.caveats",
+    "CaveatKind": "base.caveats",
 }
 
 __all__ = [  # noqa: RUF022 - in the order of `_WHERE`
     "Diagnostic", "Mistakes", "Limits", "Statistics", "Verdict", "state_graph", "Job", "Overrides",
     "Options", "Report", "Result", "check", "load", "Trace", "Reductions", "SpecError",
     "UnknownPropertyError", "Configuration", "check_logs", "LogReport", "LogVerdict",
-    "check_code", "CodeMismatch", "CodeReport",
+    "check_code", "CodeMismatch", "CodeReport", "check_strictly", "Caveat", "CaveatKind",
 ]  # fmt: skip
 
 #: Python's import locks can deadlock when threads enter one package through different modules.

@@ -17,15 +17,22 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:
+    from dsmc.checker.options import Options
+    from dsmc.checker.strict.suite import SuiteReview
     from dsmc.frontend.project import Job
+    from dsmc.reports.cases import Case
 
 #: The names under which an item records its configuration and warnings. They also reach `--junitxml`.
 _CONFIGURATION, _WARNING = "dsmc configuration", "dsmc warning"
+_NOTE = "dsmc note"
 #: pytest 7 introduced the stash, and `pathlib` paths in hooks.
 _IS_SUPPORTED = hasattr(pytest, "StashKey")
 if _IS_SUPPORTED:
     #: The collected files without models, and the real paths of those that some model uses.
     _UNMODELLED, _USED = pytest.StashKey[list[Path]](), pytest.StashKey[set[str]]()
+    #: All models of the collected files, whether or not they are selected, and the review of the selected.
+    _COLLECTED = pytest.StashKey[list["Job"]]()
+    _REVIEW = pytest.StashKey["SuiteReview"]()
 
 
 def _parse_seconds(text: str) -> float:
@@ -35,8 +42,9 @@ def _parse_seconds(text: str) -> float:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the options for the cache and the time limit."""
+    """Add the options for strictness, the cache and the time limit."""
     group = parser.getgroup("dsmc")
+    group.addoption("--dsmc-strict", action="store_true", help="fail as `dsmc test --strict` does")
     group.addoption(
         "--dsmc-cache", action="store_true", help="reuse cached verdicts for unchanged models"
     )
@@ -62,6 +70,8 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         for node, name, text in recorded
         if name == _CONFIGURATION and not is_quiet
     ]
+    if not is_quiet:
+        lines += dict.fromkeys(text for _, name, text in recorded if name == _NOTE)
     warnings = (text for _, name, text in recorded if name == _WARNING)
     lines += dict.fromkeys((*warnings, *_list_unchecked(terminalreporter.config)))
     if lines:
@@ -145,6 +155,7 @@ class ModelFile(pytest.File):
             raise self.CollectError(_escape(render_all(mistakes.diagnostics))) from None
         used = (os.path.realpath(one.source.name) for job in jobs for one in job.all_files)
         self.config.stash.setdefault(_USED, set()).update(used)
+        self.config.stash.setdefault(_COLLECTED, []).extend(jobs)
         for job in jobs:
             yield ModelItem.from_parent(self, name=job.name, job=job)
 
@@ -165,32 +176,78 @@ def _needs_minimising(job: Job) -> bool:
     return bool(job.settings) or "violated" not in expected
 
 
+def _choose_options(config: pytest.Config) -> Options:
+    from dsmc.checker.options import Options
+    from dsmc.engine.outcome import Limits
+
+    return Options(
+        limits=Limits(seconds=config.getoption("dsmc_max_time")),
+        handler_coverage=False,
+        fail_on_caveats=config.getoption("dsmc_strict"),
+    )
+
+
+def _run_model(config: pytest.Config, job: Job) -> Case:
+    from dsmc.base.frozen import replace
+    from dsmc.cli.suite.cases import Settings, run_case
+
+    options = replace(_choose_options(config), minimise=_needs_minimising(job))
+    case = run_case(Settings(options, config.getoption("dsmc_cache"), show_search=False), job)
+    if case.interrupted:
+        raise KeyboardInterrupt
+    return case
+
+
+def _start_review(session: pytest.Session) -> SuiteReview:
+    from dsmc.checker.strict.suite import SuiteReview
+    from dsmc.cli.options import known_answers
+
+    config = session.config
+    jobs = [item.job for item in session.items if isinstance(item, ModelItem)]
+    selected = {(job.path, job.name) for job in jobs}
+    left_out = [job for job in config.stash[_COLLECTED] if (job.path, job.name) not in selected]
+    cache = known_answers() if config.getoption("dsmc_cache") else None
+    return SuiteReview(jobs, _choose_options(config), cache, left_out)
+
+
+def _review_suite(session: pytest.Session, job: Job, case: Case) -> Case:
+    """Add to the case of a spec's last model what concerns all its models."""
+    from dsmc.cli.suite.caveats import add_suite_findings
+
+    config = session.config
+    if _REVIEW not in config.stash:
+        config.stash[_REVIEW] = _start_review(session)
+    review = config.stash[_REVIEW]
+
+    position = next(n for n, other in enumerate(review.jobs) if other is job)
+    review.record(position, case.summary, case.seconds)
+    if config.getoption("dsmc_strict"):
+        for missing in review.list_missing(position):  # another worker of xdist has run it
+            other = _run_model(config, review.jobs[missing])
+            review.record(missing, other.summary, other.seconds)
+    found = review.conclude(position)
+    if found.interrupted:
+        raise KeyboardInterrupt
+    return add_suite_findings(case, job, found)
+
+
 class ModelItem(pytest.Item):
     """A model as a test."""
 
     def __init__(self, *, job: Job, **rest: Any) -> None:
         super().__init__(**rest)
-        self._job = job
+        self.job = job
         self.funcargs: dict[str, object] = {}  # pytest-lsp fails every item that lacks this
 
     def runtest(self) -> None:
         """Check the model."""
         from dsmc.base.diagnostics.render import render
-        from dsmc.checker.options import Options
-        from dsmc.cli.suite.cases import Settings, run_case
-        from dsmc.engine.outcome import Limits
         from dsmc.reports.cases import UNDECIDED, UNMET
 
-        limits = Limits(seconds=self.config.getoption("dsmc_max_time"))
-        options = Options(
-            limits=limits, handler_coverage=False, minimise=_needs_minimising(self._job)
-        )
-        use_cache = self.config.getoption("dsmc_cache")
-        case = run_case(Settings(options, use_cache, show_search=False), self._job)
-        if case.interrupted:
-            raise KeyboardInterrupt
+        case = _review_suite(self.session, self.job, _run_model(self.config, self.job))
         if case.scope:
             self.user_properties.append((_CONFIGURATION, case.scope))
+        self.user_properties += [(_NOTE, f.message) for f in case.findings if f.level == "note"]
         warnings = (render(one).rstrip() for one in case.diagnostics if one.is_warning)
         uncovered = (f"{case.file.as_posix()}::{line}" for line in case.uncovered)
         reservations = (f"{self.nodeid}: {line}" for line in case.reservations)
@@ -210,7 +267,7 @@ class ModelItem(pytest.Item):
 
     def reportinfo(self) -> tuple[Path, int, str]:
         """Where the model is."""
-        return self.path, self._job.span.line - 1, f"model {self.name}"
+        return self.path, self.job.span.line - 1, f"model {self.name}"
 
 
 if (

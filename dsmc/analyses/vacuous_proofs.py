@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from dsmc.analyses.induction import Inductions, narrow_machine
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.limits import enforce
 from dsmc.checker.audit import audit_system
@@ -65,7 +66,8 @@ def review_vacuity(report: Report, limits: Limits) -> Review:
         with enforce(limits.given, spent=spent):
             reviewer.review()
     if caught.reason and holding:
-        reviewer.notes.append(f"the tests for vacuity are incomplete: {caught.reason}")
+        text = f"the tests for vacuity are incomplete: {caught.reason}"
+        reviewer.notes.append(Caveat(CaveatKind.INCOMPLETE_REVIEW, text))
         reviewer.doubts |= dict.fromkeys(reviewer.untested, caught.reason)
     return Review(
         reviewer.vacuous,

@@ -189,8 +189,8 @@ def should_hold(job: Job, result: Result, results: tuple[Result, ...]) -> bool:
         return result.verdict is Verdict.HOLDS
     if _expected_to_hold(job, result):
         return True
-    if result.name in _find_regressions(job):
-        return False  # a correct design may take the same steps
+    if is_optional_scenario(job, result):
+        return False
 
     promise = _find_guarantee(job, result)
     holding = {e.name for e in _of_properties(job) if e.outcome == "holds"}
@@ -217,6 +217,12 @@ def list_accepted_excuses(job: Job, name: str) -> set[str]:
 def is_saved_regression(job: Job) -> bool:
     """Return whether `--save-scenarios` wrote a model."""
     return job.name in _find_regressions(job)
+
+
+def is_optional_scenario(job: Job, result: Result) -> bool:
+    """Is it a saved scenario of which its model expects nothing? A correct design may take its steps."""
+    is_named = any(e.name == result.name for e in _of_properties(job))
+    return not is_named and result.name in _find_regressions(job)
 
 
 def _find_regressions(job: Job) -> dict[str, str]:

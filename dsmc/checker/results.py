@@ -26,6 +26,11 @@ if TYPE_CHECKING:
 UNEXPLAINED = "the run is validated, but the check stopped before it had a trace"
 #: The same if a defect in dsmc has prevented the trace.
 UNEXPLAINABLE = "the run is validated, but an internal error left it without a trace"
+#: The caveat of every analysis other than a search of the states by `check` or `test`.
+SKIPPED_REVIEWS = Caveat(
+    CaveatKind.SKIPPED_REVIEW,
+    "skipped: the stricter readings and the search for dead code; see `dsmc check --strict`",
+)
 
 
 class Vacuous(enum.Enum):
@@ -112,20 +117,24 @@ class Result(Frozen):
         """What qualifies this verdict alone."""
         caveats = []
 
-        def add(kind: CaveatKind, text: str, warning: str = "") -> None:
-            caveats.append(Caveat(kind, text, self.name, self.prop.span, warning))
+        def add(kind: CaveatKind, text: str) -> None:
+            caveats.append(Caveat(kind, text, self.name, self.prop.span))
 
         if self.vacuity:
             add(CaveatKind.VACUITY, f"{self.name} holds, {self.vacuity.text}")
         if self.vacuity_doubt:
             add(CaveatKind.INCOMPLETE_REVIEW, explain_vacuity_doubt(self.name, self.vacuity_doubt))
-        for excuse in self.excuses:
-            add(CaveatKind.EXCUSE, f"{self.name} holds, but {excuse.describe()}", excuse.warning)
+        caveats += map(self.describe_excuse, self.excuses)
         if self.excuse_doubt:
             add(CaveatKind.INCOMPLETE_REVIEW, f"{self.name} holds, but {self.excuse_doubt}")
         for assumption in self.assumptions:
             add(CaveatKind.ASSUMPTION, f"{self.name} {self.word} ({assumption})")
         return tuple(caveats)
+
+    def describe_excuse(self, excuse: Excuse) -> Caveat:
+        """Return the caveat for one of the `excuses`."""
+        text = f"{self.name} holds, but {excuse.describe()}"
+        return Caveat(CaveatKind.EXCUSE, text, self.name, self.prop.span, excuse.warning)
 
     @property
     def is_qualified(self) -> bool:

@@ -180,8 +180,12 @@ def rename_result(result: Result, name: str) -> Result:
     """Give the property of a result another name, also in its trace."""
     if name == result.name:
         return result
-    trace = result.trace and replace(result.trace, name=name)
-    faultless = result.faultless and replace(result.faultless, name=name)
+
+    def rename(trace: Trace) -> Trace:
+        return replace(trace, name=name, headline=trace.headline.replace(result.name, name, 1))
+
+    trace = result.trace and rename(result.trace)
+    faultless = result.faultless and rename(result.faultless)
     return replace(result, prop=replace(result.prop, name=name), trace=trace, faultless=faultless)
 
 

@@ -208,6 +208,11 @@ SEED = click.option(
     metavar="S",
     help="Random seed. The same seed reproduces the same runs.",
 )
+STRICT = click.option(
+    "--strict",
+    is_flag=True,
+    help="Also fail on excuses, vacuity and dead code.",
+)
 NO_CACHE = click.option("--no-cache", is_flag=True, help="Do not read or write cached results.")
 NO_MINIMISE = click.option(
     "--no-minimise",

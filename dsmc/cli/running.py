@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from dsmc.checker.cache.store import Cache
     from dsmc.checker.options import Options, Report, SmallerInstance
     from dsmc.checker.results import Result
+    from dsmc.checker.strict.suite import SuiteReview
     from dsmc.checker.tolerance.results import Tolerance
     from dsmc.engine.progress import Watcher
     from dsmc.frontend.project import Job, Overrides
@@ -114,7 +115,7 @@ class Reporter(Generic[A]):
         if self._page.wanted:
             with contextlib.suppress(OSError):
                 document = build_preview(job.name or system.title, violations)
-                self._page.preview(document, find_basis(job))
+                self._page.preview(document, replace(find_basis(job), found=()))
         return write_smaller_traces(self._pictures.fork(), job, system, [r for r, _ in violations])
 
     def add_errors(self, file: Path, errors: Mistakes) -> None:
@@ -214,9 +215,12 @@ class _Asked(Generic[A]):
 
 
 def _find_plain_basis(found: Answer) -> Basis:
+    from dsmc.checker.review.unseen_rows import list_unseen_rows
     from dsmc.reports.basis import find_basis
 
-    return find_basis(found.job, getattr(found, "results", ()))
+    basis = find_basis(found.job, getattr(found, "results", ()))
+    system = getattr(found, "system", None)
+    return basis.add_caveats(list_unseen_rows(system)) if system else basis
 
 
 class _ReportedInterrupt(KeyboardInterrupt):
@@ -268,9 +272,14 @@ def run(
         return report
 
     try:
-        for file in files:
-            for job in asked.of(file, partial(chosen, file, model, overrides)) or ():
-                asked.job(job, check, code_of, get_basis)
+        if options.fail_on_caveats:
+            review = _prepare_review(asked, files, model, overrides, options, cache)
+            for position, job in enumerate(review.jobs):
+                asked.job(job, partial(review.check_model, check, position), code_of, get_basis)
+        else:
+            for file in files:
+                for job in asked.of(file, partial(chosen, file, model, overrides)) or ():
+                    asked.job(job, check, code_of, get_basis)
     except KeyboardInterrupt as interrupt:
         asked.codes.append(LIMIT)
         if not isinstance(interrupt, _ReportedInterrupt):
@@ -278,6 +287,30 @@ def run(
     saves = [partial(save_scenarios, report, folder) for report in reports] if folder else []
     write_all(reporter.end, *(partial(within_memory, "the scenarios", save) for save in saves))
     return worst(asked.codes)
+
+
+def _prepare_review(
+    asked: _Asked[Report],
+    files: tuple[Path, ...],
+    model: tuple[str, ...],
+    overrides: Overrides,
+    options: Options,
+    cache: Cache | None,
+) -> SuiteReview:
+    """Load all files at once, since the models of one spec may be in several of them."""
+    from dsmc.checker.strict.suite import SuiteReview
+
+    jobs: list[Job] = []
+    left_out: list[Job] = []
+    for file in files:
+        selected = asked.of(file, partial(chosen, file, model, overrides)) or ()
+        jobs += selected
+        if selected and model:
+            left_out += [job for job in chosen(file, (), overrides) if job.name not in model]
+    # With other constants or faults, none of the declared models is run.
+    if asked.codes or overrides.constants or overrides.faults is not None:
+        left_out = jobs
+    return SuiteReview(jobs, options, cache, left_out)
 
 
 def code_of(report: Report | Proof | Tolerance) -> int:

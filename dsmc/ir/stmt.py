@@ -160,6 +160,8 @@ class Mark(Node):
 
 #: The kind of the mark of `emit`. Its text is the event's name; its arguments are the node, then the fields.
 EMIT = "emit"
+#: The kind of the mark at which the search for dead code sees a handler begin. Its text is a number.
+ENTRY = "entry"
 #: The kind of the mark of `emit "…"`. Its first argument names the instance; the others fill its text.
 #: Only this mark has a `description`.
 DESCRIBE = "describe"

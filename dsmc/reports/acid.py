@@ -6,12 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import WORST_FIRST
-from dsmc.frontend.pitfalls.rows import lists_all_keys
-from dsmc.ir.access import looked_at
-from dsmc.ir.history import RECOVER, RowsPromise
-from dsmc.ir.stmt import assigned
-from dsmc.ir.system import Construct, Invariant, Observer, Quiescent, System
-from dsmc.reduce.symmetry.observed import find_events
+from dsmc.ir.system import Invariant, Quiescent, System
 from dsmc.reports.document import brief
 
 _ASSUMED = "assumed by the component `Database`"
@@ -52,45 +47,3 @@ def _describe_consistency(system: System, results: Sequence[Result]) -> str:
     worst = _find_worst(invariants)
     names = [result.name for result in invariants if brief(result) == brief(worst)]
     return f"{brief(worst)} ({', '.join(names)})"
-
-
-def describe_unseen_rows(system: System) -> list[str]:
-    """Return a line for each thing that a guarantee cannot see in the rows that it was given."""
-    lines = []
-    for observer in system.observers:
-        promise = observer.promise
-        history = observer.history
-        if not isinstance(promise, RowsPromise):
-            continue
-        key_type, _ = history.get_row_types()
-        if not lists_all_keys(promise.rows, key_type):
-            lines.append(
-                f"does not judge a key of `{history.name}` that the rows leave out,"
-                " even if a commit never reaches it"
-            )
-        if not history.method(RECOVER) and _restarts_own_store(system, observer, promise):
-            lines.append(
-                "assumes that no later transaction revives one that a restart rolled back;"
-                f" to check that, end `on restart` with `{history.name}.recover(rows)`"
-            )
-    return list(dict.fromkeys(lines))
-
-
-def _restarts_own_store(system: System, observer: Observer, promise: RowsPromise) -> bool:
-    """Return whether one role begins transactions, stores their rows, and restarts."""
-    stored = looked_at([promise.rows], system.functions_by_name)
-    clients = set()
-    stores = set()
-    restarting = set()
-    for action in system.actions:
-        role = action.origin.role
-        events = [
-            event for event in find_events(action.body) if event.observer == observer.variable
-        ]
-        if any(observer.occasions[event.event].method == "begin" for event in events):
-            clients.add(role)
-        if not assigned(action.body).isdisjoint(stored):
-            stores.add(role)
-        if action.origin.construct is Construct.RESTART:
-            restarting.add(role)
-    return bool(clients & stores & restarting)

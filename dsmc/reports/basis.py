@@ -1,24 +1,26 @@
-"""The configuration and warnings behind a result, which every report format states."""
+"""The configuration, warnings and caveats behind a result, which every report format states."""
 
 from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from typing import Any
 
 import click
 
 from dsmc.base.budget import hurry
+from dsmc.base.caveats import Caveat, select_caveats
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.source import Span
 from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
 from dsmc.checker.options import Report
-from dsmc.checker.results import Result
+from dsmc.checker.results import SKIPPED_REVIEWS, Result
 from dsmc.checker.review.punctuality import list_unexamined_waits
-from dsmc.checker.review.warnings import find_warnings
+from dsmc.checker.review.unseen_rows import list_unseen_rows
+from dsmc.checker.review.warnings import describe_missing_warnings, find_warnings
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
@@ -33,17 +35,33 @@ _GLUE = "\0"
 
 
 class Basis(Frozen):
-    """What a result applies to, and the warnings that qualify it."""
+    """What a result applies to, and the warnings and caveats that qualify it."""
 
     configuration: Configuration
     warnings: tuple[Diagnostic, ...] = ()
+    #: The caveats that the analysis has found. The configuration has further ones.
+    found: tuple[Caveat, ...] = ()
 
-    def render_lines(self) -> list[str]:
-        """Return the lines for a summary. A warning is only named, since it is printed in full once."""
+    @property
+    def caveats(self) -> tuple[Caveat, ...]:
+        """The list that every format renders."""
+        return select_caveats((*self.found, *self.configuration.list_caveats()))
+
+    def add_caveats(self, notes: Iterable[str]) -> Basis:
+        """Return the basis with the caveats that are among some notes."""
+        return replace(self, found=select_caveats((*self.found, *notes)))
+
+    def render_lines(self, stated: Container[Caveat] = ()) -> list[str]:
+        """Return the lines for a summary, without the caveats that are `stated` elsewhere in it.
+
+        A warning is only named, since it is printed in full once.
+        """
         parts = self.configuration.describe()
         if self.warnings:
             parts["warnings"] = ", ".join(dict.fromkeys(map(name_warning, self.warnings)))
-        return [line for name, text in parts.items() for line in _wrap(f"{name}: {text}")]
+        scope = [f"{name}: {text}" for name, text in parts.items()]
+        others = [caveat for caveat in self.caveats if caveat not in stated and caveat not in scope]
+        return [*others, *(line for text in scope for line in _wrap(text))]
 
     def as_data(self) -> dict[str, Any]:
         """Return the keys that every JSON report has."""
@@ -68,7 +86,19 @@ class Basis(Frozen):
             "detector": configuration.detector or None,
             "fairness": "declared" if configuration.fair else "none",
             "warnings": list(map(diagnostic_data, self.warnings)),
+            "caveats": list(map(_describe_caveat, self.caveats)),
         }
+
+
+def _describe_caveat(caveat: Caveat) -> dict[str, Any]:
+    file = caveat.span.source.name
+    return {
+        "kind": caveat.kind.value,
+        "message": str(caveat),
+        "property": caveat.property or None,
+        "file": file or None,
+        "line": caveat.span.line if file else None,
+    }
 
 
 def _wrap(text: str) -> list[str]:
@@ -103,7 +133,18 @@ def _describe_inference(inference: Inference) -> dict[str, list[dict[str, Any]]]
 @hurry()
 def get_basis(report: Report) -> Basis:
     """Return the basis that a check recorded."""
-    return Basis(report.configuration, report.warnings)
+    return Basis(report.configuration, report.warnings, report.caveats)
+
+
+@hurry()
+def list_analysis_caveats(
+    results: Iterable[Result], reports: Iterable[Report]
+) -> tuple[Caveat, ...]:
+    """Return the caveats of an analysis, whose checks skip the reviews that `check` adds."""
+    caveats = [caveat for result in results for caveat in result.caveats]
+    for report in reports:
+        caveats += [*report.caveats, *list_unseen_rows(report.system)]
+    return select_caveats((*caveats, SKIPPED_REVIEWS))
 
 
 def find_basis(
@@ -117,7 +158,9 @@ def find_basis(
 
     A limit must not lose the analysis, so at worst it leaves the constants as written.
     """
+    results = tuple(results)
     reports = tuple(reports)
+    caveats = list_analysis_caveats(results, reports)
     reported = tuple(warning for report in reports for warning in report.warnings)
     configuration = None
     try:
@@ -126,12 +169,15 @@ def find_basis(
         results = (*results, *(result for report in reports for result in report.results))
         warnings = find_warnings(job, results, (report.system for report in reports[-1:]))
         warnings += tuple(list_own_warnings())
-        return Basis(configuration, tuple(dict.fromkeys((*warnings, *reported))))
+        return Basis(configuration, tuple(dict.fromkeys((*warnings, *reported))), caveats)
     except (LimitReached, MemoryError) as error:
-        click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
+        missing = describe_missing_warnings(stop_of(error))
+        click.echo(f"{job.path}: {missing}", err=True)
         with hurry():
             waits = list_unexamined_waits(job, stop_of(error))
-            return Basis(configuration or read_configuration(job), (*waits, *reported))
+            return Basis(
+                configuration or read_configuration(job), (*waits, *reported), (*caveats, missing)
+            )
 
 
 def name_warning(warning: Diagnostic) -> str:

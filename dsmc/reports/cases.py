@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
+from dsmc.base.caveats import CaveatKind
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render_all
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.options import Report
+from dsmc.checker.strict.suite import ModelSummary
 from dsmc.engine.outcome import Statistics
 from dsmc.reports.basis import Basis
 from dsmc.reports.stale_traces import Settled
@@ -27,7 +29,9 @@ UNMET = "unmet-expectation"
 UNDECIDED = "unknown-result"
 UNCOVERED = "uncovered-violation"
 CAUSE = "violation-cause"
-EXCUSED = "excused-run"
+EXCUSED = CaveatKind.EXCUSE.value
+#: A shared caveat names this many of its models.
+_MODELS_NAMED = 10
 
 
 class Status(enum.Enum):
@@ -74,6 +78,8 @@ class Finding(Frozen):
     headline: str = ""
     diagram: str = ""
     files: str = ""
+    #: Whether it is a caveat. Its message then names no model, and its level may be `note`.
+    is_caveat: bool = False
 
     @property
     def text(self) -> str:
@@ -112,7 +118,6 @@ class Case(Frozen):
     statistics: Statistics | None = None
     cached: bool = False
     interrupted: bool = False
-    vacuous: tuple[str, ...] = ()
     updates: tuple[Update, ...] = ()
     data: dict[str, Any] | None = None
     report: Report | None = None
@@ -120,7 +125,8 @@ class Case(Frozen):
     basis: Basis | None = None
     settled: Settled | None = None
     settled_class: Settled | None = None
-    excused: tuple[str, ...] = ()
+    settled_excuses: Settled | None = None
+    summary: ModelSummary | None = None
 
     @property
     def name(self) -> str:
@@ -149,8 +155,8 @@ class Case(Frozen):
 
     @property
     def reservations(self) -> list[str]:
-        """A sentence for each property that holds vacuously, or that excuses a run."""
-        return [*self.vacuous, *self.excused]
+        """A sentence for each caveat that is a warning."""
+        return [f.message for f in self.findings if f.is_caveat and f.level == "warning"]
 
     @property
     def details(self) -> str:
@@ -183,16 +189,43 @@ def name_case(file: Path, model: str) -> str:
 
 
 def list_findings(cases: Iterable[Case]) -> list[Finding]:
-    """Return all findings. One that several models of a spec share is listed once.
+    """Return all errors and warnings. One that several models of a spec share is listed once.
 
     An uncovered violation is a finding only where it hides behind a pass.
     """
+    cases = list(cases)
     distinct = {}
     for case in cases:
         for finding in case.findings:
-            if case.passed or finding.rule != UNCOVERED:
+            if not finding.is_caveat and (case.passed or finding.rule != UNCOVERED):
                 distinct[str(finding.span), finding.message] = finding
-    return list(distinct.values())
+    # GitHub shows only the first warnings, and a diagnostic must not lose its place.
+    findings = sorted(distinct.values(), key=lambda finding: finding.rule == UNCOVERED)
+    return findings + merge_caveats(cases, "warning")
+
+
+def merge_caveats(cases: Iterable[Case], level: str) -> list[Finding]:
+    """Return one finding for each caveat of a level. Its message begins with the models that have it."""
+    findings = {}
+    models: dict[tuple[str, str], list[str]] = {}
+    for case in cases:
+        for finding in case.findings:
+            if finding.is_caveat and finding.level == level:
+                # A note has no annotation, so its place does not matter.
+                key = ("" if level == "note" else str(finding.span), finding.message)
+                findings[key] = finding
+                models.setdefault(key, []).append(case.model or case.file.stem)
+
+    merged = []
+    for key, finding in findings.items():
+        if finding.rule == CaveatKind.DEAD_CODE.value:
+            merged.append(finding)  # it concerns all models, although only the last one reports it
+            continue
+        names = ", ".join(models[key][:_MODELS_NAMED])
+        if others := models[key][_MODELS_NAMED:]:
+            names += f" and {len(others)} more"
+        merged.append(replace(finding, message=f"{names}: {finding.message}"))
+    return merged
 
 
 def list_causes(findings: Iterable[Finding]) -> list[Finding]:

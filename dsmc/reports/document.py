@@ -11,6 +11,7 @@ from typing import Protocol
 
 import click
 
+from dsmc.base.caveats import Caveat, select_caveats
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE
 from dsmc.checker.results import Result
@@ -91,6 +92,15 @@ class Document(Frozen):
     roles_of: Job | None = None
     #: The counterexamples that the terminal has shown during the search.
     printed: Sequence[Trace] = ()
+
+    def list_stated_caveats(self) -> set[Caveat]:
+        """Return the caveats that stand among the notes, or beside a verdict in full."""
+        stated = set(select_caveats(self.notes))
+        if self.table and self.table.is_list:
+            for _, cell in self.table.rows:
+                if isinstance(cell, Cell) and cell.result:
+                    stated.update(cell.result.caveats)
+        return stated
 
 
 def build_cell(result: Result, *, expected: bool = False, is_brief: bool = False) -> Cell:

@@ -25,6 +25,7 @@ def excuses_as_data(result: Result) -> dict[str, Any]:
     if result.excuses:
         data["excuses"] = [
             {
+                "name": excuse.name,
                 "run": excuse.run,
                 "write": excuse.statement or None,
                 "warning": excuse.warning or None,

@@ -57,7 +57,7 @@ def render_section(
     if document.roles_of:
         roles = _draw_figure("the roles", render_roles(find_architecture(document.roles_of)), notes)
     if not document.states_basis:
-        notes += basis.render_lines()
+        notes += basis.render_lines(document.list_stated_caveats())
 
     summary = render_cell(document.summary)
     warnings = render_all(basis.warnings)

@@ -246,6 +246,8 @@ def _results(report: Report | Simulation | Proof) -> dict[str, Any]:
 def describe_surprise(unmet: Surprise) -> dict[str, Any]:
     """Return the entry of an unmet expectation."""
     data = {"expected": unmet.expected, "found": unmet.found, "unknown": unmet.unknown}
+    if unmet.accepted_by:
+        data["accepted_by"] = unmet.accepted_by
     if unmet.counterexamples:
         data["counterexamples"] = list(map(result_as_data, unmet.counterexamples))
     return data

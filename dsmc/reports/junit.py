@@ -58,7 +58,7 @@ def _build_case(case: Case, file: str) -> ET.Element:
         errors = [finding for finding in case.findings if finding.level == "error"]
         tag = "failure" if case.status is Status.FAILED else "error"
         message = "\n".join(finding.text_with_files for finding in errors)
-        child = ET.SubElement(element, tag, message=message, type=case.findings[0].rule)
+        child = ET.SubElement(element, tag, message=message, type=(errors or case.findings)[0].rule)
         # GitLab shows only the text of the element, and not its message.
         traces = [f"traces: {finding.files}\n" for finding in errors if finding.files]
         child.text = case.details + "".join(traces)

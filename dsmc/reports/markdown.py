@@ -9,7 +9,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from dsmc.base.escaping import escape_markdown, fence_markdown
-from dsmc.reports.cases import Case, Finding, Skipped, format_counts, list_findings, summarise
+from dsmc.reports.cases import (
+    Case,
+    Finding,
+    Skipped,
+    format_counts,
+    list_findings,
+    merge_caveats,
+    summarise,
+)
 
 _OMITTED = "Omitted to fit the size limit: {} of this summary. `--markdown FILE` writes all of it."
 
@@ -49,6 +57,8 @@ def render_markdown(
     if warnings := [finding for finding in list_findings(cases) if finding.level == "warning"]:
         lines = (f"{warning.span}: {warning.rule}: {warning.text}" for warning in warnings)
         blocks.append(_Block(f"### Warnings\n\n{_render_list(lines)}"))
+    if notes := [finding.message for finding in merge_caveats(cases, "note")]:
+        blocks.append(_Block(f"### Bounds and assumptions\n\n{_render_list(notes)}"))
     if skipped:
         blocks.append(_Block(f"### Skipped\n\n{_render_list(map(str, skipped))}"))
     if passed := [case for case in cases if case.passed]:

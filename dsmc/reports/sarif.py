@@ -12,6 +12,7 @@ from typing import Any
 from urllib.parse import quote
 
 from dsmc import __version__
+from dsmc.base.caveats import CaveatKind
 from dsmc.base.diagnostics.codes import CODES, Page
 from dsmc.base.source import Span
 from dsmc.reports.cases import (
@@ -26,6 +27,7 @@ from dsmc.reports.cases import (
     Status,
     list_causes,
     list_findings,
+    merge_caveats,
 )
 from dsmc.reports.github import relate_to_workspace
 
@@ -42,9 +44,19 @@ _RULES = CODES | {
     ),
     EXCUSED: Page(
         "excused run",
-        "A guarantee holds, but a stricter reading of it is violated. Write the line that the"
-        " message names to get the counterexample.",
+        "A guarantee holds, but a stricter reading of it is violated. `--strict` shows the"
+        " counterexample.",
     ),
+    CaveatKind.VACUITY.value: Page(
+        "vacuous property", "A property holds only because nothing happens that could violate it."
+    ),
+    CaveatKind.DEAD_CODE.value: Page(
+        "dead code", "A handler, timeout or action runs in no model of its spec."
+    ),
+    CaveatKind.INCOMPLETE_REVIEW.value: Page(
+        "incomplete review", "A search for an excuse, for vacuity or for a warning was cut short."
+    ),
+    CaveatKind.UNSAVED_WORK.value: Page("unsaved work", "A checkpoint could not be written."),
     UNDECIDED: Page("unknown result", "The check stopped before it reached a verdict."),
     UNCOVERED: Page(
         "uncovered violation",
@@ -94,6 +106,8 @@ def _render_log(
     notifications = [
         {"level": "note", "message": _to_message(f"skipped: {entry}")} for entry in skipped
     ]
+    for note in merge_caveats(cases, "note"):
+        notifications.append({"level": "note", "message": _to_message(note.message)})
     if omitted > 0:
         text = f"{omitted:,} results are omitted to stay within GitHub's limits"
         notifications.append({"level": "warning", "message": _to_message(text)})

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import click
 
+from dsmc.base.caveats import Caveat
 from dsmc.base.defects import contain_defect
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table
@@ -32,10 +33,11 @@ def render_text(
 ) -> str:
     """Return the document as lines of text, with the basis of its result if there is one."""
     notes = document.notes
-    scope = basis.render_lines() if basis and not document.states_basis else []
+    stated = document.list_stated_caveats()
+    scope = basis.render_lines(stated) if basis and not document.states_basis else []
     if options.is_quiet:
-        notes = [note for note in notes if _is_warning(note)]
-        scope = []
+        notes = [note for note in notes if isinstance(note, Alert | Caveat)]
+        scope = [caveat for caveat in basis.caveats if caveat not in stated] if basis else []
 
     def wrap(texts: Iterable[str]) -> str:
         return wrap_lines("".join(texts), options.width)
@@ -50,11 +52,6 @@ def render_text(
     parts += [wrap(map(_render_note, notes)), document.details]
     parts += [wrap(map(_render_note, scope)), document.conclusion]
     return "".join(parts)
-
-
-def _is_warning(note: str | Alert) -> bool:
-    """A warning is coloured from its first character on."""
-    return isinstance(note, Alert) or note.startswith("\x1b[")
 
 
 def render_trace(trace: Trace, options: TextOptions, printed: Iterable[Trace] = ()) -> str:
@@ -83,6 +80,8 @@ def _render_traces(document: Document, options: TextOptions) -> list[str]:
 
 
 def _render_note(note: str | Alert) -> str:
+    if isinstance(note, Caveat) and note.kind.is_warning:
+        note = Alert(note, "yellow")
     if isinstance(note, Alert):
         return click.style(f"  {note.text}", fg=note.colour) + "\n"
     return f"  {note}\n" if note else "\n"

@@ -69,3 +69,9 @@ class SearchResult(Frozen):
         """Return the result without its certificate, as if the search had stopped for a reason."""
         statistics = replace(self.statistics, complete=False, stopped=reason)
         return replace(self, end=Unfinished(reason), statistics=statistics)
+
+
+class MigrationNote(str):
+    """A note that says that the states of another version's checkpoint were explored again."""
+
+    __slots__ = ()

@@ -510,6 +510,11 @@ CODES: dict[str, Page] = {
         "The generated program supports about 190 nested operations, such as the terms of one sum,"
         " and at least 10 nested loops. Move a part of the code into a function.",
     ),
+    "D410": Page(
+        "no such code",
+        "`expect NAME unused` names a handler as `Role.Message`, and a timeout or an action as"
+        " `Role.name`. `dsmc test --strict` prints the line for each piece of code that never runs.",
+    ),
     "D419": Page(
         "spec too large",
         "A file is too long, or the spec grows too large when its imports, components, types, constants"

@@ -24,6 +24,7 @@ from typing import Protocol
 import filelock
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.files import make_folder, may_replace, number_names, relate_path, write_file
 from dsmc.base.frozen import replace
@@ -58,6 +59,7 @@ from dsmc.search.native.checkpoint.folder import has_foreign_files
 from dsmc.search.native.checkpoint.identity import ENCODING, hash_package, hash_text
 from dsmc.search.native.checkpoint.manifest import Manifest
 from dsmc.search.native.checkpoint.systems import hash_system
+from dsmc.search.result import MigrationNote
 
 _NO_REDUCTIONS = "the checkpoint was written without reductions; to use them, start a new search"
 _OLD_REDUCTIONS = (
@@ -67,7 +69,6 @@ _OLD_REDUCTIONS = (
 _OLD_SYSTEM = (
     "this version compiles the spec differently; the saved work was used as it was compiled"
 )
-#: A note with one of these says that saved work is done again.
 _RESTARTED = "the search started again"
 _OTHER_VERSION = "from another version of dsmc"
 #: By whether this version wrote the proof.
@@ -433,13 +434,15 @@ class CheckFolder:
 
         stops = (report.statistics.stopped, *(result.note for result in report.results))
         is_resumable = any(cause_of(stop) in RESUMABLE for stop in stops)
+        is_discarded = any(isinstance(note, MigrationNote) for note in notes)
         if self._applied or not is_resumable:  # else it stopped before it could compare them
             notes += map(self._explain_restart, self._outdated)
             notes += (_UNUSED[self._work.results[path].is_ours] for path in sorted(self._unused))
             if self._unused_runs and self._errors:
                 notes.append(_UNUSED_RUN)
+            has_old_proof = any(not self._work.results[path].is_ours for path in self._unused)
+            is_discarded |= bool(self._outdated or has_old_proof or self._unused_runs)
 
-        is_discarded = any(_RESTARTED in note or _OTHER_VERSION in note for note in notes)
         if is_discarded and (corrections := "; ".join(dict.fromkeys(self._errors))):
             notes.append(f"corrected since then, and possibly relevant to this spec: {corrections}")
         has_old_reductions = self._label.generation <= Generation.RELEASE_CF67BFBE
@@ -540,7 +543,8 @@ class CheckFolder:
         try:
             write_entry(entry, machine, outcome, milestones, label, labels)
         except OSError as error:
-            self._notes.append(f"{RESULT_UNSAVED}: {error.strerror or error}: {entry}")
+            text = f"{RESULT_UNSAVED}: {error.strerror or error}: {entry}"
+            self._notes.append(Caveat(CaveatKind.UNSAVED_WORK, text))
 
 
 def _replay_progress(outcome: Outcome, milestones: tuple[Progress, ...], watch: Watcher) -> None:

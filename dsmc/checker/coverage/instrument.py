@@ -61,7 +61,7 @@ def instrument_points(marked: Marked, system: y.System, spans: Container[Span]) 
         return tuple(map(rewrite_statement, block))
 
     def rewrite_statement(statement: s.Statement) -> s.Statement:
-        if isinstance(statement, s.Mark) and statement.kind == POINT:
+        if isinstance(statement, s.Mark) and statement.kind in (POINT, s.ENTRY):
             number = numbers.get(marked.points[int(statement.text)])
             return statement if number is None else s.Assert(x.FALSE, number)
         return s.map_parts(statement, lambda e: e, rewrite)

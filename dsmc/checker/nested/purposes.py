@@ -129,6 +129,10 @@ def _limit_vacuity(request: Request) -> Limits:
     return _limit(request, request.options.limits.states or budget)
 
 
+def _limit_handlers(request: Request) -> Limits:
+    return _limit(request, None if request.options.fail_on_caveats else REVIEW_STATES)
+
+
 def _limit_warning(request: Request) -> Limits:
     is_slow = request.traits.checks_liveness or request.options.engine == "python"
     return _limit(request, SLOW_WARNING_STATES if is_slow else WARNING_STATES)
@@ -239,7 +243,7 @@ OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
         **_set(
             lambda request: _limit(request, None), CheckPurpose.ANTECEDENTS, CheckPurpose.COVERED
         ),
-        CheckPurpose.HANDLERS: lambda request: _limit(request, REVIEW_STATES),
+        CheckPurpose.HANDLERS: _limit_handlers,
         **_set(_limit_warning, *_WARNINGS),
         CheckPurpose.WAITS: _limit_waits,
     },

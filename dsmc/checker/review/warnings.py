@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
 from dsmc.base.budget import hurry
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, enforce, overtime, use_allowance
@@ -19,6 +20,7 @@ from dsmc.checker.results import Result
 from dsmc.checker.review.availability import warn_of_availability
 from dsmc.checker.review.hazards.endless import examine_rest
 from dsmc.checker.review.punctuality import examine_waits, list_unexamined_waits, relies_on_all_runs
+from dsmc.checker.review.unseen_rows import list_unseen_rows
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import INTERRUPTED, catch_stop
@@ -144,6 +146,11 @@ def _find_lowered(report: Report, options: Options) -> System | None:
     return report.system if report.is_compiled and is_ordinary else None
 
 
+def describe_missing_warnings(stop: str) -> Caveat:
+    """Return the caveat of a search for warnings that was stopped."""
+    return Caveat(CaveatKind.INCOMPLETE_REVIEW, f"not checked for warnings ({stop})")
+
+
 @phase("looking for warnings")
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
@@ -151,6 +158,8 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     runner = Runner(Limits())  # the time and memory limits are enforced below
     check = Check(report.job, options, runner, cache).learn_from(report.statistics, report.shortcut)
     lowered = _find_lowered(report, options)
+    with hurry():
+        report = replace(report, notes=(*list_unseen_rows(report.system), *report.notes))
 
     # A limit may end the block at any point. Whatever it has found by then is reported.
     configuration = None
@@ -173,10 +182,11 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                         )
                     )
                     if is_relied_on:  # these warnings only qualify a proof
-                        report = replace(report, notes=(*report.notes, *undecided))
+                        doubts = (Caveat(CaveatKind.INCOMPLETE_REVIEW, text) for text in undecided)
+                        report = replace(report, notes=(*report.notes, *doubts))
 
     if caught.reason:
-        notes = (*report.notes, f"not checked for warnings ({caught.reason})")
+        notes = (*report.notes, describe_missing_warnings(caught.reason))
         report = replace(report, notes=notes, interrupted=caught.is_interrupt)
     configuration = configuration or _recover_configuration(report, options.limits)
     if waits is None and is_relied_on:

@@ -29,6 +29,7 @@ from dsmc.cli.options import (
     NO_NARROWING,
     OUT,
     PROPERTY,
+    STRICT,
     THREADS,
     known_answers,
     reductions,
@@ -37,6 +38,7 @@ from dsmc.cli.pictures import (
     TRACE_FORMAT,
     Pictures,
     update_class_traces,
+    update_excused_traces,
     update_kind_traces,
     update_smaller_traces,
     update_traces,
@@ -62,7 +64,8 @@ def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
 #: How many rounds are looked at with `--strategy lineage`.
 _ROUNDS = 10
 _COMMON = (
-    "--model --property -D --faults --watch --detail --quiet --out --html --open --json --max-time"
+    "--model --property -D --faults --strict --watch --detail --quiet"
+    " --out --html --json --max-time"
 )
 _EXAMPLES = """\b
 Example:
@@ -77,6 +80,7 @@ Example:
 @PROPERTY
 @DEFINE
 @FAULTS
+@STRICT
 @WATCH
 @OUT
 @TRACE_FORMAT
@@ -200,7 +204,7 @@ def check(
     as_json: bool, engine: str, strategy: str, rounds: int | None, fault_rounds: int | None,
     depth: int | None, threads: int, reductions: Reductions, explain_reductions: bool, coverage: bool,
     no_hunt: bool, cluster: str, workers: int, watch: bool, explain_fully: bool, explain_pruning: bool,
-    counterexamples: int,
+    counterexamples: int, strict: bool,
 ) -> None:  # fmt: skip
     """Check safety and liveness properties exhaustively.
 
@@ -226,6 +230,7 @@ def check(
             rounds=rounds or _ROUNDS, cluster=cluster, workers=workers, explain_fully=explain_fully,
             fault_rounds=(rounds or _ROUNDS) // 2 if fault_rounds is None else fault_rounds,
             explain_pruning=explain_pruning, counterexamples=counterexamples,
+            fail_on_caveats=strict, handler_coverage=not strict,
         )  # fmt: skip
         reject_ignored(options, given)
     except ValueError as error:
@@ -245,6 +250,8 @@ def check(
     def write(pictures: Pictures, report: Report) -> list[str]:
         lines = update_traces(pictures, report) + update_smaller_traces(pictures, report)
         lines += update_kind_traces(pictures, report)
+        if strict:
+            lines += update_excused_traces(pictures, report)
         return lines + update_class_traces(pictures, report)
 
     reporter = Reporter(build, as_data, as_json, out, write)

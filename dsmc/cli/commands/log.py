@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.base.frozen import replace
 from dsmc.cli.detail import DETAIL
 from dsmc.cli.options import (
     JSON,
@@ -132,7 +133,8 @@ def check(
         try:
             with catch_stop() as caught:
                 checker = LogChecker(take_only(jobs), complete=complete)
-                basis = Basis(checker.evaluate_configuration())
+                # A log may leave the bounds of the search.
+                basis = Basis(replace(checker.evaluate_configuration(), bounds=()))
                 results.append((checker.check(logs, rules, skew, max_states), basis))
         except Mistakes as mistakes:
             write_junit(junit, jobs[0], mistakes)

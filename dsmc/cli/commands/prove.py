@@ -69,6 +69,7 @@ def prove(
     from dsmc.analyses.pasting import mark_unpastable
     from dsmc.analyses.prove import prove as prove_job
     from dsmc.checker.options import Options, apply_settings
+    from dsmc.checker.review.unseen_rows import list_unseen_rows
     from dsmc.engine.outcome import Limits
     from dsmc.reports.basis import find_basis
     from dsmc.reports.commands.check import build_proof_document
@@ -78,7 +79,8 @@ def prove(
         raise click.BadParameter("nan is not a number", param_hint="--budget")
 
     def find_proof_basis(proof: Proof) -> Basis:
-        basis = find_basis(proof.job, proof.results)
+        basis = find_basis(proof.job, proof.results).add_caveats(proof.notes)
+        basis = basis.add_caveats(list_unseen_rows(proof.system))
         return replace(basis, warnings=(*basis.warnings, *proof.warnings))
 
     def ask(job: Job) -> Proof:

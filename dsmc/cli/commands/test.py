@@ -21,6 +21,7 @@ from dsmc.cli.options import (
     MODEL,
     NO_CACHE,
     NO_MINIMISE,
+    STRICT,
     THREADS,
     complain,
     reductions,
@@ -32,7 +33,9 @@ from dsmc.cli.workers import parallel_options, stay_connected
 if TYPE_CHECKING:
     from dsmc.reduce.plan import Reductions
 
-_COMMON = "-k --model --update --jobs --detail --out --html --json --junit --github --max-time"
+_COMMON = (
+    "-k --model --strict --update --jobs --detail --out --html --json --junit --github --max-time"
+)
 
 
 def _refuse_spec(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
@@ -56,6 +59,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
     help="Test only models whose `file::model` contains TEXT; `*` is a wildcard. Repeatable.",
 )
 @MODEL
+@STRICT
 @parallel_options
 @click.option(
     "--update",
@@ -88,7 +92,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
 @reductions
 @click.option(
     "--vacuity", type=click.Choice(["report", "error"]), default="report",
-    help="With error, fail on properties that hold vacuously and on code that never runs.",
+    help="With error, each model must exercise every property and all code. Most suites want --strict.",
 )  # fmt: skip
 def test(
     paths: tuple[Path, ...],
@@ -112,6 +116,7 @@ def test(
     threads: int,
     reductions: Reductions,
     vacuity: str,
+    strict: bool,
 ) -> None:
     """Check models against their `expect` lines.
 
@@ -121,13 +126,14 @@ def test(
     from dsmc.base.diagnostics import Mistakes
     from dsmc.checker.api import Options
     from dsmc.cli.suite.cases import Settings
-    from dsmc.cli.suite.collect import collect
+    from dsmc.cli.suite.collect import collect, select
     from dsmc.cli.suite.run import Outputs, run_suite
     from dsmc.engine.outcome import Limits
     from dsmc.frontend.project import Job
 
     try:
-        items, skipped = collect(paths or (Path(),), patterns, model)
+        items, skipped = collect(paths or (Path(),), ())
+        items, left_out = select(items, patterns, model)
     except Mistakes as mistakes:
         complain(mistakes)
         sys.exit(MISTAKE)
@@ -136,7 +142,7 @@ def test(
     options = Options(
         limits=limits, engine=engine, threads=threads, reductions=reductions,
         strict=vacuity == "error", minimise=not no_minimise, handler_coverage=False,
-        workers=workers, cluster=cluster,
+        workers=workers, cluster=cluster, fail_on_caveats=strict,
     )  # fmt: skip
     if not items:
         for one in skipped:
@@ -156,4 +162,4 @@ def test(
         detail=get_detail(),
     )
     outputs = Outputs(Pictures(out), junit, sarif, markdown, github, page)
-    sys.exit(run_suite(items, skipped, settings, outputs))
+    sys.exit(run_suite(items, skipped, settings, outputs, left_out))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,8 +17,10 @@ from dsmc.checker import api
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Result, Surprise
+from dsmc.checker.strict.suite import summarise_model
 from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
 from dsmc.cli.running import check_with_progress, code_of
+from dsmc.cli.suite.caveats import describe_failure, list_caveat_findings
 from dsmc.cli.suite.update import find_updates
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import stop_of
@@ -35,10 +36,8 @@ from dsmc.frontend.typecheck.models import (
 from dsmc.ir.system import Assertion
 from dsmc.reports.basis import get_basis
 from dsmc.reports.cases import (
-    EXCUSED,
     UNCOVERED,
     UNDECIDED,
-    UNMET,
     Case,
     Finding,
     Status,
@@ -48,10 +47,15 @@ from dsmc.reports.cause_places import describe_step, locate_cause
 from dsmc.reports.clauses import summarise_clauses
 from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.document import title
-from dsmc.reports.excuses import describe_excuse, list_excuse_lines
 from dsmc.reports.json import as_data
 from dsmc.reports.library_places import find_use, locate_diagnostic
-from dsmc.reports.stale_traces import find_settled, find_settled_class, name_class_folder
+from dsmc.reports.stale_traces import (
+    find_settled,
+    find_settled_class,
+    find_settled_excuses,
+    name_class_folder,
+    name_excuse_folder,
+)
 from dsmc.traces.formats import Detail
 from dsmc.traces.wording import words
 
@@ -104,18 +108,12 @@ def _check_model(settings: Settings, job: Job) -> Case:
 def _summarise_report(report: Report, settings: Settings) -> Case:
     job = report.job
     findings = [_describe_surprise(report, surprise, settings) for surprise in report.surprises]
-    findings += [
-        _describe_uncovered(job, result) for result in list_unmentioned(job, report.results)
-    ]
+    failing = {surprise.property for surprise in report.surprises}
+    for result in list_unmentioned(job, report.results):
+        if result.name not in failing:
+            findings.append(_describe_uncovered(job, result))
     findings += [_describe_diagnostic(job, warning) for warning in report.warnings]
-    findings += _describe_excuses(report)
-
-    vacuous = []
-    excused = []
-    for result in report.results:
-        if result.vacuity:
-            vacuous.append(f"{result.name} holds, {result.vacuity.text}")
-        excused += [f"{result.name} holds, but {line}" for line in list_excuse_lines(result)]
+    findings += list_caveat_findings(report)
 
     return Case(
         job.path,
@@ -128,14 +126,14 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         statistics=report.statistics,
         cached=report.cached,
         interrupted=report.interrupted,
-        vacuous=tuple(vacuous),
-        excused=tuple(excused),
+        summary=summarise_model(report),
         updates=find_updates(report) if settings.with_updates else (),
         data=as_data(report) if settings.with_data else None,
         report=report if settings.with_report and report.surprises else None,
         section=_build_section(report) if settings.with_section else None,
         basis=get_basis(report),
         settled_class=find_settled_class(report),
+        settled_excuses=find_settled_excuses(report),
         settled=find_settled(
             job.name, report.system, report.results, traces=bool(report.surprises), source=job.path
         ),
@@ -185,13 +183,10 @@ def _describe_diagnostic(subject: Job | Path, diagnostic: Diagnostic) -> Finding
 
 def _describe_surprise(report: Report, surprise: Surprise, settings: Settings) -> Finding:
     job = report.job
-    subject = f"{job.name or job.path.stem}: expected: {surprise.expected}"
-    rule = UNDECIDED if surprise.unknown else UNMET
-    span = _find_line(job, surprise)
-    finding = Finding(rule, f"{subject}; found: {surprise.found}", span, subject=subject)
+    finding = describe_failure(job, surprise, _find_line(job, surprise))
     if surprise.counterexamples:
         result = surprise.counterexamples[0]
-        folder = name_class_folder(job)
+        folder = name_excuse_folder(report) if surprise.kind else name_class_folder(job)
     elif named := [r for r in report.results if r.name == surprise.property]:
         result = named[0]
         folder = job.name
@@ -218,18 +213,6 @@ def _describe_uncovered(job: Job, result: Result) -> Finding:
     return _add_counterexample(job, Finding(UNCOVERED, message, _locate(job), "warning"), result)
 
 
-def _describe_excuses(report: Report) -> Iterator[Finding]:
-    """Yield a finding at each guarantee that excuses a run, unless a warning stands there for it."""
-    job = report.job
-    for result in report.results:
-        span = _locate(job) if is_prelude(result.prop.span.source) else result.prop.span
-        subject = f"{job.name or job.path.stem}: {result.name} holds"
-        for excuse in result.excuses:
-            if not excuse.warning:
-                message = f"{subject}, but {describe_excuse(excuse)}"
-                yield Finding(EXCUSED, message, span, "warning", subject=subject)
-
-
 def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:
     trace = result.shown
     if trace is None or trace.execution is None:
@@ -252,6 +235,8 @@ def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:
 
 def _find_line(job: Job, surprise: Surprise) -> Span:
     """Return the place of the `expect` line that is not met, or else of the model."""
+    if surprise.span != NOWHERE:
+        return surprise.span
     span = _locate(job)
     for expectation in job.expectations:
         match expectation:

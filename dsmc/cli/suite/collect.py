@@ -51,10 +51,19 @@ def collect(
         except (LimitReached, MemoryError) as error:
             items.append(make_stopped_case(file, stop_of(error)))
 
-    _require_models(models, items)
-    selected = [item for item in items if _is_selected(item, patterns, models)]
+    selected, _ = select(items, patterns, models)
     unused = sorted(path for path in skipped if os.path.realpath(path) not in used)
     return selected, [Skipped(path, skipped[path]) for path in unused]
+
+
+def select(
+    items: Sequence[Job | Case], patterns: Sequence[str], models: Sequence[str]
+) -> tuple[list[Job | Case], list[Job]]:
+    """Return the items that `-k` and `--model` select, and the other models. Raises `Mistakes`."""
+    _require_models(models, items)
+    selected = [item for item in items if _is_selected(item, patterns, models)]
+    jobs = (item for item in items if isinstance(item, Job))
+    return selected, [job for job in jobs if not _is_selected(job, patterns, models)]
 
 
 def _require_models(models: Sequence[str], items: Sequence[Job | Case]) -> None:

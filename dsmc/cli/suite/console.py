@@ -10,6 +10,7 @@ import textwrap
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
+from pathlib import PurePath
 from typing import Any
 
 import click
@@ -18,9 +19,14 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render, render_all
 from dsmc.base.frozen import replace
 from dsmc.cli.detail import get_text_options
-from dsmc.cli.pictures import Pictures, update_class_traces, update_smaller_traces
+from dsmc.cli.pictures import (
+    Pictures,
+    update_class_traces,
+    update_excused_traces,
+    update_smaller_traces,
+)
 from dsmc.cli.process.facts import keep
-from dsmc.reports.cases import Case, Skipped, Status, format_counts, summarise
+from dsmc.reports.cases import Case, Skipped, Status, format_counts, merge_caveats, summarise
 from dsmc.reports.json import FORMAT, mistakes_as_data
 from dsmc.reports.text import table
 from dsmc.reports.wrapping import wrap_lines
@@ -52,7 +58,7 @@ class Console:
             click.echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
         if case.text and not case.passed and not case.updates:
             self._show_failure(case)
-        for settled in (case.settled, case.settled_class):
+        for settled in (case.settled, case.settled_class, case.settled_excuses):
             if settled and (removed := self._pictures.remove_stale(settled)):
                 click.echo(f"removed stale traces: {removed}", err=self._as_json)
 
@@ -70,6 +76,7 @@ class Console:
                 files.append(f"traces: {written}")
             files += update_smaller_traces(self._pictures, case.report)
             files += update_class_traces(self._pictures, case.report)
+            files += update_excused_traces(self._pictures, case.report)
         if not self._as_json:
             text = wrap_lines(case.text, get_text_options().width)
             click.echo(text + "".join(f"  {line}\n" for line in files))
@@ -97,14 +104,25 @@ class Console:
         elif has_table:
             ran = [case for case in cases if case.status is not Status.NOT_RUN]
             click.echo("\n".join(_render_rows(ran, _measure_terminal())))
-            for line in (f"{case.title}: {line}" for case in cases for line in case.reservations):
-                click.echo(click.style(line, fg="yellow"))
+            _print_caveats(cases)
         keep(is_json=False, lines=None)
         uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
         for line in (*uncovered, *(f"skipped: {entry}" for entry in skipped)):
             click.echo(click.style(line, fg="yellow"), err=not has_table)
         if has_table:
             click.echo(summarise(cases))
+
+
+def _print_caveats(cases: Sequence[Case]) -> None:
+    """Print each caveat once. The warnings come last, where they stay on the screen."""
+    width = get_text_options().width
+    in_table = {bound for case in cases if case.basis for bound in case.basis.configuration.bounds}
+    for note in merge_caveats(cases, "note"):
+        if note.subject not in in_table:
+            click.echo(wrap_lines(f"{note.message}\n", width), nl=False)
+    for warning in merge_caveats(cases, "warning"):
+        line = f"{PurePath(warning.span.source.name).stem}: {warning.message}\n"
+        click.echo(click.style(wrap_lines(line, width).rstrip(), fg="yellow"))
 
 
 def _measure_terminal() -> int:

@@ -13,11 +13,13 @@ from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.files import describe_os_error, make_folder, write_named_file
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.parallel import is_parallel, share_machine
-from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, worst
+from dsmc.checker.strict.suite import SuiteReview
+from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, known_answers, worst
 from dsmc.cli.pictures import Pictures
 from dsmc.cli.process.facts import keep
 from dsmc.cli.process.streams import print_verbatim
 from dsmc.cli.suite.cases import Settings, make_stopped_case, run_case
+from dsmc.cli.suite.caveats import add_suite_findings
 from dsmc.cli.suite.console import Console, ProgressBar
 from dsmc.cli.suite.update import apply_updates
 from dsmc.cli.viewing import Page
@@ -50,11 +52,15 @@ class Outputs(Frozen):
 
 
 def run_suite(
-    items: Sequence[Job | Case], skipped: Sequence[Skipped], settings: Settings, outputs: Outputs
+    items: Sequence[Job | Case],
+    skipped: Sequence[Skipped],
+    settings: Settings,
+    outputs: Outputs,
+    left_out: Sequence[Job] = (),
 ) -> int:
     """Test the models and return the exit code. One unwritable file does not stop the others."""
     console = Console(outputs.pictures, as_json=settings.with_data)
-    cases = _run_cases(items, settings, console.add)
+    cases = _run_cases(items, left_out, settings, console.add)
     codes: list[int] = []
     for file in dict.fromkeys(case.file for case in cases if case.updates):
         with _report_os_error(codes):
@@ -103,25 +109,32 @@ def _write_page(page: Page, cases: Sequence[Case], skipped: Sequence[Skipped]) -
 
 
 def _run_cases(
-    items: Sequence[Job | Case], settings: Settings, show: Callable[[Case], Case]
+    items: Sequence[Job | Case],
+    left_out: Sequence[Job],
+    settings: Settings,
+    show: Callable[[Case], Case],
 ) -> list[Case]:
     """Return one case for each item, even after an interrupt."""
     jobs = [item for item in items if isinstance(item, Job)]
     options = replace(settings.options, workers=min(settings.options.workers, len(jobs)))
+    if len(jobs) < len(items):  # a file that did not load may have models of any spec
+        left_out = jobs
+    review = SuiteReview(jobs, options, known_answers() if settings.use_cache else None, left_out)
     cases: list[Case] = []
     bar = ProgressBar(len(jobs), enabled=is_parallel(options))
     with suppress(KeyboardInterrupt), open_executor(options.workers, options.cluster) as executor:
         if is_parallel(options):
             options, memory = share_machine(options, executor.workers)
             settings = replace(settings, options=options, default_memory=memory, show_search=False)
-        results = executor.map(partial(run_case, settings), jobs, bar.advance)
+        results = enumerate(executor.map(partial(run_case, settings), jobs, bar.advance))
         for item in items:
             if isinstance(item, Job):
                 with bar.show(item.name):
-                    case = next(results)
-                item = (
-                    make_stopped_case(item, case.reason) if isinstance(case, WorkerLost) else case
-                )
+                    position, case = next(results)
+                    if isinstance(case, WorkerLost):
+                        case = make_stopped_case(item, case.reason)
+                    review.record(position, case.summary, case.seconds)
+                    item = add_suite_findings(case, item, review.conclude(position))
             cases.append(item)  # first, so that Ctrl-C while it is shown does not lose it
             keep(codes={item.status.name: _EXIT_CODES[item.status]})
             cases[-1] = show(item)

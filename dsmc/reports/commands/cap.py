@@ -11,7 +11,6 @@ from dsmc.analyses.families import is_vacuous
 from dsmc.base.frozen import replace
 from dsmc.checker.cap.classes import Class, Finding, Row
 from dsmc.checker.cap.partitions import Scope
-from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import program_of
@@ -21,7 +20,7 @@ from dsmc.frontend.syntax.ast import FaultClause
 from dsmc.frontend.unpartitioned import list_unpartitioned
 from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
-from dsmc.reports.basis import Basis, find_basis
+from dsmc.reports.basis import Basis, find_basis, list_analysis_caveats
 from dsmc.reports.document import Alert, Cell, Document, Table, build_cell, title
 from dsmc.reports.json import describe_surprise, describe_vacuity_doubt, of_job
 from dsmc.traces.render.json import as_data as trace_data
@@ -108,11 +107,8 @@ def _list_notes(table: cap.Table) -> list[str]:
 
 def _explain_row(row: Row) -> Iterator[str]:
     for result in (row.without, row.during):
-        if result.vacuity:
-            yield f"{result.name} holds, {result.vacuity.text}"
-        if result.vacuity_doubt:
-            yield explain_vacuity_doubt(result.name, result.vacuity_doubt)
-        if result.note:
+        yield from result.caveats
+        if result.note and not result.assumptions:
             yield f"{result.name}: {result.note}"
     if row.during.verdict is Verdict.VIOLATED:
         yield f'{row.name} is violated with --faults "{row.partitioned.faults[0].text}"'
@@ -159,7 +155,11 @@ def find_cap_basis(table: cap.Table) -> Basis:
         inferences=table.inferences,
         unpartitioned=unpartitioned,
     )
-    return replace(basis, configuration=configuration)
+    # The reports also have the weaker guarantees that were tried, which the table does not show.
+    shown = [result for row in table.rows for result in (row.without, row.during)]
+    general = [caveat for caveat in basis.found if not caveat.property]
+    basis = replace(basis, configuration=configuration, found=list_analysis_caveats(shown, ()))
+    return basis.add_caveats(general)
 
 
 def as_data(table: cap.Table) -> dict[str, Any]:

@@ -10,26 +10,28 @@ from typing import TYPE_CHECKING
 import click
 
 from dsmc.base.aliases import forward
+from dsmc.base.caveats import CaveatKind
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.base.source import COMMAND_LINE, Span
-from dsmc.checker.api import Report, within
+from dsmc.checker.api import Report
 from dsmc.checker.clauses.inference import judge_clauses
+from dsmc.checker.configuration import Configuration, read_configuration
 from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.unused import describe_unused
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
-from dsmc.engine.stop import CHECKPOINT_UNSAVED, RESULT_UNSAVED, Cause
+from dsmc.engine.stop import Cause
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
 from dsmc.reduce.plan import SWITCHES
-from dsmc.reports.acid import describe_acid, describe_unseen_rows
-from dsmc.reports.basis import get_basis
+from dsmc.reports.acid import describe_acid
+from dsmc.reports.basis import Basis, get_basis, list_analysis_caveats
 from dsmc.reports.clauses import list_clause_rows
 from dsmc.reports.document import (
     Alert,
@@ -84,7 +86,7 @@ def build_check_document(
     The properties that the user has `selected` are listed even if they are inside a component.
     """
     notes = _list_notes(report, lists_attempts=lists_attempts)
-    document = _build_verdicts(report, notes, get_basis(report).render_lines(), selected)
+    document = _build_verdicts(report, notes, get_basis(report), selected)
     document = replace(document, traces=list(_traces(report, printed)), states_basis=True)
     if report.is_compiled and report.system.roles:
         document = replace(document, roles_of=report.job)
@@ -101,18 +103,19 @@ def build_check_document(
     for unmet in report.surprises:
         if runs := [result.shown for result in unmet.counterexamples if result.shown]:
             heading = f"A check with partitions contradicts `expect {unmet.expected}`:"
+            if unmet.kind is CaveatKind.EXCUSE:
+                heading = f"{unmet.property} excuses this run:"
             document = replace(document, traces=[*document.traces, heading, *runs])
     return document if traces else replace(document, traces=())
 
 
 def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
     """Return the lines about the search. After an unknown result, the reductions follow the advice."""
-    notes, used = _unused_handlers(report), report.statistics.reductions
+    notes: list[str] = []
+    used = report.statistics.reductions
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
     for note in sorted(filter(None, report.notes), key=lambda note: is_unknown and note == used):
-        if note.startswith((CHECKPOINT_UNSAVED, RESULT_UNSAVED)):
-            notes.append(click.style(note, fg="yellow"))  # `--quiet` keeps coloured notes
-        elif note != used:
+        if note != used:
             notes.append(note)
         elif lists_attempts:
             notes += _list_reductions(used)
@@ -148,12 +151,18 @@ def report_text(
 
 def simulation_text(simulation: Simulation) -> str:
     """Return the report of a simulation as text."""
-    return render_text(build_simulation_document(simulation))
+    return render_text(build_simulation_document(simulation), _read_basis(simulation))
 
 
 def proof_text(proof: Proof) -> str:
     """Return the report of a proof as text."""
-    return render_text(build_proof_document(proof))
+    return render_text(build_proof_document(proof), _read_basis(proof))
+
+
+def _read_basis(report: Simulation | Proof) -> Basis:
+    """Return the caveats alone, which need no further analysis."""
+    bounds = read_configuration(report.job).bounds
+    return Basis(Configuration(bounds=bounds), found=list_analysis_caveats(report.results, ()))
 
 
 def _explosion(report: Report) -> list[str]:
@@ -228,7 +237,7 @@ def build_simulation_document(simulation: Simulation) -> Document:
     rate = found.steps / max(found.seconds, 1e-9)
     runs = f"{found.runs:,} run{'s' * (found.runs != 1)} of up to {plan.depth:,} steps"
     stopped = f"; stopped: {found.stopped}" if found.stopped else ""
-    covered = [
+    covered: list[str | Alert] = [
         f"{runs} ({plan.scheduler}, seed {plan.seed}): {found.steps:,} steps,"
         f" {found.states:,} distinct states{stopped}",
         f"in {found.seconds:.2f} s{_engine(found.engine, rate, 'steps')}",
@@ -241,7 +250,7 @@ def build_simulation_document(simulation: Simulation) -> Document:
     return replace(document, traces=list(_traces(simulation)), details=f"\n{_actions(simulation)}")
 
 
-def _describe_tests(tests: Tests) -> list[str]:
+def _describe_tests(tests: Tests) -> list[str | Alert]:
     suite = tests.suite
     covered = len(suite.points) - len(suite.uncovered)
     tried = f"{suite.tried:,}{'; stopped at half the time limit' * bool(suite.stopped)}"
@@ -249,7 +258,7 @@ def _describe_tests(tests: Tests) -> list[str]:
         f"tests: {many(len(suite.runs), 'passing run')} in {tests.folder}, chosen from {tried}",
         f"they cover {covered} of {len(suite.points)} handlers, actions, branches and faults",
         *(
-            click.style(f"not covered: {p.sort.value} `{p.name}`{_at(p.span)}", fg="yellow")
+            Alert(f"not covered: {p.sort.value} `{p.name}`{_at(p.span)}", "yellow")
             for p in suite.uncovered
         ),
     ]
@@ -344,14 +353,6 @@ def _list_reductions(used: ReductionList) -> Iterator[str]:
         yield from textwrap.wrap(reduction, _WIDTH, initial_indent="  ", subsequent_indent="    ")
 
 
-def _unused_handlers(report: Report) -> list[str]:
-    found = report.unused_handlers
-    if found is None:
-        return []
-    what = "never ran" if found.certain else f"never ran in a partial search ({found.why})"
-    return [click.style(f"handler {what}: {p.name}{_at(p.span)}", fg="yellow") for p in found.never]
-
-
 def _describe_time_spent(report: Report) -> list[str]:
     """Return the line that names the longest activities of a check with an unknown result."""
     if not report.time_spent:
@@ -391,8 +392,8 @@ def _rounds(report: Report) -> str:
 
 def _build_verdicts(
     report: Report | Simulation | Proof,
-    covered: list[str],
-    basis: Sequence[str] = (),
+    covered: Sequence[str | Alert],
+    basis: Basis | None = None,
     selected: Sequence[str] = (),
 ) -> Document:
     """Return the verdicts, what they are based on, and the unmet expectations."""
@@ -411,6 +412,7 @@ def _build_verdicts(
             own_rows = [(name_property(result.prop, report.system), cell)]
             own_rows += list_clause_rows(judge_clauses(report.system, result))
             own_rows += list_kind_rows(result)
+            own_rows += _list_excused_rows(result)
             rows += _mark_expected(own_rows) if result.name in expected else own_rows
     rows += _fold_assertions(undecided)
     notes: list[str | Alert] = []
@@ -418,10 +420,11 @@ def _build_verdicts(
         notes.append(Alert(_NO_PROPERTIES, "yellow"))
     notes += filter(None, map(describe_further_kinds, report.results))
     notes += describe_acid(report.system, report.results)
-    notes += describe_unseen_rows(report.system)
-    notes += [*covered, *filter(None, [_bounds(report.system)]), *basis]
-    unmet = (s for s in report.surprises if job.expectations or not s.property)
-    notes += [Alert(f"expected: {s.expected}; found: {s.found}", "red") for s in unmet]
+    notes += [*covered, *filter(None, [_bounds(report.system)])]
+    verdicts = Table(("property", "verdict"), rows, is_list=True)
+    if basis:
+        notes += basis.render_lines(Document("", verdicts, notes).list_stated_caveats())
+    notes += _describe_unmet(report)
     notes += _explain_accepted_violations(report)
     failing = {surprise.property for surprise in report.surprises}
     notes += dict.fromkeys(
@@ -435,9 +438,28 @@ def _build_verdicts(
             return ""  # the model lacks the faults of this run, and perhaps its guarantee
         return export_scenario(job, trace, PurePath(report.system.file).name)
 
-    verdicts = Table(("property", "verdict"), rows, is_list=True)
-    summary = _summarise(report.surprises) if job.expectations else Cell("")
+    is_judged = job.expectations or any(unmet.accepted_by for unmet in report.surprises)
+    summary = _summarise(report.surprises) if is_judged else Cell("")
     return Document(title(report), verdicts, notes, summary=summary, export=export)
+
+
+def _describe_unmet(report: Report | Simulation | Proof) -> Iterator[Alert]:
+    """Without `expect` lines, a violated property needs no further line."""
+    for unmet in report.surprises:
+        if report.job.expectations or not unmet.property or unmet.accepted_by:
+            yield Alert(unmet.describe(), "red")
+        if unmet.accepted_by and report.job.name:
+            yield Alert(f"help: {unmet.describe_acceptance()}", "yellow")
+        elif unmet.accepted_by:
+            yield Alert(
+                f"help: to accept this, add `model main {{ {unmet.accepted_by} }}`", "yellow"
+            )
+
+
+def _list_excused_rows(result: Result) -> list[tuple[str, Cell]]:
+    """Return a row for each stricter reading with a counterexample, to which the page links."""
+    violations = (excuse.counterexample for excuse in result.excuses)
+    return [(f"  {violation.name}", build_cell(violation)) for violation in violations if violation]
 
 
 def _fold_assertions(undecided: Sequence[Result]) -> Iterator[tuple[str, Cell]]:
@@ -609,9 +631,7 @@ def _bounds(system: System) -> str:
         if isinstance(part, t.Symbols)
     }  # fmt: skip
     sizes += [f"{size} {name}" for name, size in symbols.items()]
-    told = [f"for {', '.join(sizes)}"] if sizes else []
-    told += [f"within `{within(system)}`"] if within(system) else []
-    return ", ".join(told)
+    return f"for {', '.join(sizes)}" if sizes else ""
 
 
 def _inside(of: t.Type) -> Iterator[t.Type]:

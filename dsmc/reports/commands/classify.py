@@ -10,7 +10,6 @@ import click
 
 from dsmc.analyses import families
 from dsmc.analyses.classify import Matrix, Row
-from dsmc.checker.results import explain_vacuity_doubt
 from dsmc.checker.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.basis import Basis, find_basis
@@ -27,7 +26,7 @@ def build_document(matrix: Matrix, *, traces: bool) -> Document:
     ]
     lost = [cell.result for row in matrix.rows for cell in row.boundary if cell.result]
     counterexamples = [result.trace for result in lost if result.trace]
-    details = [*_explain_unknown(matrix.rows), *_list_vacuous(matrix.rows)]
+    details = _explain_unknown(matrix.rows)
     return Document(
         title(matrix.report),
         Table(("faults", "history", "family", "holds", "violated"), rows),
@@ -96,20 +95,6 @@ def _explain_unknown(rows: Sequence[Row]) -> list[str]:
         f"  unknown for {history} under {faults} ({note}): {', '.join(names)}"
         for (note, faults, history), names in groups.items()
     ]
-
-
-def _list_vacuous(rows: Sequence[Row]) -> list[str]:
-    lines = []
-    for row in rows:
-        for cell in row.cells:
-            if cell.result and cell.result.vacuity:
-                lines.append(
-                    f"  {cell.guarantee} of {row.history} holds, {cell.result.vacuity.text}"
-                )
-            if cell.result and cell.vacuity_doubt:
-                name = f"{cell.guarantee} of {row.history}"
-                lines.append(f"  {explain_vacuity_doubt(name, cell.vacuity_doubt)}")
-    return list(dict.fromkeys(lines))
 
 
 def as_data(matrix: Matrix) -> dict[str, Any]:

@@ -30,8 +30,6 @@ def build_document(found: Mutated, bases: Mapping[str, Basis]) -> Document:
     for name, basis in bases.items():
         lines = basis.render_lines()
         if scope := found.scopes.get(name):
-            if scope.within:
-                lines.append(f"within `{scope.within}`")
             lines += describe_unused(scope.unused)
         notes += [f"{name}: {line}" if has_several_models else line for line in lines]
     return Document("", table, notes, conclusion=f"{report.summary(found)}\n", states_basis=True)

@@ -70,7 +70,8 @@ def find_solution_basis(table: run.Table) -> Basis:
     warnings = (warning for row in table.rows if row.report for warning in row.report.warnings)
     configuration = read_configuration(table.job, values)
     configuration = replace(configuration, defaults=configuration.defaults.difference(values))
-    return Basis(configuration, tuple(dict.fromkeys(warnings)))
+    caveats = (caveat for row in table.rows if row.report for caveat in row.report.caveats)
+    return Basis(configuration, tuple(dict.fromkeys(warnings))).add_caveats(caveats)
 
 
 def as_data(table: run.Table) -> dict[str, Any]:

@@ -86,8 +86,6 @@ def list_notes(found: Tolerance) -> list[str]:
         f"{many(len(lattice.points), 'budget')} up to {lattice.describe(lattice.top)}",
         f"{many(found.checks, 'check')}, {many(found.states, 'state')}",
     ]
-    if bound := within(found.system):
-        notes.append(f"explored only while {bound}")
     return notes + [f"expected: {s.expected}; found: {s.found}" for s in found.surprises]
 
 

@@ -105,7 +105,7 @@ class Builder:
     def _block(self, block: s.Block, after: int, context: _Context) -> int:
         """The point where a block begins. Other marks than emits concern the code of a single step."""
         for statement in reversed(self._constants.fold(block)):
-            if isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE):
+            if isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE, s.ENTRY):
                 after = self._emit(statement, after)
             elif expanded := s.expand_mark(statement):
                 after = self._emit(expanded, after)

@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.engine.outcome import Provenance
@@ -43,6 +44,7 @@ from dsmc.search.native.checkpoint.matching import Matcher, Searched
 from dsmc.search.native.checkpoint.migration import Migration
 from dsmc.search.native.checkpoint.numbering import Numbering
 from dsmc.search.native.checkpoint.systems import dump_system, hash_system
+from dsmc.search.result import MigrationNote
 
 #: The bounds on the seconds between two checkpoints.
 MIN_INTERVAL = 1.0
@@ -362,7 +364,9 @@ class Checkpointer:
         if self._resumed_extent is not None:
             notes.append(f"resumed from the checkpoint of {self._resumed_extent.states:,} states")
         if self._migration is not None:
-            notes.append(self._migration.describe())
+            notes.append(MigrationNote(self._migration.describe()))
         if self._write_error:
-            notes.append(f"{CHECKPOINT_UNSAVED}: {self._write_error}")
+            notes.append(
+                Caveat(CaveatKind.UNSAVED_WORK, f"{CHECKPOINT_UNSAVED}: {self._write_error}")
+            )
         return tuple(notes)

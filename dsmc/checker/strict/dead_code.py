@@ -1,0 +1,174 @@
+"""Finds the handlers, timeouts and actions that run in none of several models.
+
+Random walks in the first model usually pass nearly all of them, and later models only look for the rest. So
+a full search is needed only for code that is dead or very hard to reach.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Container, Iterator, Sequence
+from typing import NamedTuple
+
+from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
+from dsmc.base.frozen import replace
+from dsmc.base.phases import phase
+from dsmc.base.source import Span
+from dsmc.checker.coverage.count import Passed
+from dsmc.checker.coverage.entries import mark_entries
+from dsmc.checker.coverage.points import Marked, Point
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested import Check
+from dsmc.checker.options import Options
+from dsmc.checker.results import Surprise
+from dsmc.checker.review.covering import search_points, walk_to_points
+from dsmc.checker.run.runner import Runner
+from dsmc.engine.outcome import Statistics
+from dsmc.engine.stop import catch_stop
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import AcceptUnused
+from dsmc.frontend.variants import derive
+
+#: Unless the exit code depends on it, a search gets this many states, or twice those of the model's check.
+_LEAST_STATES = 50_000
+
+
+class Place(NamedTuple):
+    """Identifies a declaration in all models that use its file, by whichever path."""
+
+    file: str
+    offset: int
+
+    @staticmethod
+    def from_span(span: Span) -> Place:
+        """Return the place at which a span begins."""
+        return Place(os.path.realpath(span.source.name), span.start)
+
+
+class CheckedModel(NamedTuple):
+    """A model, the options with the time that its check has left, and the statistics of that check."""
+
+    job: Job
+    options: Options
+    statistics: Statistics
+
+
+class DeadCode(NamedTuple):
+    """Code that no run was found to pass. With a `doubt`, some search stopped early."""
+
+    point: Point
+    doubt: str = ""
+
+
+def find_dead_code(models: Sequence[CheckedModel], files: Container[str]) -> list[DeadCode]:
+    """Return the code in some files that runs in no model, unless one accepts that."""
+    marks = [_mark(model.job) for model in models]
+    sought = {}
+    accepted = set()
+    for model, marked in zip(models, marks, strict=True):
+        names = {line.name for line in _list_acceptances(model.job)}
+        for point in marked.points:
+            place = Place.from_span(point.span)
+            if point.name in names:
+                accepted.add(place)
+            elif place.file in files:
+                sought[place] = point
+    search = _Search({place: point for place, point in sought.items() if place not in accepted})
+    return search.run(models, marks)
+
+
+def refuse_unknown_code(job: Job) -> None:
+    """Raise `Mistakes` if an `expect … unused` names no code."""
+    lines = _list_acceptances(job)
+    names = [point.name for point in _mark(job).points] if lines else []
+    errors = []
+    for line in lines:
+        if line.name not in names:
+            message = f"the spec has no handler, timeout or action `{line.name}`"
+            help = did_you_mean(line.name, names) or "write `Role.Message` or `Role.action`"
+            errors.append(Diagnostic("D410", message, line.span, help=help))
+    if errors:
+        raise Mistakes(tuple(errors))
+
+
+def compare_unused(model: CheckedModel) -> Iterator[Surprise]:
+    """Yield each `expect … unused` of code that does run in the model."""
+    lines = {line.name: line for line in _list_acceptances(model.job)}
+    if not lines:
+        return
+    marked = _mark(model.job)
+    sought = {Place.from_span(point.span): point for point in marked.points if point.name in lines}
+    lenient = model._replace(options=replace(model.options, fail_on_caveats=False))
+    unused = {dead.point.name for dead in _Search(sought).run([lenient], [marked])}
+    for name, line in lines.items():
+        if name not in unused:
+            yield Surprise(f"{name} unused", "it runs", span=line.span)
+
+
+def _list_acceptances(job: Job) -> list[AcceptUnused]:
+    return [line for line in job.acceptances if isinstance(line, AcceptUnused)]
+
+
+def _mark(job: Job) -> Marked:
+    return mark_entries(derive(job, properties=()).program)
+
+
+class _Search:
+    """Strikes off the points that some model passes."""
+
+    def __init__(self, sought: dict[Place, Point]) -> None:
+        self._sought = sought
+        self._doubts: dict[Place, str] = {}
+
+    @phase("looking for dead code")
+    def run(self, models: Sequence[CheckedModel], marks: Sequence[Marked]) -> list[DeadCode]:
+        """Return the points that are left. Raises `KeyboardInterrupt`."""
+        for model, marked in zip(models, marks, strict=True):
+            self._try_model(model, marked, _walk)
+        self._doubts.clear()  # a walk is never conclusive
+        for model, marked in zip(models, marks, strict=True):
+            self._try_model(model, marked, search_points)
+        left = sorted(self._sought)
+        return [DeadCode(self._sought[place], self._doubts.get(place, "")) for place in left]
+
+    def _try_model(
+        self,
+        model: CheckedModel,
+        marked: Marked,
+        explore: Callable[[Check, Marked, set[Span]], Passed],
+    ) -> None:
+        spans = {p.span for p in marked.points if Place.from_span(p.span) in self._sought}
+        if not spans:
+            return
+        check = _prepare_check(model)
+        missed = spans
+        doubt = ""
+        with catch_stop(check.runner.notice) as caught, enforce_limits(check.options.limits):
+            try:
+                found = explore(check, marked, spans)
+            except Mistakes as mistakes:  # the marks may exceed a limit of the language
+                doubt = mistakes.diagnostics[0].message
+            else:
+                missed = {point.span for point in found.never}
+                if not found.certain:
+                    doubt = found.why or "the search was inconclusive"
+        if check.runner.interrupted:
+            raise KeyboardInterrupt
+
+        for span in spans - missed:
+            del self._sought[Place.from_span(span)]
+        if doubt := caught.reason or doubt:
+            self._doubts.update(dict.fromkeys(map(Place.from_span, missed), doubt))
+
+
+def _walk(_: Check, marked: Marked, spans: set[Span]) -> Passed:
+    return Passed(walk_to_points(marked, spans), certain=False)
+
+
+def _prepare_check(model: CheckedModel) -> Check:
+    limits = model.options.limits
+    if not model.options.fail_on_caveats:
+        budget = max(_LEAST_STATES, 2 * model.statistics.states)
+        limits = replace(limits, states=min(limits.states or budget, budget))
+    options = replace(model.options, limits=limits)
+    return Check(model.job, options, Runner(limits), statistics=model.statistics)

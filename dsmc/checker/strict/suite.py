@@ -1,0 +1,239 @@
+"""Judges what only all models of a spec show together: vacuous properties and dead code.
+
+The handler of `SoldOut` may run only in the model with two orders, so no single model can be asked to run it.
+The unit is therefore a file. Its declarations are judged after the last model that uses it, directly or
+through an import, and that model reports the findings.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from dsmc.base.caveats import Caveat, CaveatKind
+from dsmc.base.frozen import replace
+from dsmc.base.interpreter import raised_limits, reserve_stack
+from dsmc.base.source import Span
+from dsmc.checker.cache.store import Cache
+from dsmc.checker.expectations import is_optional_scenario, is_saved_regression
+from dsmc.checker.options import Options, Report, apply_settings
+from dsmc.checker.results import Surprise, Vacuous
+from dsmc.checker.strict.dead_code import CheckedModel, DeadCode, Place, find_dead_code
+from dsmc.engine.outcome import Statistics, Verdict
+from dsmc.engine.stop import catch_stop
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import AcceptVacuity
+from dsmc.smt.workspace import new_workspace
+
+_SKIPPED = Caveat(
+    CaveatKind.SKIPPED_REVIEW,
+    "not judged: whether all code and properties are exercised; that needs a full run of all models",
+)
+
+
+class PropertyVacuity(NamedTuple):
+    """Whether a property is vacuous in one model, and the reason for that or for the doubt."""
+
+    name: str
+    span: Span
+    vacuous: Vacuous
+    reason: str
+
+
+class ModelSummary(NamedTuple):
+    """What the review needs of a report. It is small, since it may come from another process."""
+
+    statistics: Statistics
+    properties: tuple[PropertyVacuity, ...]
+
+
+class SuiteFindings(NamedTuple):
+    """What to add to the report of a model. A finding is a caveat, and in a strict check also a failure."""
+
+    caveats: tuple[Caveat, ...] = ()
+    failures: tuple[Surprise, ...] = ()
+    interrupted: bool = False
+
+    def add_to(self, report: Report) -> Report:
+        """Return a report with the findings."""
+        surprises = (*report.surprises, *self.failures)
+        return replace(
+            report,
+            notes=(*report.notes, *self.caveats),
+            surprises=surprises,
+            interrupted=report.interrupted or self.interrupted,
+        )
+
+
+def summarise_model(report: Report) -> ModelSummary | None:
+    """Return the summary of a report, or None if a limit has made the model fail anyway."""
+    is_cut_short = report.is_limited and any(unmet.unknown for unmet in report.surprises)
+    if report.interrupted or not report.is_compiled or is_cut_short:
+        return None
+    properties = []
+    for result in report.results:
+        if result.verdict is Verdict.UNKNOWN or is_optional_scenario(report.job, result):
+            continue
+        reason = result.vacuity_doubt
+        if result.vacuity and result.vacuity.whole:
+            reason = ", ".join(result.vacuity.reasons)
+        properties.append(PropertyVacuity(result.name, result.prop.span, result.vacuous, reason))
+    return ModelSummary(report.statistics, tuple(properties))
+
+
+def list_own_files(job: Job) -> set[str]:
+    """Return the real paths of the files of a spec, without those of the library."""
+    sources = (parsed.source for parsed in job.files)
+    return {os.path.realpath(source.name) for source in sources if not is_prelude(source)}
+
+
+class SuiteReview:
+    """The review of the `jobs` of one run. The files of the models that are `left_out` are not judged."""
+
+    def __init__(
+        self,
+        jobs: Sequence[Job],
+        options: Options,
+        cache: Cache | None = None,
+        left_out: Iterable[Job] = (),
+    ) -> None:
+        self.jobs = jobs
+        self._options = options
+        self._cache = cache
+        self._summaries: dict[int, ModelSummary | None] = {}
+        self._seconds: dict[int, float] = {}
+        #: For each file, the positions of the models that use it.
+        self._users: dict[str, list[int]] = defaultdict(list)
+        for position, job in enumerate(jobs):
+            for file in list_own_files(job):
+                self._users[file].append(position)
+        self._partly_run = {file for job in left_out for file in list_own_files(job)}
+
+    def check_model(self, check: Callable[[Job], Report], position: int, job: Job) -> Report:
+        """Run the check of a model, and return its report with the findings that are now due."""
+        began = time.perf_counter()
+        report = check(job)
+        self.record(position, summarise_model(report), time.perf_counter() - began)
+        return self.conclude(position).add_to(report)
+
+    def record(self, position: int, summary: ModelSummary | None, seconds: float) -> None:
+        """Keep the result of the model at a position in `jobs`, and the time that it took."""
+        self._summaries[position] = summary
+        self._seconds[position] = seconds
+
+    def list_missing(self, position: int) -> list[int]:
+        """Return the models that `conclude` needs, and that have not been recorded."""
+        users = self._list_users(self._list_finished_files(position))
+        return [user for user in users if user not in self._summaries]
+
+    def conclude(self, position: int) -> SuiteFindings:
+        """Judge the files whose last model is at this position."""
+        finished = self._list_finished_files(position)
+        files = set(filter(self._is_complete, finished))
+        caveats = [_SKIPPED] if files != finished else []
+        failures = list(self._judge_vacuity(files))
+        with catch_stop() as caught:
+            for dead in self._find_dead_code(files) if files else ():
+                caveats.append(_describe_dead_code(dead))
+                failures.append(_refuse_dead_code(dead))
+        if caught.reason:
+            text = f"the search for dead code stopped: {caught.reason}"
+            caveats.append(Caveat(CaveatKind.INCOMPLETE_REVIEW, text))
+            span = self.jobs[position].span
+            failures.append(Surprise("all code runs", caught.reason, unknown=True, span=span))
+
+        if not self._options.fail_on_caveats:
+            failures = []
+        return SuiteFindings(tuple(caveats), tuple(failures), caught.is_interrupt)
+
+    def _list_finished_files(self, position: int) -> set[str]:
+        return {file for file, users in self._users.items() if users[-1] == position}
+
+    def _list_users(self, files: Iterable[str]) -> list[int]:
+        return sorted({user for file in files for user in self._users[file]})
+
+    def _is_complete(self, file: str) -> bool:
+        """Have all models of a file been checked in full?"""
+        users = self._users[file]
+        if file in self._partly_run or self._options.properties:
+            return False
+        if not all(self._summaries.get(user) for user in users):
+            return False
+        # A saved regression was made from another model, which this run may lack.
+        jobs = [self.jobs[user] for user in users]
+        return any(
+            not is_saved_regression(job) or os.path.realpath(job.path) == file for job in jobs
+        )
+
+    def _get_summary(self, position: int) -> ModelSummary:
+        summary = self._summaries[position]
+        assert summary is not None
+        return summary
+
+    def _judge_vacuity(self, files: set[str]) -> Iterator[Surprise]:
+        suspects: dict[tuple[Place, str], list[PropertyVacuity]] = defaultdict(list)
+        cleared = set()
+        for user in self._list_users(files):
+            for prop in self._get_summary(user).properties:
+                place = Place.from_span(prop.span)
+                is_accepted = AcceptVacuity(prop.name) in self.jobs[user].acceptances
+                if prop.vacuous is Vacuous.NO or is_accepted:
+                    cleared.add((place, prop.name))
+                elif place.file in files:
+                    suspects[place, prop.name].append(prop)
+
+        for key, results in suspects.items():
+            if key not in cleared:
+                yield _refuse_vacuity(results)
+
+    @reserve_stack
+    @raised_limits()
+    @new_workspace()
+    def _find_dead_code(self, files: set[str]) -> list[DeadCode]:
+        models = []
+        for user in self._list_users(files):
+            job = self.jobs[user]
+            options = apply_settings(job, self._options)
+            if (seconds := options.limits.seconds) is not None:
+                left = max(seconds - self._seconds[user], 0.0)
+                options = replace(options, limits=options.limits.with_left(left))
+            models.append(CheckedModel(job, options, self._get_summary(user).statistics))
+        return find_dead_code(models, files)
+
+
+def _refuse_vacuity(results: Sequence[PropertyVacuity]) -> Surprise:
+    """Return the failure for a property that no model is known to exercise."""
+    doubtful = [result for result in results if result.vacuous is Vacuous.UNKNOWN]
+    prop = (doubtful or results)[0]
+    found = "that is unknown" if doubtful else "it is vacuous in every model"
+    return Surprise(
+        f"{prop.name} holds non-vacuously in some model",
+        f"{found}: {prop.reason}" if prop.reason else found,
+        unknown=bool(doubtful),
+        accepted_by=f"expect {prop.name} vacuous",
+        kind=CaveatKind.VACUITY,
+        span=prop.span,
+    )
+
+
+def _describe_dead_code(dead: DeadCode) -> Caveat:
+    point = dead.point
+    if dead.doubt:
+        text = f"it is unknown whether {point.cite()} runs in any model: {dead.doubt}"
+        return Caveat(CaveatKind.INCOMPLETE_REVIEW, text, span=point.span)
+    return Caveat(CaveatKind.DEAD_CODE, f"{point.cite()} runs in no model", span=point.span)
+
+
+def _refuse_dead_code(dead: DeadCode) -> Surprise:
+    return Surprise(
+        f"{dead.point.cite()} runs in some model",
+        f"that is unknown: {dead.doubt}" if dead.doubt else "it never runs",
+        unknown=bool(dead.doubt),
+        accepted_by=f"expect {dead.point.name} unused",
+        kind=CaveatKind.INCOMPLETE_REVIEW if dead.doubt else CaveatKind.DEAD_CODE,
+        span=dead.point.span,
+    )

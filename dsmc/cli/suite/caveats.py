@@ -1,0 +1,100 @@
+"""Adds caveats, and the findings about all models of a spec, to a test case."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable, Iterator, Sequence
+
+import click
+
+from dsmc.base.caveats import Caveat, CaveatKind
+from dsmc.base.frozen import replace
+from dsmc.base.source import NOWHERE, Span
+from dsmc.checker.expectations import list_accepted_excuses
+from dsmc.checker.options import Report
+from dsmc.checker.results import Surprise
+from dsmc.checker.strict.suite import SuiteFindings
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import AcceptVacuity
+from dsmc.reports.cases import UNDECIDED, UNMET, Case, Finding, Status
+from dsmc.reports.json import describe_surprise
+
+
+def list_caveat_findings(report: Report) -> list[Finding]:
+    """Return a finding for each caveat. One that the model accepts is only a note."""
+    job = report.job
+    accepted: set[Caveat] = set()
+    for result in report.results:
+        names = list_accepted_excuses(job, result.name)
+        accepted.update(result.describe_excuse(e) for e in result.excuses if e.name in names)
+        if AcceptVacuity(result.name) in job.acceptances:
+            accepted.update(c for c in result.caveats if c.kind is CaveatKind.VACUITY)
+    return list(_describe_caveats(job, report.caveats, accepted))
+
+
+def _describe_caveats(
+    job: Job, caveats: Iterable[Caveat], accepted: Container[Caveat] = ()
+) -> Iterator[Finding]:
+    for caveat in caveats:
+        if caveat.warning:
+            continue  # the diagnostic is its finding
+        span = caveat.span
+        if span == NOWHERE or is_prelude(span.source):
+            span = Span(job.files[-1].source, 0, 0)
+        level = "warning" if caveat.kind.is_warning and caveat not in accepted else "note"
+        text = str(caveat)
+        yield Finding(caveat.kind.value, text, span, level, subject=text, is_caveat=True)
+
+
+def describe_failure(job: Job, unmet: Surprise, span: Span) -> Finding:
+    """Return the finding for an unmet expectation, without its counterexample."""
+    subject = f"{job.name or job.path.stem}: expected: {unmet.expected}"
+    message = f"{subject}; found: {unmet.found}\n{unmet.describe_acceptance()}".rstrip()
+    return Finding(UNDECIDED if unmet.unknown else UNMET, message, span, subject=subject)
+
+
+def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
+    """Return a case that states the findings in all its forms: as text, as data and on the page."""
+    if case.basis is None or not (found.caveats or found.failures):
+        return case
+    basis = case.basis.add_caveats(found.caveats)
+    findings = [describe_failure(job, unmet, unmet.span) for unmet in found.failures]
+    failing = {unmet.span for unmet in found.failures}
+    remarks = [caveat for caveat in found.caveats if caveat.span not in failing]
+    findings += _describe_caveats(job, remarks)
+
+    lines = [click.style(caveat, fg="yellow") for caveat in remarks]
+    for unmet in found.failures:
+        lines.append(click.style(unmet.describe(), fg="red"))
+        if unmet.accepted_by:
+            lines.append(f"help: {unmet.describe_acceptance()}")
+    section = case.section
+    if section:
+        section = replace(section, notes=[*section.notes, *map(click.unstyle, lines)])
+
+    case = replace(
+        case,
+        findings=(*case.findings, *findings),
+        text=case.text + "".join(f"  {line}\n" for line in lines),
+        data=case.data and case.data | basis.as_data(),
+        section=section,
+        basis=basis,
+        interrupted=case.interrupted or found.interrupted,
+    )
+    return _mark_failed(case, found.failures) if found.failures else case
+
+
+def _mark_failed(case: Case, failures: Sequence[Surprise]) -> Case:
+    is_certain = case.status is Status.FAILED or not all(unmet.unknown for unmet in failures)
+    data = case.data
+    if data:
+        surprises = [*data["surprises"], *map(describe_surprise, failures)]
+        data = data | {"as_expected": False, "surprises": surprises}
+    section = case.section
+    if section:
+        mark = "violated" if is_certain else "unknown"
+        summary = replace(section.summary, text=Status.FAILED.value, status=mark)
+        section = replace(section, summary=summary)
+    status = Status.FAILED if is_certain else Status.UNKNOWN
+    # New counts would not make the model pass.
+    return replace(case, status=status, data=data, section=section, updates=())
