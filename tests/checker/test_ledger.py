@@ -25,8 +25,8 @@ from dsmc.checker.ledger import (
     record_search,
     record_static_proofs,
 )
-from dsmc.checker.plan import variants
 from dsmc.checker.plan.variants import Variant
+from dsmc.checker.plan.variants.approximations import Approximations
 from dsmc.checker.verdicts import add_details
 from dsmc.engine.outcome import Run, Verdict
 from dsmc.engine.stop import NO_TRACE
@@ -188,8 +188,8 @@ def test_a_proof_from_an_under_approximation_gives_unknown(monkeypatch):
     job, silent = (load_text(text.replace("SENDS", sends)) for sends in ("true", "false"))
     verdicts = {}
     for relation in (Relation.UNDER_APPROXIMATION, Relation.OVER_APPROXIMATION):
-        planted = [Variant(program_of(silent), "planted", relation=relation)]
-        monkeypatch.setattr(variants, "approximate", lambda *_, planted=planted: planted)
+        planted = Variant(program_of(silent), "planted", relation=relation)
+        monkeypatch.setattr(Approximations, "build", lambda *_, planted=planted: planted)
         report = check(job, Options(engine="python", hunt=False, reductions=NO_REDUCTIONS))
         assert any(a.variant == "planted" and a.outcome == "complete" for a in report.attempts)
         verdicts[relation] = report.result("few").word

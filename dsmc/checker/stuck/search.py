@@ -23,7 +23,7 @@ from dsmc.checker.nested import Check
 from dsmc.checker.plan.attempts import PYTHON_STATES
 from dsmc.checker.plan.requests import Auditing
 from dsmc.checker.plan.variants import with_copies
-from dsmc.checker.plan.variants.approximations import _add_replies, list_duplicable
+from dsmc.checker.plan.variants.approximations import add_replies, list_duplicable
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.context import Cost, measure_cost
 from dsmc.checker.run.incidents import warn
@@ -212,7 +212,7 @@ class _Search:
             return False
         if self._system.watched or find_observed_channels(self._system):
             return False  # a guard or a property would notice
-        self._program = with_copies(self._program, _add_replies(self._system, growing))
+        self._program = with_copies(self._program, add_replies(self._system, growing))
         self._system = lower(self._program)
         return True
 
