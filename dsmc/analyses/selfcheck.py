@@ -72,12 +72,18 @@ def _reduced(
     return Way(name, replace(options, audit_length=audit_length))
 
 
+def _with_threads(way: Way) -> Way:
+    """Run a way on several threads. Only the system compiler's runtime has them on every platform."""
+    options = replace(way.options, compiler="cc", threads=_THREADS)
+    return Way(f"{way.name}, {_THREADS} threads", options)
+
+
 #: Each engine, and each reduction that has a flag.
 WAYS = (
     _engine("reference", engine="python"),
     _engine("C by TinyCC", engine="c", compiler="tcc"),
     _engine("C by cc", engine="c", compiler="cc"),
-    _engine(f"C, {_THREADS} threads", engine="c", compiler="cc", threads=_THREADS),
+    _with_threads(_engine("C", engine="c")),
     _engine("no narrowing", engine="c", narrow=False),
     _engine("fingerprints", engine="c", store="fingerprint"),
     _engine("depth first", engine="c", order="depth"),
@@ -85,6 +91,7 @@ WAYS = (
     *(_reduced(SWITCHES[switch].title, only(switch)) for switch in FLAGS.values()),
     _reduced("partial order, Python", only("partial_order"), engine="python"),
     _reduced("all reductions", Reductions(), audit_length=_LONGEST_AUDIT),
+    _with_threads(_reduced("all reductions", Reductions())),
     _reduced("all reductions, Python", Reductions(), engine="python"),
     Way("bounded model checking", Options(engine="z3"), "runs"),
     Way("proofs", Options(engine="z3"), "proof"),
