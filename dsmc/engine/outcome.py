@@ -188,6 +188,8 @@ class Engine(Frozen):
     compiler: str = ""
     threads: int = 1
     note: str = ""
+    #: Whether the model and the runtime have different compilers. `compiler` is then `tcc`.
+    is_mixed: bool = False
 
 
 _Items: TypeAlias = tuple[tuple[str, str], ...]

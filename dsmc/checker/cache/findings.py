@@ -99,7 +99,7 @@ def _statistics_data(statistics: Statistics) -> dict[str, Any]:
     plain = {field: getattr(statistics, field) for field in statistics._fields}
     return plain | {
         "stopped": statistics.cause and statistics.cause.name,
-        "engine": [engine.name, engine.compiler, engine.threads],
+        "engine": [engine.name, engine.compiler, engine.threads, "", engine.is_mixed],
         "reductions": statistics.reductions.items,
         "brief": statistics.reductions.brief,
     }

@@ -620,7 +620,8 @@ def _engine(engine: Engine, rate: float, what: str) -> str:
         return ""
     threads = f"{engine.threads} thread{'s' * (engine.threads != 1)}"
     speed = f"{rate / 1e6:.1f} M" if rate >= 1e5 else f"{rate:,.0f}"
-    return f" (C by {engine.compiler}, {threads}, {speed} {what}/s)"
+    compilers = "tcc and cc" if engine.is_mixed else engine.compiler
+    return f" (C by {compilers}, {threads}, {speed} {what}/s)"
 
 
 def _bounds(system: System) -> str:

@@ -71,7 +71,13 @@ class NativeCode:
 
         supports_threads = self.runtime.name == "cc" or tinycc.HAS_THREADS
         used_threads = threads if supports_threads else 1
-        return Engine(name="c", compiler=self.compiler, threads=used_threads, note=note)
+        return Engine(
+            name="c",
+            compiler=self.compiler,
+            threads=used_threads,
+            note=note,
+            is_mixed=self.model.name != self.runtime.name,
+        )
 
     def close(self) -> None:
         """Cancel a compilation of the model that is still running."""

@@ -329,7 +329,7 @@ class NativeSpace(CompiledSpace):
         if self.machine.system.observers:
             return False  # the bits of an observer's state depend on the order of the threads
         # How far the search has gone beyond that level may depend on the threads too.
-        return self.search.count_stored_before(level) >= _MANY_STATES
+        return self.search.count_stored_before(level, most=_MANY_STATES) >= _MANY_STATES
 
     def _find_path(self, prop: int, decision: binding.Decision) -> list[State]:
         """Return the stored states that lead to a hit. For a witness, any shortest path will do."""

@@ -87,7 +87,7 @@ static int dive_on(search *s)
 			return LOADED;
 		if (any)
 			return DECIDED;
-		int is_due = s->found >= s->most_states || s->transitions >= s->milestone;
+		int is_due = s->found >= s->most_states || s->transitions >= LOAD(&s->milestone);
 		if ((steps % UNIT == 0 || is_due) && must_stop(s))
 			return why(s);
 	}

@@ -6,7 +6,7 @@ int must_stop(search *s)
 {
 	if (LOAD(&s->stop) || LOAD(&s->no_memory) || LOAD(&s->ended))
 		return 1;
-	if (LOAD(&s->found) >= s->most_states || LOAD(&s->transitions) >= s->milestone
+	if (LOAD(&s->found) >= s->most_states || LOAD(&s->transitions) >= LOAD(&s->milestone)
 	    || seconds_now() > s->deadline)
 		STORE(&s->stop, 1);
 	return (int)LOAD(&s->stop);

@@ -101,10 +101,15 @@ static inline int map_part(const reservation *r, i64 file, u64 offset, u64 bytes
 	return mmap(at, bytes, PROT_READ, MAP_PRIVATE | MAP_FIXED, (int)file, (i64)offset) == at;
 }
 
-/* A new mapping has no resident pages. MADV_DONTNEED would be only a hint: macOS keeps the pages. */
+/* Other threads may be reading the pages, so Linux leaves the mapping in place. On macOS, MADV_DONTNEED is
+ * only a hint. There an equal mapping, which has no resident pages, replaces it. */
 static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
 {
+#if defined(__linux__) && defined(MADV_DONTNEED)
+	madvise((char *)r->at + offset, bytes, MADV_DONTNEED);
+#else
 	map_part(r, r->file, offset, bytes);
+#endif
 }
 
 /* Mapping the earlier part again also evicts what was read there, but not in order. */

@@ -17,7 +17,7 @@ int dsmc_run(search *s, double seconds)
 	s->stores_forms = s->m->expands_forms; /* not for the initial states, from which traces are rebuilt */
 	while (frontier(s)) {
 		s->loaded.count = 0;
-		if (s->transitions >= s->milestone)
+		if (s->transitions >= LOAD(&s->milestone))
 			return why(s);
 		expand_level(s);
 		if (s->stop || s->no_memory || s->ended)
@@ -181,7 +181,7 @@ void dsmc_leave_cores(search *s, u32 count)
 /* Pause once there are so many transitions. Any thread may call this, to end a time slice. */
 void dsmc_milestone(search *s, u64 transitions)
 {
-	s->milestone = transitions;
+	STORE(&s->milestone, transitions);
 }
 
 /* Make generated code leave at its next CANCEL_POINT, or withdraw that. Any thread may call this. */

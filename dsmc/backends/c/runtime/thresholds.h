@@ -33,7 +33,7 @@
 #define FLIGHT 32 /* successors whose places in the table are being prefetched */
 #endif
 #ifndef AHEAD
-#define AHEAD 8 /* states ahead whose parts are prefetched */
+#define AHEAD 8 /* how far ahead states and nodes are prefetched; at least 1 */
 #endif
 #ifndef FIRST_CHOICES
 #define FIRST_CHOICES 64 /* choices in one step for which a worker has room at first */

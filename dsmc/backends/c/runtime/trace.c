@@ -372,10 +372,14 @@ void dsmc_load_limit(search *s, u64 limit, u64 grows)
 	s->grows = grows;
 }
 
-/* Where a level begins among the stored states. The first level is 0. */
-u64 dsmc_level_start(const search *s, u32 level)
+/* The number of states before a level, counted up to `most`. The first level is 0. */
+u64 dsmc_states_before(const search *s, u32 level, u64 most)
 {
-	return level < s->level_at.count ? s->level_at.at[level] : s->states.count;
+	u64 end = level < s->level_at.count ? s->level_at.at[level] : s->states.count;
+	u64 count = 0;
+	for (u64 at = 0; at < end && count < most; at = next_at(s, at))
+		count++;
+	return count;
 }
 
 /* The handle of a state by its number; only where a handle is one word. */

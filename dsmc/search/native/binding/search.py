@@ -459,9 +459,9 @@ class Search(Resource):
         _require_trace(status)
         return [buffer[path::path_count] for path in range(path_count)]
 
-    def count_stored_before(self, level: int) -> int:
-        """Return the number of states before a level, or with fingerprints their words. The first is 1."""
-        return int(self._c.dsmc_level_start(self._handle, level - 1))
+    def count_stored_before(self, level: int, most: int = MAX_WORD) -> int:
+        """Return the number of states before a level, counted up to `most`. The first level is 1."""
+        return int(self._c.dsmc_states_before(self._handle, level - 1, most))
 
     def get_key(self, index: int) -> int:
         """Return the key of a state by its position in discovery order. Needs an exact store."""

@@ -44,7 +44,7 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_load_limit": (None, POINTER, U64, U64),
     "dsmc_state": (INT, POINTER, U64, POINTER),
     "dsmc_key_at": (U64, POINTER, U64),
-    "dsmc_level_start": (U64, POINTER, U32),
+    "dsmc_states_before": (U64, POINTER, U32, U64),
     "dsmc_trace": (INT, POINTER, U32, U32, U32, U32, POINTER, DOUBLE, U32),
     "dsmc_approximate": (None, POINTER, U32, U32),
     "dsmc_covering": (None, POINTER, POINTER),
