@@ -11,7 +11,10 @@ class StaleFault(Exception):
 
 
 class Edit(NamedTuple):
-    """Replaces `old`, which must occur exactly once. The module's name is relative to `dsmc`."""
+    """Replaces `old`, which must occur exactly once. The module's name is relative to `dsmc`.
+
+    A C file of the search counts as a module too: `backends.c.runtime.level` is `level.c`.
+    """
 
     module: str
     old: str

@@ -1,4 +1,7 @@
-"""Applies edits to the running process, by swapping the code of the functions that they change."""
+"""Applies edits to the running process, by swapping the code of the functions that they change.
+
+An edit of the C runtime changes the text that later searches compile.
+"""
 
 from __future__ import annotations
 
@@ -10,16 +13,25 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from types import CodeType, FunctionType
+from unittest import mock
 
 from bench.planted.edits import Edit, Skip, StaleFault
+from dsmc.backends.c import RUNTIME
+from dsmc.backends.c.toolchain import build
+
+_RUNTIME_PREFIX = "backends.c.runtime."
 
 
 @contextmanager
 def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
     """Run a block with the edits applied. Raises `StaleFault`."""
     by_module = defaultdict(list)
+    runtime = build.search_text()
     for edit in edits:
-        by_module[edit.module].append(edit)
+        if edit.module.startswith(_RUNTIME_PREFIX):
+            runtime = edit.apply(runtime)
+        else:
+            by_module[edit.module].append(edit)
     swaps = [
         swap for module, some in by_module.items() for swap in _list_swaps(module, tuple(some))
     ]
@@ -27,7 +39,8 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
     try:
         for function, code in swaps:
             function.__code__ = code
-        yield
+        with mock.patch.object(build, "search_text", lambda: runtime):
+            yield
     finally:
         for function, code in originals:
             function.__code__ = code
@@ -35,7 +48,10 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
 
 def edit_source(module: str, edits: Iterable[Edit | Skip]) -> tuple[str, str, str]:
     """Return the path of a module, its text, and the edited text. Raises `StaleFault`."""
-    path = str(importlib.import_module(f"dsmc.{module}").__file__)
+    if module.startswith(_RUNTIME_PREFIX):
+        path = str(RUNTIME / f"{module.removeprefix(_RUNTIME_PREFIX)}.c")
+    else:
+        path = str(importlib.import_module(f"dsmc.{module}").__file__)
     source = edited = Path(path).read_text(encoding="utf-8")
     for edit in edits:
         edited = edit.apply(edited)

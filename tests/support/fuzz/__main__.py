@@ -19,8 +19,9 @@ from pathlib import Path
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.executor import WorkerLost, open_executor
-from tests.support.fuzz.compare import Comparison, Disagreement, Way
+from tests.support.fuzz.compare import Comparison, Way
 from tests.support.fuzz.coverage import REDUCTIONS, list_constructs
+from tests.support.fuzz.results import Disagreement
 from tests.support.fuzz.shrink import shrink
 from tests.support.fuzz.trial import find_failure, prepare_process, run_trial
 from tests.support.generator.shapes import SHAPES

@@ -9,6 +9,7 @@ import traceback
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from random import Random
 from unittest import mock
 
 import pytest
@@ -23,9 +24,7 @@ from dsmc.checker.api import Options, check, check_program, program_of
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.smaller import schedule
 from dsmc.engine.doubts import ReductionError
-from dsmc.engine.outcome import Limits, SearchConfig, Verdict
-from dsmc.engine.stop import Cause, cause_of
-from dsmc.ir import system as y
+from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
 from dsmc.reduce.symmetry.detect import symmetry
@@ -35,12 +34,18 @@ from dsmc.smt.values import Unsupported
 from dsmc.smt.workspace import new_workspace
 from tests.support.agreement import all_of
 from tests.support.encoding import assert_same_steps, remove_channels
-from tests.support.fuzz import independent
+from tests.support.fuzz import independent, machines
+from tests.support.fuzz.results import Disagreement, compare_results, is_out_of_time
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
 from tests.support.hunts import run_at_once
 from tests.support.skips import NotCompared
-from tests.support.symbolic.compare import Mismatch, compare_engines, compare_handles
+from tests.support.symbolic.compare import (
+    Mismatch,
+    compare_engines,
+    compare_handles,
+    has_integer_choice,
+)
 
 _SECONDS = 60
 _PROOF_SECONDS = 2
@@ -56,7 +61,7 @@ _REFERENCE = Options(
 )
 
 
-_WAYS = ("reduced", "c", "prove", "oracle", "encoding", "symbolic", "handles")
+_WAYS = ("reduced", "c", "prove", "oracle", "encoding", "symbolic", "handles", "threads")
 #: The options of a reduced check, besides `no-SWITCH`.
 _OPTIONS = {
     "solver": "use partial-order reduction however little it saves, and slice with the solver",
@@ -71,7 +76,7 @@ _OPTIONS = {
 
 @dataclass(frozen=True)
 class Way:
-    """`reduced` with some options, `c`, `prove`, `oracle`, `encoding`, `symbolic` or `handles`."""
+    """One of `_WAYS`. `reduced` takes `_OPTIONS`, and `threads` the seeds of its configurations."""
 
     name: str
     options: tuple[str, ...] = ()
@@ -83,17 +88,11 @@ class Way:
     def parse(text):
         name, *options = text.split(",")
         known = {*_OPTIONS, *(f"no-{switch}" for switch in SWITCHES)}
+        if name == "threads":
+            known = set(filter(str.isdecimal, options))
         if name not in _WAYS or not known.issuperset(options):
             raise ValueError(text)
         return Way(name, tuple(options))
-
-
-class Disagreement(Exception):
-    """Shrinking preserves the `kind`."""
-
-    def __init__(self, kind, detail):
-        super().__init__(f"{kind}: {detail}")
-        self.kind = kind
 
 
 class Comparison:
@@ -120,9 +119,13 @@ class Comparison:
         if way.name in ("symbolic", "handles"):
             _run(compare_engines if way.name == "symbolic" else compare_handles, reference.system)
             return None
+        if way.name == "threads":
+            for seed in way.options or ("0", "1", "2"):
+                self._compare_machines(Random(seed))
+            return None
         if way.name == "prove":
             proof = _run(prove, self.job, (), 2, _PROOF_SECONDS)
-            _compare_results(reference, proof.results, must_decide=False)
+            compare_results(reference, proof.results, must_decide=False)
             return None
         if way.name == "c":
             report = _run(check_program, self.job, self._program, replace(_REFERENCE, engine="c"))
@@ -144,12 +147,26 @@ class Comparison:
         elif "full" in way.options:
             announced = []
             report = _run(check, self.job, _configure(way), None, None, announced.append)
-            _compare_results(reference, announced, must_decide=False)
+            compare_results(reference, announced, must_decide=False)
         else:
             report = _run(check_program, self.job, self._program, _configure(way))
         is_cut_short = is_out_of_time(report) or reference.statistics.stopped
-        _compare_results(reference, report.results, must_decide=not is_cut_short)
+        compare_results(reference, report.results, must_decide=not is_cut_short)
         return report
+
+    def _compare_machines(self, rng):
+        switches = []
+        if rng.random() < 0.25:
+            switches.append("solver")
+        if rng.random() < 0.7:
+            switches.append("no-quiescence")  # that reduction decides liveness without a graph
+        reduced = _configure(Way("reduced", tuple(switches)))
+
+        check_with = functools.partial(_run, check_program, self.job, self._program)
+        for options in (reduced, _REFERENCE):
+            machines.compare_machines(check_with, options, self.reference, rng)
+        if has_integer_choice(self.reference.system):
+            _run(machines.compare_symbolic, self.reference.system, rng)
 
     def _compare_paused(self, way):
         job, options, announced = self.job, replace(_configure(way), engine="c"), []
@@ -159,7 +176,7 @@ class Comparison:
             options = replace(options, limits=replace(options.limits, states=states))
         with force_pauses(side_checks="side" in way.options):
             report = _run(check, job, options, None, None, announced.append)
-        _compare_results(self.reference, [*announced, *report.results], must_decide=False)
+        compare_results(self.reference, [*announced, *report.results], must_decide=False)
         return report
 
 
@@ -183,12 +200,6 @@ def name_sizes(text):
     role = re.compile(r"(?m)^ *role (\w+)\[(\d)\]")
     constants = "".join(f"\nconst SIZE_{name} = {size}" for name, size in role.findall(text))
     return role.sub(r"role \1[SIZE_\1]", text) + constants + "\n"
-
-
-def is_out_of_time(report):
-    stops = [report.statistics.stopped, *(result.note for result in report.results)]
-    stops += (a.statistics.stopped if a.statistics else a.prepared for a in report.attempts)
-    return Cause.TIME_LIMIT in map(cause_of, stops)
 
 
 def _compare_encoding(system):
@@ -245,36 +256,3 @@ def _run(function, *arguments):
         frame = traceback.extract_tb(error.__traceback__)[-1]
         place = f"{type(error).__name__} in {Path(frame.filename).name}, {frame.name}"
         raise Disagreement(place, error) from error
-
-
-def _compare_results(reference, results, *, must_decide):
-    """A search may end before a range error, but then it cannot claim that there is no run of some kind."""
-    expected = {result.name: result for result in reference.results}
-    has_error = any(_is_error(result) for result in reference.results)
-    for found in results:
-        known = expected.get(found.name)
-        sort = type(found.prop).__name__
-        change = (
-            f"{found.name} is {known.word if known else 'not violated'}, but was found {found.word}"
-        )
-        if known is None:
-            if _is_error(found) and not reference.statistics.stopped:
-                raise Disagreement("invented range error", change)
-        elif found.verdict is Verdict.UNKNOWN:
-            # Which runs a range error cuts off depends on the order of the search.
-            is_excused = has_error or isinstance(found.prop, y.NoError)
-            if must_decide and known.verdict is not Verdict.UNKNOWN and not is_excused:
-                raise Disagreement("undecided", f"{change} ({found.note})")
-        elif known.verdict is Verdict.UNKNOWN:
-            if has_error and found.steps is None:
-                raise Disagreement("hidden range error", change)
-        elif found.verdict is not known.verdict:
-            raise Disagreement(f"verdict of {sort}", change)
-        elif must_decide and found.shortest and found.steps != known.steps and sort != "Temporal":
-            raise Disagreement(
-                f"length of {sort}", f"{found.name}: {known.steps} steps, not {found.steps}"
-            )
-
-
-def _is_error(result):
-    return isinstance(result.prop, y.NoError) and result.verdict is Verdict.VIOLATED

@@ -18,8 +18,9 @@ from dsmc.reduce.monitors.dependencies import DependencyMonitor
 from dsmc.reduce.plan import SWITCHES
 from tests.support import protocols
 from tests.support.fuzz import independent
-from tests.support.fuzz.compare import Comparison, Disagreement, Way, is_out_of_time
+from tests.support.fuzz.compare import Comparison, Way
 from tests.support.fuzz.coverage import find_constructs, find_reductions
+from tests.support.fuzz.results import Disagreement, is_out_of_time
 from tests.support.generator import GenerationError, generate
 from tests.support.generator.shapes import SHAPES
 from tests.support.skips import NotCompared
@@ -61,6 +62,8 @@ def prepare_process():
 
 def run_trial(seed, shapes=None, way=None):
     trial, began = Trial(seed), time.process_time()
+    if way == Way("threads"):
+        way = Way("threads", (str(seed),))
     try:
         _compare_all(trial, generate(seed, shapes), way)
     except GenerationError as error:
@@ -155,3 +158,5 @@ def _draw_ways(rng, shape, reference):
         yield Way("reduced", ("side",))
     if has_integer_choice(system) or rng.random() < 0.1:
         yield from (Way("symbolic"), Way("handles"))
+    if rng.random() < (0.6 if needs_c else 0.25):
+        yield Way("threads", (str(rng.randrange(10**6)),))

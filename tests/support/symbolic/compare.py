@@ -81,6 +81,7 @@ def compare_handles(
     uses_zones=True,
     max_states=MAX_STATES,
     precisions=tuple(Precision),
+    config=SearchConfig(threads=1, compiler="tcc"),  # noqa: B008 - immutable
 ):
     """Like `compare_engines`, for the symbolic searches in C. Return the result of the first.
 
@@ -88,16 +89,16 @@ def compare_handles(
     """
     reference = _Reference(system, max_states, uses_symmetry=uses_symmetry)
     first, *others = precisions
-    found = _compare_in_c(reference, first, narrow, uses_zones)
+    found = _compare_in_c(reference, config, first, narrow, uses_zones)
     for precision in others:
         with suppress(NotCompared):
-            _compare_in_c(reference, precision, narrow, uses_zones)
+            _compare_in_c(reference, config, precision, narrow, uses_zones)
     return found
 
 
-def _compare_in_c(reference, precision, narrow, uses_zones):
+def _compare_in_c(reference, config, precision, narrow, uses_zones):
     machine, expected = reference.machine, reference.expected
-    config = SearchConfig(threads=1, compiler="tcc", precision=precision)
+    config = replace(config, precision=precision)
     arguments = machine, reference.goal, config, reference.limits, reference.group
     kind = HandleSpace if precision is Precision.EXACT else ApproximateSpace
     try:

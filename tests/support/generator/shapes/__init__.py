@@ -17,6 +17,7 @@ from tests.support.generator.shapes import (
     decisions,
     elections,
     epochs,
+    hidden_loops,
     histories,
     jobs,
     memory,
@@ -130,6 +131,9 @@ SHAPES = {
     "jobs": Shape(jobs.write_jobs, 7, mixes=(("each",), ("joint",)), additions=0.25),
     "bounded retries": Shape(jobs.write_bounded_retries, 6, mixes=(("ending",),), additions=0.35),
     "late faults": Shape(jobs.write_bounded_retries, 7, mixes=(("rest",),), additions=0.35),
+    "hidden loops": Shape(
+        hidden_loops.write_hidden_loops, 5, mixes=((), (), ("temporal",)), additions=0.3
+    ),
     "gossip": Shape(calls.write_gossip, 1),
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
     "stages": Shape(memory.write_stages, 6, solver=0.4),
