@@ -6,7 +6,7 @@ import functools
 import gc
 import os
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -21,7 +21,8 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job, Overrides
 from dsmc.ir.system import System
 from tests.support import verify
-from tests.support.common import IMPATIENT, LazyJob, is_evening
+from tests.support.common import LazyJob, is_evening
+from tests.support.miniature import ScriptedRuntime, count_shared_states, use_runtime
 from tests.support.tiers import (  # noqa: F401 - hooks
     pytest_addoption,
     pytest_collection_modifyitems,
@@ -142,11 +143,16 @@ def lowered(spec: Callable[[str], Path]) -> Callable[..., System]:
 
 
 @pytest.fixture
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The system's compiler has made the search; levels of four states are worth several threads."""
-    monkeypatch.setattr(build, "SEARCH_FLAGS", IMPATIENT)
+def second_worker() -> Iterator[ScriptedRuntime]:
+    """Give a test of threads a runtime that has them, and fail unless a second worker expands a state.
+
+    For a small spec, set `second_worker.is_miniature` first.
+    """
     try:
         build.compiler()
     except CompileError as error:
         pytest.skip(f"TinyCC has no threads, and {error}")
-    build.order(build.search_text(), IMPATIENT).library()
+    before = count_shared_states()
+    with use_runtime(ScriptedRuntime()) as runtime:
+        yield runtime
+    assert count_shared_states() > before, "no second worker did any work"

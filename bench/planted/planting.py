@@ -39,7 +39,7 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
     try:
         for function, code in swaps:
             function.__code__ = code
-        with mock.patch.object(build, "search_text", lambda: runtime):
+        with mock.patch.object(build, "search_text", return_value=runtime):
             yield
     finally:
         for function, code in originals:

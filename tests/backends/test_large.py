@@ -20,9 +20,11 @@ from tests.support.common import system_of
 
 @pytest.mark.slow
 @pytest.mark.parametrize("threads", [1, 2])
-def test_states_of_one_word(threads: int) -> None:
+def test_states_of_one_word(threads: int, request) -> None:
     if not build.compiler()[0]:
         pytest.skip("without the system's compiler this takes long")
+    if threads > 1:
+        request.getfixturevalue("second_worker").compiles_models = True
     actions = "\n".join(f"action {n}{n} when {n} < 239 {{ {n} += 1 }}" for n in "abc")
     system = system_of("spec grid\n" + "".join(f"var {n}: 0..239\n" for n in "abc") + actions)
     machine = PythonMachine(system)

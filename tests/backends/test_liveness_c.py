@@ -77,11 +77,12 @@ eventually moves { forall s in S: at[s] > 0 }
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("threads", [1, 2])
-def test_threads(impatient: None, threads: int) -> None:
+def test_threads(second_worker) -> None:
     """However states are numbered, the lassos are the same."""
+    second_worker.is_miniature = True
     system = system_of(LARGE)
-    fast = in_c(system, threads=threads, most=100_000)
+    alone, fast = (in_c(system, threads=threads, most=100_000) for threads in (1, 2))
+    assert without_proofs(alone) == without_proofs(fast)
     assert fast is not None
     verdicts = {lived.verdict for lived in fast.found.values()}
     assert verdicts == {Verdict.HOLDS, Verdict.VIOLATED}

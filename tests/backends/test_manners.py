@@ -108,8 +108,12 @@ reachable far { n == 290 and ones.len == 19 and wide.len == 16 }
         pytest.param(SearchConfig(2, compiler="cc", fingerprints=True), marks=pytest.mark.slow),
     ],
 )
-def test_records_wait_in_a_file(manner: SearchConfig, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_records_wait_in_a_file(
+    manner: SearchConfig, monkeypatch: pytest.MonkeyPatch, request
+) -> None:
     """All records go to the file, also those of the frontier, and the results stay the same."""
+    if manner.threads > 1:
+        request.getfixturevalue("second_worker").is_miniature = True
     machine, wanted = PythonMachine(system_of(QUEUES)), frozenset({0})
     exact = explore(machine, wanted, manner=EXACT, to_the_end=True)
     unspilled, spill_states = [], Search.spill

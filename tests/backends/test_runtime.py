@@ -22,13 +22,14 @@ from dsmc.ir.system import APART, NoError, System
 from dsmc.released.search import explore
 from dsmc.search.native.binding import HitKind
 from tests.support.common import ROOT, is_evening, system_of
+from tests.support.miniature import THRESHOLDS
 
 FOLDER = Path(str(RUNTIME))
 COMPILERS = [name for name in ("gcc", "clang") if shutil.which(name)]
 #: Small numbers, so that threads meet, and tables grow, in a small search.
 FLAGS = (
-    "-std=gnu11", "-pthread", "-g", "-O1", "-DBATCH=8", "-DUNIT=2", "-DPARALLEL=4", "-DPAGE=512",
-    "-DPLACES=4", "-w",
+    "-std=gnu11", "-pthread", "-g", "-O1", "-w",
+    *(f"-D{name}={value}" for name, value in THRESHOLDS.items()),
     "-fno-strict-aliasing", "-fno-sanitize-recover=all", "-fno-omit-frame-pointer", f"-I{FOLDER}",
 )  # fmt: skip
 #: How `main.c` searches.

@@ -216,8 +216,9 @@ test_random = make_counted_test(
 
 
 @pytest.mark.slow
-def test_threads(impatient: None) -> None:
+def test_threads(second_worker) -> None:
     """Counts and runs are the same, whoever finds a state first."""
+    second_worker.is_miniature = True
     system = compile_job(job("two_phase_commit", "fenced_restart"))
     one, two = (in_c(system, threads=n) for n in (1, 2))
     assert two.statistics.engine.threads == 2

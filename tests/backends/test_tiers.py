@@ -165,7 +165,8 @@ def _timeless(report: Report) -> tuple[str, str]:
 
 
 @pytest.mark.slow
-def test_threads(compiled: None, ties: Callable[..., Any]) -> None:
+@pytest.mark.usefixtures("second_worker")
+def test_threads(ties: Callable[..., Any]) -> None:
     """Of runs that are equally short all find the same."""
     reports = [in_c(ties(), threads=n, to_the_end=True) for n in (1, 2, 3, 8)]
     assert [r.statistics.engine.threads for r in reports] == [1, 2, 3, 8]
@@ -412,7 +413,8 @@ def _lines(path: Path) -> int:
 
 
 @pytest.mark.slow
-def test_threads_share_the_answers_of_observers(compiled, monkeypatch):
+@pytest.mark.usefixtures("second_worker")
+def test_threads_share_the_answers_of_observers(monkeypatch):
     spec = ROOT / "bench/ladder/production/protocols/percolator.dsm"
     system = compile_job(next(job for job in load(spec) if job.name == "target"))
     layout, asked, make_resolver = Layout(system), [], library.make_resolver

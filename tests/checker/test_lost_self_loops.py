@@ -35,10 +35,13 @@ def resume(tmp_path):
     return run
 
 
-@pytest.mark.usefixtures("impatient")
-def test_every_worker_keeps_a_hidden_loop():
+@pytest.mark.parametrize("hand_over", [0, 100], ids=["from the start", "during the graph"])
+def test_every_worker_keeps_a_hidden_loop(second_worker, monkeypatch, hand_over):
+    second_worker.is_miniature = True
+    second_worker.hand_over = hand_over
+    monkeypatch.setattr("dsmc.search.temporal.native_builder.SLICE", 0)
     (job,) = load(DATA / "catch_up.dsm")
-    report = check(job, replace(OPTIONS, threads=2, reductions=REDUCED))
+    report = check(job, replace(OPTIONS, threads=8, reductions=REDUCED))
     assert words(report) == {"rejoins": "violated"}
 
 

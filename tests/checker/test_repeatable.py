@@ -62,6 +62,7 @@ def test_a_scaled_clock_changes_nothing(spec, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("second_worker")
 def test_milestones_do_not_depend_on_threads(monkeypatch):
     machine = PythonMachine(system_of(INDEPENDENT))
 
@@ -86,6 +87,7 @@ def test_a_law_has_a_resource_limit(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("second_worker")
 def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatch):
     monkeypatch.setattr(pauses, "MOST_ON_ONE_THREAD", 10)
     machine = PythonMachine(system_of(INDEPENDENT.replace("< 8", "< 9")))

@@ -180,7 +180,8 @@ def list_milestones(threads):
     return milestones
 
 
-def test_the_calls_of_observers_are_counted_alike_on_any_threads(monkeypatch):
+def test_the_calls_of_observers_are_counted_alike_on_any_threads(monkeypatch, second_worker):
+    second_worker.is_miniature = True
     calls = []
 
     def count_calls(made):

@@ -155,7 +155,8 @@ def test_a_costly_first_search_goes_on_only_if_its_levels_shrink():
 
 
 @pytest.mark.slow
-def test_observers_end_the_first_search_at_the_same_point_in_each_check(monkeypatch):
+def test_observers_end_the_first_search_at_the_same_point_in_each_check(monkeypatch, second_worker):
+    second_worker.is_miniature = True
     monkeypatch.setattr(schedule, "MOST_UNREDUCED_WORK", 0.2)
     (job,) = load(ROOT / "bench/side_work/hold_back.dsm", Overrides(("N=4",)))
     # The second check finds the observers' answers in their memo tables.

@@ -177,6 +177,7 @@ invariant ever { true or bits[0] }
 @pytest.mark.parametrize(
     "limits", [Limits(seconds=1.0), Limits(memory=resident_bytes() + (200 << 20))]
 )
+@pytest.mark.usefixtures("second_worker")
 def test_a_state_of_another_worker(limits: Limits) -> None:
     """The first worker asks while it waits."""
     began = time.process_time()

@@ -130,13 +130,14 @@ def test_a_broken_protocol_gets_its_lasso_from_the_reduced_system(spec, name, pr
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("second_worker")
 def test_threads_build_the_same_graph(spec):
     text = """spec dials
     role P[4] { var n: 0..14; fair action turn { n := (n + 1) mod 15 } }
     always eventually p { exists q in P: q.n == 0 }
     """
     job, limits = load(spec(text))[0], Limits(states=100_000)
-    options = replace(OPTIONS, reductions=STATIC, limits=limits)
+    options = replace(OPTIONS, reductions=STATIC, limits=limits, compiler="")
     alone, together = (check(job, replace(options, threads=n)) for n in (1, 3))
     assert together.statistics.states == 3_060  # several rounds for each thread
     assert words(alone) == words(together) == {"p": "holds"}

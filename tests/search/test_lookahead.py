@@ -55,6 +55,7 @@ def search(threads, stop=None, limits=None, text=COUNTERS, **settings):
 
 
 @pytest.mark.parametrize("threads", [2, 3])
+@pytest.mark.usefixtures("second_worker")
 def test_milestones_counts_and_runs_are_those_of_one_thread(threads):
     milestones, alone, _ = search(1)
     ahead_milestones, ahead, _ = search(threads)
@@ -103,6 +104,7 @@ def test_a_search_whose_states_are_read_afterwards_stands_still():
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("second_worker")
 def test_slices_that_are_cut_short_lose_no_state(monkeypatch):
     alone = search(1)
     monkeypatch.setattr(f"{__name__}.wait_for_lookahead", lambda: time.sleep(0.001))

@@ -1,7 +1,7 @@
 """A large search rebuilds witnesses and growing runs without a second search."""
 
 from itertools import pairwise
-from unittest.mock import Mock
+from unittest.mock import Mock, create_autospec
 
 import pytest
 
@@ -62,6 +62,7 @@ def test_only_a_witness_may_be_another_shortest_run():
 
 
 @pytest.mark.parametrize("fingerprints", [False, True])
+@pytest.mark.usefixtures("second_worker")
 def test_the_threads_do_not_change_a_witness(fingerprints):
     machine = PythonMachine(system_of(WIDE_LEVELS))
     runs = []
@@ -84,3 +85,17 @@ def test_a_growing_channel_is_still_found():
     config = SearchConfig(engine="c", threads=1, compiler="tcc")
     pump = search(machine, Goal(frozenset(), exhaustive=True), config, Limits(50_000)).pump
     assert machine.pumps(pump.run.states[pump.start :])
+
+
+def test_fingerprints_do_not_change_a_witness(monkeypatch):
+    """Before the witness there are fewer states than the threshold, but their records have more words."""
+    monkeypatch.setattr("dsmc.search.native.space._MANY_STATES", 750)
+    machine = PythonMachine(system_of(WIDE_LEVELS.replace("== 16", "== 5 and at[5] == 2")))
+    find_trace = create_autospec(binding.Search.find_trace, side_effect=binding.Search.find_trace)
+    monkeypatch.setattr(binding.Search, "find_trace", find_trace)
+    runs = []
+    for fingerprints in (False, True):
+        config = SearchConfig(engine="c", threads=1, fingerprints=fingerprints)
+        runs.append(search(machine, Goal(frozenset({WITNESS})), config, Limits()).runs[WITNESS])
+        assert not find_trace.call_args.kwargs.get("nearest")
+    assert runs[0] == runs[1]

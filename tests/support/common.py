@@ -112,10 +112,6 @@ def one_of_some_specs(way: str, limit: float = math.inf) -> list[Any]:
     return jobs if is_evening() else one_of_each[::3]
 
 
-#: A search that is compiled soon, of small numbers.
-IMPATIENT = ("-O1", "-std=gnu11", "-pthread", "-DBATCH=8", "-DUNIT=2", "-DPARALLEL=4", "-DPAGE=512")
-
-
 class TooLarge(Exception):
     """More states than are worth looking at."""
 

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from dsmc.backends.c.toolchain import build
+from tests.support.common import ROOT
 
 
 class Instrument(NamedTuple):
@@ -96,7 +97,7 @@ def run_python(name, folder, arguments):
         "ASAN_OPTIONS": "detect_leaks=0",  # Python does not free everything at its exit
         "TSAN_OPTIONS": "halt_on_error=1",
     }
-    return subprocess.call([sys.executable, *arguments], env=environment)
+    return subprocess.call([sys.executable, *arguments], cwd=ROOT, env=environment)
 
 
 def describe_coverage(folder):

@@ -1,8 +1,7 @@
 """Make small searches in C behave like large ones: threads, growing tables and a change of compiler.
 
-    with use_runtime(ScriptedRuntime(is_miniature=True, hand_over=5)) as runtime:
+    with use_runtime(ScriptedRuntime(is_miniature=True, hand_over=5)):
         check(job, Options(engine="c", threads=3))
-    assert runtime.count_shared_states() > 0
 
 Otherwise a small search never starts a thread, and its compiler depends on the cache and the clock.
 """
@@ -64,6 +63,12 @@ _COUNTING_UNFOLD = f"""i64 shared_states, naps_left;
 _NAPS = 1_000
 
 _compile_by_tinycc = functools.cache(InMemory)
+_libraries = set()
+
+
+def count_shared_states():
+    """Return how many states the workers other than the first have expanded, in all scripted runtimes."""
+    return sum(ctypes.c_int64.in_dll(library, "shared_states").value for library in _libraries)
 
 
 @dataclass
@@ -78,11 +83,6 @@ class ScriptedRuntime:
 
     def __post_init__(self):
         self._tiers = []
-        self._counters = {}
-
-    def count_shared_states(self):
-        """Return how many states the workers other than the first have expanded."""
-        return sum(counter.value for counter in self._counters.values())
 
     def count_slices(self):
         """Return the time slices of the longest search, including those of its liveness graphs."""
@@ -103,9 +103,7 @@ class ScriptedRuntime:
         assert text.count(_UNFOLD) == 1
         library = compile_runtime(text.replace(_UNFOLD, _COUNTING_UNFOLD))
         ctypes.c_int64.in_dll(library, "naps_left").value = _NAPS
-        if library not in self._counters:
-            self._counters[library] = ctypes.c_int64.in_dll(library, "shared_states")
-            self._counters[library].value = 0
+        _libraries.add(library)
 
         tier = _ScriptedTier(lambda: _compile_by_tinycc(text), lambda: library, self.hand_over)
         self._tiers.append(tier)

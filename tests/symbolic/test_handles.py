@@ -276,6 +276,7 @@ def search(threads, limits=Limits(), prepare=lambda _: None):  # noqa: B008
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("second_worker")
 def test_threads_change_neither_counts_nor_runs():
     one, many = search(1), search(4)
     assert one.statistics.complete

@@ -1,0 +1,51 @@
+"""Generated specs give the same results with any threads, compilers, store and checkpoint."""
+
+import re
+import shutil
+from random import Random
+
+import pytest
+
+from dsmc.backends.c import RUNTIME
+from tests.support.fuzz.compare import Comparison, Way
+from tests.support.generator import generate
+from tests.support.generator.shapes.hidden_loops import write_hidden_loops
+from tests.support.instruments import SANITIZERS, run_python
+from tests.support.miniature import THRESHOLDS
+
+#: Between them, these have liveness, symmetry, messages, observers and zones.
+SHAPES = ("hidden loops", "lock", "pipeline", "history", "amounts")
+
+pytestmark = pytest.mark.skipif(not shutil.which("gcc"), reason="TinyCC has no threads")
+
+
+@pytest.mark.required
+def test_every_threshold_is_lowered():
+    header = (RUNTIME / "thresholds.h").read_text(encoding="utf-8")
+    assert set(re.findall(r"#define (\w+) ", header)) == set(THRESHOLDS)
+
+
+@pytest.mark.slow
+@pytest.mark.required
+@pytest.mark.usefixtures("second_worker")
+def test_hidden_loops():
+    for seed in range(6):
+        Comparison(write_hidden_loops(Random(seed))).compare(Way("threads", (str(seed),)))
+
+
+@pytest.mark.slow
+@pytest.mark.required
+@pytest.mark.usefixtures("second_worker")
+def test_generated_specs():
+    for seed, shape in enumerate(SHAPES):
+        Comparison(generate(seed, [shape]).text).compare(Way("threads", (str(seed),)))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sanitizer", SANITIZERS)
+def test_the_sanitizers_report_nothing(sanitizer, tmp_path):
+    if run_python(sanitizer, tmp_path, ["-c", "pass"]) != 0:
+        pytest.skip(f"the {sanitizer} sanitizer does not work here")
+    test = "from tests.search.test_machines import test_generated_specs; test_generated_specs()"
+    assert run_python(sanitizer, tmp_path, ["-c", test]) == 0
+    assert any(tmp_path.glob("*/code.so"))
