@@ -110,6 +110,8 @@ def _list_variables(promise: Promise, lowered: Program) -> set[str]:
 
 def _depends_on_progress(prop: y.Property, action: y.Action) -> bool:
     """Return whether the verdict on a property can depend on whether an action changes the state."""
+    if action.drains:
+        return False  # the liveness graph has its steps in any case
     match prop:
         case y.Quiescent():
             return action.origin.kind.is_work

@@ -22,10 +22,12 @@ from dsmc.checker.plan.variants.decisions import (
     blame_limit,
 )
 from dsmc.checker.plan.variants.refinement import MOST_ALIKE, check_variant, refine
+from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import FIRST_FOUND, GROWS, RESUMABLE, Cause
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Temporal
 from dsmc.ir.temporal import has_next
+from dsmc.reduce.plan import AFTER
 
 #: The budget of a variant that is only worth a try: the coarsest one, and those with more copies.
 STATES_OF_TRIAL = 500_000
@@ -36,6 +38,11 @@ def decide_unbounded(original: Variant, decision: Decision) -> Plan:
     if not may_merge(original.program, decision.evidence.system, decision.reported.unbounded):
         return decision
     return (yield from _Ladder(original, decision).climb())
+
+
+def _is_large(statistics: Statistics) -> bool:
+    """Return whether a check has outgrown its first attempt, which has no reductions."""
+    return bool(statistics.applied) or statistics.states > AFTER
 
 
 class _Ladder:
@@ -50,7 +57,7 @@ class _Ladder:
 
         self._growing = self._exact.unbounded
         self._counts_merges = False
-        self._needs_reductions = False
+        self._needs_reductions = _is_large(self._exact.evidence.statistics)
         self._has_spurious_run = False
 
     def climb(self) -> Plan:
@@ -132,7 +139,7 @@ class _Ladder:
         is_in_doubt = any(entry.doubt for entry in other.ledger.open.values())
         self._has_spurious_run |= bool(spurious) or is_in_doubt
         self._counts_merges |= other.counts_merges
-        self._needs_reductions |= bool(statistics.applied)
+        self._needs_reductions |= _is_large(statistics)
 
         if not decision.ledger.open:
             shortcut = Shortcut(GROWS, self._growing)
