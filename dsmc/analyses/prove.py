@@ -11,6 +11,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import compile_job
 from dsmc.checker.earlier_counts import accept_earlier_counts
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.checker.expectations import compare_verdicts, list_pins, refuse_unknown, unexpected
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise
@@ -78,6 +79,7 @@ def prove(
 
     Raises `Mistakes`.
     """
+    job = infer_endless_calls(job)
     # Induction also starts from unreachable states, in which specialised code has other steps.
     general = replace(job, specialises=False)
     system = compile_job(general, properties)

@@ -16,6 +16,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import LimitReached, enforce, no_overtime, overtime
 from dsmc.checker.api import MOST_ALIKE, compile_job, judge_run
 from dsmc.checker.earlier_counts import accept_earlier_counts
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.options import Options, apply_settings
@@ -103,6 +104,7 @@ def simulate(
     """Take random runs of a job, and minimise their counterexamples.
     The runs are divided among the workers that `parallel` names. Raises `Mistakes`.
     """
+    job = infer_endless_calls(job)
     system = compile_job(job, properties, MOST_ALIKE)
     refuse_unknown(job, system, properties)
     machine = PythonMachine(system)

@@ -197,11 +197,11 @@ def evaluate_configuration(job: Job) -> Configuration:
             nodes = find_cap_topology(program).name_nodes()
             configuration = replace(configuration, partitioned_nodes=nodes)
     if checked.assumptions:
-        configuration = replace(configuration, uncalled=_list_uncalled(job))
+        configuration = replace(configuration, uncalled=list_uncalled(job))
     return replace(configuration, assumptions=checked.assumptions)
 
 
-def _list_uncalled(job: Job) -> frozenset[str]:
+def list_uncalled(job: Job) -> frozenset[str]:
     """Return the procedures that standard components add to roles, and that no code calls."""
     items = list_items(job.files, job.instance)
     members = (member for item in items if isinstance(item, ast.Role) for member in item.members)

@@ -27,6 +27,8 @@ class KnownResults:
         self.has_listener = announce is not None
         self.system: System | None = None
         self.decided: dict[str, Result] = {}
+        #: Sees each result first, and may end the check by an exception.
+        self.inspect: Callable[[Result], None] = lambda _: None
 
     def begin(self, system: System) -> None:
         """Record the system whose properties are checked."""
@@ -35,6 +37,7 @@ class KnownResults:
 
     def add(self, result: Result) -> None:
         """Record a final result."""
+        self.inspect(result)
         if result.is_unexplained:
             if self.decided.setdefault(result.name, result) is result:
                 self._on_validated(result)

@@ -87,6 +87,14 @@ def find_observed_channels(system: y.System) -> set[str]:
     return variables_in((system.within, *conditions)).intersection(system.channels)
 
 
+def find_counted_channels(system: y.System) -> set[str]:
+    """Return the channels in which a guard or property might tell one copy of a message from several."""
+    counted = set(system.watched)
+    for calls in system.private_calls:
+        counted -= {calls.requests, calls.replies}
+    return counted | find_observed_channels(system)
+
+
 @cache_on_node
 def find_renumbered_channels(system: y.System) -> frozenset[str]:
     """The channels whose messages may get another number while they are in flight."""

@@ -5,7 +5,7 @@ pass, the variables and actions that they become.
 from __future__ import annotations
 
 import enum
-from collections.abc import Container
+from collections.abc import Container, Iterable
 
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, Node, replace
@@ -221,6 +221,36 @@ class ComponentInstance(Node):
     switches: tuple[str, ...] = ()
 
 
+class CallInstance(Frozen):
+    """An instance of the standard component `RemoteCall`, by its qualified name."""
+
+    name: str
+    #: What the names of its members begin with, in the roles that use it.
+    member_prefixes: tuple[str, ...]
+    is_endless: bool
+    #: Whether it has a `TIMEOUT`. A call may then be resent without end while its messages are in flight.
+    is_timed: bool
+    #: Whether only the component sends, receives and inspects its messages.
+    is_private: bool
+    #: How many timeouts may hit calls that are only slow, or None for any number.
+    slow_timeouts: int | None
+
+    @property
+    def request(self) -> str:
+        """The kind of message that a client sends."""
+        return f"{self.name}.Call"
+
+    @property
+    def reply(self) -> str:
+        """The kind of message that a server sends."""
+        return f"{self.name}.Reply"
+
+    def select(self, member: str, variables: Iterable[Variable]) -> list[Variable]:
+        """Return a variable of the component, such as `pending`, for each role that has it."""
+        names = {prefix + member for prefix in self.member_prefixes}
+        return [v for v in variables if v.owner and v.short_name in names]
+
+
 class QuorumClient(Frozen):
     """A role of clients that may use several nodes of some server roles for one operation."""
 
@@ -300,6 +330,8 @@ class HandledMessage(Frozen):
     kind: str
     sender: Variable
     first_field: Variable
+    #: The program counter of the threads.
+    counter: Variable
 
 
 class Abstraction(Frozen):
@@ -442,6 +474,7 @@ class Program(Frozen):
     #: False to keep the unused code of components: for checkpoints up to release 0.7.0, and for analyses
     #: that run the code from states that this program cannot reach.
     specialises: bool = True
+    call_instances: tuple[CallInstance, ...] = ()
 
     @property
     def folds_conditions(self) -> bool:

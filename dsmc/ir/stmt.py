@@ -158,6 +158,9 @@ class Mark(Node):
     description: Description | None = None
 
 
+#: The kind of the mark in a step in which a remote call times out, if that has a budget. Its text is the
+#: kind of the request, and its arguments are the client and the number of the call.
+CALL_TIMEOUT = "call timeout"
 #: The kind of the mark of `emit`. Its text is the event's name; its arguments are the node, then the fields.
 EMIT = "emit"
 #: The kind of the mark at which the search for dead code sees a handler begin. Its text is a number.

@@ -513,6 +513,19 @@ AT_REST = (Quiescent, NoDeadlock)
 UNNAMED = "spec"
 
 
+class PrivateCalls(Frozen):
+    """The channels of a `RemoteCall` without delay bounds, if only the code of that component uses them.
+
+    That code asks only whether a message of a pending call is in flight, and never how many are. It accepts
+    a reply only while its number is pending, and no new call gets a number that a message still has.
+    """
+
+    requests: str
+    replies: str
+    #: For each client role, the variable with the numbers of its calls in progress.
+    pending: tuple[str, ...]
+
+
 class System(Frozen):
     """What the back ends compile and the engine explores.
 
@@ -547,6 +560,7 @@ class System(Frozen):
     ignores_piles: bool = False
     #: Whether the edges of its liveness graph say which supplies they drain and which messages they send.
     has_backlogs: bool = False
+    private_calls: tuple[PrivateCalls, ...] = ()
 
     @property
     def title(self) -> str:

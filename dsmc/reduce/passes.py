@@ -48,6 +48,7 @@ from dsmc.reduce.protocol.passes import (
     PROTOCOL,
     discard_dead_messages_fairly,
     discard_dying_messages,
+    drop_late_replies,
     reset_dead_values,
     rewrite_protocol,
 )
@@ -441,6 +442,7 @@ PASSES = (
     Pass(discard_dying_messages, ("dead_messages",), safety=False, liveness=True),
     Pass(reset_dead_values, ("dead_values",), liveness=True),
     Pass(discard_dead_messages_fairly, ("dead_messages",), safety=False, liveness=True),
+    Pass(drop_late_replies, ("dead_messages",), liveness=True),
     Pass(_find_symmetry, ("symmetry",)),
     _SATURATION,
 )

@@ -29,6 +29,7 @@ EXTREMES = {
     ("RemoteCall", "CANCELLATIONS"): (0, LARGEST),
     ("RemoteCall", "DELAY"): (0, LARGEST),
     ("RemoteCall", "RETRIES"): (-1, LARGEST),
+    ("RemoteCall", "SLOW_TIMEOUTS"): (-1, LARGEST),
     ("RemoteCall", "TIMEOUT"): (0, LARGEST),
     ("RemoteCall", "WORKERS"): (0, MOST_THREADS),
     ("Retry", "REQUESTS"): (1, LARGEST),

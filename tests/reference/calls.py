@@ -1,7 +1,8 @@
-"""`renumber`, by which `RemoteCall` reuses a number (design/components.md, "Standard components")."""
+"""`renumber` and `count_timeout`, the statements of `RemoteCall` (design/remote-calls.md)."""
 
 from dsmc.frontend.syntax import ast
 from tests.reference import declarations, scopes
+from tests.reference.dispatch import Unsupported
 from tests.reference.expressions import evaluate
 
 
@@ -52,3 +53,53 @@ def _change_thread(continuation, handler, client, number):
             saved = frame._replace(data=change(frame.data))
             return (*stack[:position], saved, *stack[position + 1 :]), locals
     return stack, change(locals)
+
+
+def is_timeout(statement):
+    call = getattr(statement, "call", None)
+    is_call = isinstance(call, ast.Call) and declarations.is_standard(call)
+    return is_call and scopes.spell(call.function) == "count_timeout"
+
+
+def count_timeout(run, call, context):
+    """Spend the budget if the call is only slow. Without any left, the step is impossible."""
+    number, budget = (evaluate(argument, context) for argument in call.arguments[1:])
+    request, reply = map(context.scope.find, ("Call", "Reply"))
+    if budget < 0 or not _is_only_slow(run, request, reply, number):
+        return [run]
+    spent = run.state.slow_timeouts
+    if spent.count(request.name) == budget:
+        return []
+    run.state = run.state._replace(slow_timeouts=tuple(sorted((*spent, request.name))))
+    return [run]
+
+
+def _is_only_slow(run, request, reply, number):
+    client, state = run.node, run.state
+    servers = set(_list_handling_servers(run, request, number))
+    for sender, receiver, message, _ in state.network:
+        if message.form is request and (sender, message[1]) == (client, number):
+            servers.add(receiver)
+        is_answer = message.form is reply and (receiver, message[1]) == (client, number)
+        if is_answer and (sender, client) not in state.cut:
+            return True
+
+    requests = [form for form in run.spec.messages if form.name.endswith(".Call")]
+    for server in servers:
+        if any(server.group in run.spec.senders[form] for form in requests):
+            raise Unsupported("`SLOW_TIMEOUTS` for a server that makes remote calls")
+        is_linked = state.cut.isdisjoint({(client, server), (server, client)})
+        if is_linked and state.of(server).is_running and not state.of(server).is_slow:
+            return True
+    return False
+
+
+def _list_handling_servers(run, request, number):
+    """A thread handles the call if renumbering would change it."""
+    for server in run.spec.nodes:
+        for handler in server.group.list_routines(ast.Handler):
+            if handler.scope.find(handler.node.pattern.message) is request:
+                for thread in handler.threads:
+                    continuation = run.state.of(server).threads[thread]
+                    if _change_thread(continuation, handler.node, run.node, number) != continuation:
+                        yield server

@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, declarations, faults, scopes, transactions
+from tests.reference.calls import is_timeout
 from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import FAULT, REQUEST, WORK, Event, Step, put
@@ -347,7 +348,7 @@ def is_step(run, code, results):
             return not (begins_arm(run) and is_fixed(run, code, results, value, is_local=True))
         case ast.Event(kind):
             return kind == "begin" or bool(list_labels(run.stack) - {None})
-    return not isinstance(node, _FREE | _JUMPS)
+    return not (isinstance(node, _FREE | _JUMPS) or is_timeout(node))
 
 
 def find_root(target):
@@ -365,9 +366,12 @@ def begins_arm(run):
 
 def joins_arm(run, code, body):
     """Is atomic code of a component with `hide` part of the step of the `receive` arm that it begins?"""
-    if len(run.stack) < 3 or run.stack[-3].kind != "arm" or run.stack[-2].data[0] != 1:
+    if len(run.stack) < 3 or run.stack[-3].kind != "arm":
         return False
     arm, scope = run.stack[-3].code.node, code.scope
+    first_position = 2 if is_timeout(arm.body.items[0]) else 1
+    if run.stack[-2].data[0] != first_position:
+        return False
     heading = (arm.when, getattr(arm, "pattern", None), getattr(arm, "sender", None))
     if any(isinstance(scope.find(name), scopes.Variable) for name in scopes.list_names(heading)):
         return False

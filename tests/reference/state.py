@@ -64,6 +64,8 @@ class State(NamedTuple):
     #: The open transactions, and ((instance, key), effects) for each that has deferred some.
     open: frozenset = frozenset()
     deferred: frozenset = frozenset()
+    #: The name of the request for each timeout that has spent `SLOW_TIMEOUTS`, in sorted order.
+    slow_timeouts: tuple = ()
 
     def of(self, node):
         return self.nodes[node.position]

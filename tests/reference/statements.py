@@ -169,6 +169,8 @@ def run_call(run, node, context):
         return transactions.run_statement(run, call, context)
     if calls.is_renumbering(call):
         return calls.renumber(run, call, context)
+    if calls.is_timeout(node):
+        return calls.count_timeout(run, call, context)
     if procedures := scopes.list_each(call, context.scope, context.role):
         for procedure in reversed(procedures):
             run.push("invoke", procedure, tuple(procedure.fields.evaluate(call.arguments, context)))

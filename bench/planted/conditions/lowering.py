@@ -56,6 +56,9 @@ _EDITS: dict[str, Edit | Skip] = {
         "histories", "return self._event(statement)", "return ()"
     ),
     "network: a message crosses a partition": Edit("network.unordered", "conj(passes, ", "conj("),
+    "limit_slow_timeouts: every call is only slow": Skip(
+        "slow_calls", "_SlownessTests.is_only_slow", "x.TRUE"
+    ),
     "slow_receivers: the sender stays fair": Edit(
         "faults.slow", "elif action.origin.kind.is_work:", "elif False:"
     ),

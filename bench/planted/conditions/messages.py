@@ -45,7 +45,7 @@ FAULTS = {
     ),
     "dead messages: a stuttering step remains": Fault(
         f"{_PROTOCOL}::test_verdicts_and_lengths_are_those_of_the_original[stutter]",
-        Skip("reduce.protocol.rewrite", "Rewriter._build_stuttering", "[]"),
+        Skip("reduce.protocol.rewrite", "build_stuttering", "[]"),
     ),
     "dead messages: no predicate reads a collection": Fault(
         f"{_ABANDONED}no_message_is_dead_because_of_the_collection_of_a_quorum",

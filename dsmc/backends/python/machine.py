@@ -42,7 +42,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.simulate import Choice
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.access import looked_at
+from dsmc.ir.access import find_counted_channels, looked_at
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Fairness, NoError, Observer, System
 from dsmc.ir.types import Type, Value
@@ -435,28 +435,35 @@ class PythonMachine:
             and all(
                 first[i] == last[i]
                 for i in range(len(first))
-                if i not in bags and i not in self._timed_channels
+                if i not in bags and i not in self._piling_channels
             )
             and all(self._grew(first[i], last[i], is_bag) for i, is_bag in bags.items())
             and (all(bags.values()) or not any(map(self._takes, run, run[1:])))
-            and all(self._piles_up(run, i) for i in self._timed_channels if first[i] != last[i])
+            and all(self._piles_up(run, i) for i in self._piling_channels if first[i] != last[i])
         )
 
     @cached_property
-    def _timed_channels(self) -> dict[int, str]:
-        """The watched channels of a system with delay bounds, by place, unless `explore while` reads them."""
+    def _piling_channels(self) -> dict[int, str]:
+        """The watched channels whose growth `piles` can judge, by place.
+
+        With delay bounds, these are all that `explore while` does not read. Otherwise they are those of
+        remote calls.
+        """
         system = self.system
-        if system.ignores_piles or not piles.has_delays(system):
+        has_delays = piles.has_delays(system)
+        if has_delays and system.ignores_piles:
             return {}
         bounded = looked_at((system.within,), {f.name: f for f in system.functions})
         names = set(system.watched).intersection(system.channels).difference(bounded)
+        if not has_delays:
+            names -= find_counted_channels(system)
         return {i: name for i, (name, _) in enumerate(self.layout.boxed, 1) if name in names}
 
     def _piles_up(self, run: Sequence[Any], place: int) -> bool:
-        """Does a timed channel gain only messages that let the run repeat?"""
+        """Does a watched channel gain only messages that let the run repeat?"""
         if _in_flight(run[-1][place]) <= _in_flight(run[0][place]):
             return False
-        name = self._timed_channels[place]
+        name = self._piling_channels[place]
         steps = [self.list_steps_between(*pair)[0] for pair in itertools.pairwise(run)]
         loop = piles.Loop(steps, self.system.variable(name).type, self.system.enough)
         return loop.repeats([self.decode(state)[name] for state in run])

@@ -244,6 +244,8 @@ def _joins(record: Applied, first: Applied) -> bool:
 
     A lift of the kind `Expand` marks the protocol reductions, whose steps stand for several real ones.
     """
+    if isinstance(record.lift, Expand) and record.lift.rewriting.trusts_calls:
+        return False  # its runs must start in reachable states, which would weaken the other tests
     if isinstance(first.lift, Expand):
         # The protocol reductions have a second phase after other passes, without a record of its own.
         # So their stage includes everything up to saturation, which is tested by simulation.

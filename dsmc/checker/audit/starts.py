@@ -53,6 +53,8 @@ def _find_freedom(stage: Stage) -> _Freedom:
     rewriting = stage.rewriting
     if rewriting is None:
         return _Freedom()
+    if rewriting.trusts_calls:
+        return _Freedom(may_scramble=False)
 
     # The target keeps the messages of a quorum in another place of their FIFO queue.
     reorders_queues = bool(rewriting.quorums) and rewriting.shortens_queues

@@ -93,6 +93,15 @@ class Engine(Protocol):
         """Return what the search finds."""
 
 
+def has_begun(job: Job, system: System, options: Options) -> bool:
+    """Return whether the checkpoint was begun for this job, which uses the library. Raises `Mistakes`."""
+    try:
+        work = SavedWork(_choose_folder(Path(options.checkpoint), job))
+    except OSError:  # `open_folder` reports it
+        return False
+    return work.find_library(identify_inputs(job, options), job, system) is not None
+
+
 def restore_library(job: Job, system: System, options: Options) -> Job:
     """Return the job as its checkpoint compiled it, so that the saved states keep their meaning.
 

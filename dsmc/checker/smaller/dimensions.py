@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator
 from typing import NamedTuple
 
 from dsmc.base.frozen import Node
-from dsmc.checker.configuration import write_overrides
+from dsmc.checker.configuration import list_uncalled, write_overrides
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.quantities import find_durations, find_sizes, find_thresholds, list_names
@@ -15,15 +15,18 @@ from dsmc.frontend.resizing import FEW_NODES, list_fixed_roles
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.numbers import Numbers
+from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import types as t
 
 #: A value above this is lowered by a quarter at a time, instead of by one.
 _DENSE = 12
+#: The budgets that are tried for remote calls that may time out any number of times.
+_SLOW_TIMEOUTS = (0, 1, 2)
 
 
 class Dimension(NamedTuple):
-    """A constant or a fault line. Its `values` rise to the requested one, which is None for a fault
-    without a budget.
+    """A constant or a fault line. Its `values` rise to the requested one, which is None for an
+    unlimited budget.
     """
 
     name: str
@@ -40,8 +43,26 @@ class Dimension(NamedTuple):
 def list_dimensions(job: Job) -> list[Dimension]:
     """Return what can be lowered. Constants come first, because they tend to matter most."""
     clauses = list_fault_clauses(job)
-    dimensions = (*_list_constants(job, clauses), *_list_budgets(clauses))
+    constants = {d.name: d for d in (*_list_constants(job, clauses), *_list_slow_timeouts(job))}
+    dimensions = (*constants.values(), *_list_budgets(clauses))
     return [dimension for dimension in dimensions if len(dimension.values) > 1]
+
+
+def _list_slow_timeouts(job: Job) -> Iterator[Dimension]:
+    """Yield the budget of each `RemoteCall` whose calls may time out at any time."""
+    program = check_spec(job.files, job.instance).program
+    numbers = Numbers(job.files, job.instance)
+    uncalled = list_uncalled(job)
+    for instance in program.call_instances if program else ():
+        name = instance.name
+        only_waits = uncalled.issuperset((f"{name}.call", f"{name}.call_until_answered"))
+        if numbers.value(f"{name}.TIMEOUT") or (
+            only_waits and not numbers.value(f"{name}.RETRIES")
+        ):
+            continue
+        budget = instance.slow_timeouts
+        values = (*_SLOW_TIMEOUTS, None) if budget is None else _count_up(0, budget)
+        yield Dimension(f"{name}.SLOW_TIMEOUTS", values)
 
 
 def _list_budgets(clauses: list[ast.FaultClause]) -> Iterator[Dimension]:

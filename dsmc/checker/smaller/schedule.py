@@ -125,7 +125,7 @@ class Schedule:
         runner = self._runner
         limits = self._options.limits
         left = runner.seconds_left()
-        is_long = (limits.seconds or 0) >= _LEAST_SECONDS and left == 0
+        is_long = limits.all_seconds >= _LEAST_SECONDS and left == 0
         if self._has_ended or not (is_long or states >= _LEAST_STATES):
             return
         self._has_ended = True

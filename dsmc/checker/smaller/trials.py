@@ -161,7 +161,9 @@ class Trials:
     @cached_property
     def _three_nodes(self) -> list[Point]:
         """The instance with the other constants as written, and the one with quorums in proportion."""
-        constants = (d for d in self._dimensions if not (d.fault or d.durations))
+        constants = (
+            d for d in self._dimensions if not (d.fault or d.durations or None in d.values)
+        )
         sizes, quorums = plan_resizing(
             self._job, {d.name: cast("Sequence[int]", d.values) for d in constants}
         )

@@ -178,6 +178,8 @@ class _Announcements:
         self._known: set[tuple[str, bool]] = set()
         #: The properties whose verdicts are announced, but whose traces are still to come.
         self._unexplained: set[str] = set()
+        #: Of the assertions about one `CALLS` with the same verdict, the only one that is announced.
+        self._capacities: dict[tuple[str, object], str] = {}
 
     def begin(self, system: System) -> None:
         """Keep every property as unknown, so that the report after a crash omits none."""
@@ -197,8 +199,17 @@ class _Announcements:
         from dsmc.checker.clauses.inference import may_hide_worse
         from dsmc.checker.expectations import unexpected
         from dsmc.engine.outcome import Verdict
+        from dsmc.frontend.prelude.assertions import limits_calls
         from dsmc.reports.commands.check import is_counterexample
         from dsmc.reports.document import brief, is_listed
+
+        if limits_calls(result.prop):
+            first = self._capacities.setdefault(
+                (result.prop.component, result.verdict), result.name
+            )
+            if first != result.name:
+                self._keep(result)
+                return
 
         key = (result.name, result.vacuity is not None)
         is_new = key not in self._known

@@ -40,6 +40,7 @@ from dsmc.frontend.lower.procs import jumps, procs
 from dsmc.frontend.lower.quorums import quorums
 from dsmc.frontend.lower.recorders import note_recorders
 from dsmc.frontend.lower.refinements import replace_placeholders
+from dsmc.frontend.lower.remote_calls import list_private_calls
 from dsmc.frontend.lower.requests import requests
 from dsmc.frontend.lower.roles import roles
 from dsmc.frontend.lower.scheduling import schedule
@@ -49,6 +50,7 @@ from dsmc.frontend.lower.servers import locate_servers
 from dsmc.frontend.lower.shared_steps import detach_shared_steps
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
+from dsmc.frontend.lower.slow_calls import limit_slow_timeouts
 from dsmc.frontend.lower.specialise import specialise
 from dsmc.frontend.lower.standstill import detect_standstill
 from dsmc.frontend.lower.timers import timers
@@ -83,6 +85,7 @@ PASSES: tuple[Pass, ...] = (
     fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes,
     detach_shared_steps, schedule,
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
+    limit_slow_timeouts,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,
     in_flight, specialise,
     scratch, enabled, unforce_faults, share_fairness, detect_standstill, drain_backlogs,
@@ -125,6 +128,7 @@ def _system(program: Program) -> System:
         tuple(v.name for v in program.variables if v.name in channels),
         program.file, program.observers, program.enough, watched=program.watched,
         events=program.events, has_backlogs=has_backlogs(program),
+        private_calls=tuple(list_private_calls(program)),
     )  # fmt: skip
 
 

@@ -57,7 +57,7 @@ def _list_fair_copies(program: Program) -> list[Action]:
             continue
         constraint = action.owed or action.name
         for fault in backlogs:
-            if copy := leave_in_flight(action, fault, channels):
+            if copy := leave_in_flight(action, fault, channels, program.alike):
                 copies.append(replace(copy, fairness=action.fairness, owed=constraint))
     return copies
 

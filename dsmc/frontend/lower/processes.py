@@ -271,7 +271,12 @@ class _Lowered:
         match self._process.body if self._process.is_handler else ():
             case (s.Receive((s.Arm(s.Pattern(kind, ((first, _), *_), _, sender)),)),):
                 if {sender, first} <= self._stores.keys():
-                    yield HandledMessage(kind, *(self._stores[n].variable for n in (sender, first)))
+                    yield HandledMessage(
+                        kind,
+                        sender=self._stores[sender].variable,
+                        first_field=self._stores[first].variable,
+                        counter=self.pc.variable,
+                    )
 
     def _with_opening(self, program: Program) -> Program:
         """Emits before the first step of the process happen when the node starts or restarts."""

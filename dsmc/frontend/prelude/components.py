@@ -53,7 +53,7 @@ REMOTE_CALL = StandardComponent(
     "RemoteCall",
     file="std/rpc.dsm",
     documented="call call_and_wait call_until_answered serve Call Reply"
-    " RETRIES WORKERS CANCELLATIONS CALLS TIMEOUT DELAY ENDLESS",
+    " RETRIES WORKERS CANCELLATIONS CALLS TIMEOUT DELAY ENDLESS SLOW_TIMEOUTS",
     budgets=("CANCELLATIONS",),
     waits=True,
 )

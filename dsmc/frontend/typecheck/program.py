@@ -38,6 +38,7 @@ from dsmc.frontend.typecheck.expansion.renaming import DatabaseName
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.never_stuck import check_modifiers
 from dsmc.frontend.typecheck.protocol import Items, declared_as
+from dsmc.frontend.typecheck.remote_calls import list_call_instances
 from dsmc.frontend.typecheck.roles import role_env
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
 from dsmc.frontend.typecheck.traffic import inside
@@ -186,6 +187,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         events=tuple(scope.events.values()), abstractions=tuple(refined.values()),
         file=items[-1][1].source.name if items else "",
         instances=list_instances((parsed for _, parsed in items[:1]), scope.constants),
+        call_instances=list_call_instances(items[0][1], scope.constants) if items else (),
         fault_handlers=tuple(scope.fault_handlers),
         histories=tuple(
             definitions.complete(histories.begun(scope, h), pure) for h in scope.histories.values()

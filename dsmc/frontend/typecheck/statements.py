@@ -36,8 +36,10 @@ from dsmc.frontend.typecheck.expansion.renaming import (
     RecordCall,
     RecordingBlock,
     RenumberCall,
+    TimeoutCall,
     TransactionCall,
 )
+from dsmc.frontend.typecheck.remote_calls import read_budget
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -417,6 +419,8 @@ def _call(scope: Scope, call: ast.Expr, frame: Frame) -> tuple[s.Statement, ...]
         return database_history.check_record(scope, call, frame.env)
     if isinstance(call, RenumberCall):
         return _renumber(scope, call, frame.env)
+    if isinstance(call, TimeoutCall):
+        return _count_timeout(scope, call, frame.env)
     if events.is_history(scope, call):
         return events.done(scope, call, frame.env, frame.thread)
     match call:
@@ -443,6 +447,17 @@ def _renumber(scope: Scope, call: RenumberCall, env: Env) -> tuple[s.Statement, 
         case (ast.Name(request), ast.Name(reply), ast.Name() as number) if env.me is not None:
             value = expressions.infer(scope, number, env)
             return (s.Renumber(request.text, reply.text, env.me, value).at(call.span),)
+    raise AssertionError(call.span.text)
+
+
+def _count_timeout(scope: Scope, call: TimeoutCall, env: Env) -> tuple[s.Statement, ...]:
+    """Mark the timeout of a remote call for `lower.slow_calls`, if its instance has a budget."""
+    match call.arguments:
+        case (ast.Name(request), ast.Member() as number, ast.Name(budget)) if env.me is not None:
+            if read_budget(scope.constants.get(budget.text)) is None:
+                return ()
+            arguments = (env.me, expressions.infer(scope, number, env))
+            return (s.Mark(s.CALL_TIMEOUT, arguments, request.text).at(call.span),)
     raise AssertionError(call.span.text)
 
 

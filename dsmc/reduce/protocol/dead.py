@@ -430,7 +430,7 @@ def sweep_bag(number: int, dead: Mapping[Route, x.Expr]) -> s.Statement:
     any_route = next(iter(dead))
     element = x.Local(own(f"swept{number}"), any_route.element)
     is_dead = build_dead_test(dead, Envelope.in_bag(any_route.channel, element))
-    return _remove_where(s.Place(any_route.channel), element, is_dead)
+    return remove_where(s.Place(any_route.channel), element, is_dead)
 
 
 def _sweep_queues(system: y.System, number: int, dead: Mapping[Route, x.Expr]) -> s.Statement:
@@ -454,10 +454,10 @@ def _sweep_queues(system: y.System, number: int, dead: Mapping[Route, x.Expr]) -
         cases.append(conj(x.IsCase(element, route.case), build_dead_test(dead, message)))
 
     queue = s.Place(any_route.channel, (s.Key(sender), s.Key(receiver)))
-    return loop_over((source, target), _remove_where(queue, element, any_of(cases)))
+    return loop_over((source, target), remove_where(queue, element, any_of(cases)))
 
 
-def _remove_where(place: s.Place, element: x.Local, condition: x.Expr) -> s.Statement:
+def remove_where(place: s.Place, element: x.Local, condition: x.Expr) -> s.Statement:
     """Return code that removes from a bag or a queue each element that satisfies a condition."""
     all_elements = x.Binder(element.name, element.type, place.value, x.TRUE)
     removal = build_sweep(place, element, kept=x.negation(condition), image=element)

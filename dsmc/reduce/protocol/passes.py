@@ -312,3 +312,36 @@ def discard_dead_messages_fairly(part: Reduced, goal: Goal) -> Reduced:
     earlier = part.applied[: len(part.applied) - len(resets)]
     hints = replace(part.hints, hides_changes=True, relaxed=result.relaxed)
     return Reduced(result.system, (*earlier, record, *resets), hints)
+
+
+def drop_late_replies(part: Reduced, goal: Goal) -> Reduced:
+    """Discard the late replies of remote calls that the search for dead messages cannot find."""
+    source = part.system
+    is_current = goal.allowed.generation is Generation.CURRENT
+    if not (source.private_calls and is_current and tolerates_stuttering(source)):
+        return part
+    if not _choose_reductions(source, goal).dead_messages:
+        return part
+    from dsmc.reduce.protocol.late_replies import discard_late_replies, find_discardable
+
+    lifts = (record.lift for record in part.applied)
+    reset = {name for lift in lifts if isinstance(lift, Stepwise) for name in lift.forgotten}
+    instances = list(find_discardable(source, reset))
+    if not instances:
+        return part
+
+    rewriting = Rewriting(
+        source,
+        dead=tuple(source.variable(calls.replies).subject for calls in instances),
+        quorums=(),
+        rejections=(),
+        merges_local_steps=False,
+        shortens_queues=False,
+        collections=frozenset(),
+        combined=(),
+        trusts_calls=True,
+    )
+    exact = list_names(() if goal.temporal else filter(rewriting.keeps_length, source.properties))
+    keep_messages = Fallback(DoubtKind.SPURIOUS_RUN, rank=3, change=Disable(("dead_messages",)))
+    record = _record_rewriting(rewriting, exact, fallbacks=[keep_messages])
+    return part.add(record, discard_late_replies(source, instances), hides_changes=True)

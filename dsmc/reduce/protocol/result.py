@@ -52,6 +52,8 @@ class Rewriting(Frozen):
     detours: frozenset[str] = frozenset()
     #: When a message on each route is dead, for `--explain-pruning`.
     dead_conditions: tuple[tuple[Route, x.Expr], ...] = ()
+    #: Whether it relies on `PrivateCalls`, which describes only the states that are reachable.
+    trusts_calls: bool = False
 
     def keeps_length(self, prop: y.Property) -> bool:
         """Return whether a shortest reduced run that decides the property is a shortest run of the source."""

@@ -6,7 +6,7 @@ Each reduction has a module that states its own conditions. Their combination al
 2. the analyses see the steps that receive unsent rejections (`Rewriter._add_rejections`);
 3. no step is moved by two reductions: each analysis is told which steps are `taken`, and the order of
    rounds leaves the moved ones free (`Rewriter._list_unsorted_actions`);
-4. a `transition` property still sees a step that changes nothing (`Rewriter._build_stuttering`);
+4. a `transition` property still sees a step that changes nothing (`build_stuttering`);
 5. the reset of dead values spares the variables that a reduction reads (`Rewriter.kept`), and does not
    rely on locks, for which steps wait only after the second phase (`Rewriter.discard_dead`).
 
@@ -389,7 +389,10 @@ class Rewriter:
             self._source,
             variables=(*self._source.variables, *new_variables),
             init=init,
-            actions=(*y.order_actions(result.actions), *self._build_stuttering()),
+            actions=(
+                *y.order_actions(result.actions),
+                *build_stuttering(self._source, self._prover),
+            ),
         )
         self._unfused = replace(self.system, actions=tuple(result.unfused))
         self.added = [variable.name for variable in new_variables]
@@ -460,22 +463,6 @@ class Rewriter:
             return block
         return overtake_queued(self._network, self._queued_votes, block)
 
-    def _build_stuttering(self) -> list[y.Action]:
-        """Return an action that changes nothing, if a `transition` property could forbid such a step.
-
-        It stands for the removed steps, such as the delivery of a dead message.
-        """
-        empty_step: s.Block = ()
-        conditions = (
-            prop.expr for prop in self._source.properties if isinstance(prop, y.Transition)
-        )
-        if all(
-            self._prover.proves_after(x.TRUE, [empty_step], condition) for condition in conditions
-        ):
-            return []
-        origin = y.Origin(y.Kind.FAULT, "stutter")
-        return [y.Action(own("stutter"), (), (), x.TRUE, empty_step, y.Fairness.NONE, origin)]
-
     def _summarise(self, result: _RewrittenActions) -> Rewriting:
         """Return the record of what was done. `Rewriting` explains its fields."""
         detours = _name_actions(_list_steps(self._detours))
@@ -517,6 +504,19 @@ class Rewriter:
             combined=tuple(result.combined.items()),
             notifications=tuple(notifications),
         )
+
+
+def build_stuttering(system: y.System, prover: Prover) -> list[y.Action]:
+    """Return an action that changes nothing, if a `transition` property could forbid such a step.
+
+    It stands for the removed steps, such as the delivery of a dead message.
+    """
+    empty_step: s.Block = ()
+    conditions = (prop.expr for prop in system.properties if isinstance(prop, y.Transition))
+    if all(prover.proves_after(x.TRUE, [empty_step], condition) for condition in conditions):
+        return []
+    origin = y.Origin(y.Kind.FAULT, "stutter")
+    return [y.Action(own("stutter"), (), (), x.TRUE, empty_step, y.Fairness.NONE, origin)]
 
 
 class _Replacement(NamedTuple):

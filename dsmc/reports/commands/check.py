@@ -24,6 +24,7 @@ from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.unused import describe_unused
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
 from dsmc.engine.stop import Cause
+from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
@@ -191,6 +192,11 @@ def _explosion(report: Report) -> list[str]:
 
 def is_counterexample(job: Job, result: Result) -> bool:
     """Whether the result has a trace that a report prints."""
+    # A run that exceeds `CALLS` shows only a number of calls, so a note explains it instead.
+    return _is_violation(job, result) and not limits_calls(result.prop)
+
+
+def _is_violation(job: Job, result: Result) -> bool:
     is_violated = result.trace is not None and result.verdict is Verdict.VIOLATED
     return is_violated and not is_ruled_out(job, result)
 
@@ -402,8 +408,15 @@ def _build_verdicts(
     expected = _list_expected_violations(report)
     rows = []
     undecided = []
+    # What to do about each instance whose `CALLS` is too small. Each call has an assertion for that.
+    capacities: dict[str, str] = {}
     for result in report.results:
         is_named = result.name in named
+        prop = result.prop
+        if limits_calls(prop) and result.verdict is Verdict.VIOLATED:
+            if prop.component in capacities and not is_named:
+                continue
+            capacities[prop.component] = prop.doc
         is_open = result.verdict is Verdict.UNKNOWN and not result.trace
         if is_internal(result.prop) and is_open and not is_named:
             undecided.append(result)
@@ -415,7 +428,9 @@ def _build_verdicts(
             own_rows += _list_excused_rows(result)
             rows += _mark_expected(own_rows) if result.name in expected else own_rows
     rows += _fold_assertions(undecided)
-    notes: list[str | Alert] = []
+    notes: list[str | Alert] = [
+        Alert(f"{instance}: {advice}", "yellow") for instance, advice in capacities.items()
+    ]
     if not rows and all(isinstance(p, NoError) or is_internal(p) for p in report.system.properties):
         notes.append(Alert(_NO_PROPERTIES, "yellow"))
     notes += filter(None, map(describe_further_kinds, report.results))
@@ -491,7 +506,7 @@ def _explain_accepted_violations(report: Report | Simulation | Proof) -> Iterato
     job, failing = report.job, {surprise.property for surprise in report.surprises}
     unmentioned = {result.name for result in list_unmentioned(job, report.results)}
     for result in report.results if job.expectations else ():
-        if is_counterexample(job, result) and result.name not in failing:
+        if _is_violation(job, result) and result.name not in failing:
             reason = "as expected"
             if result.name in unmentioned:
                 reason = "but no `expect` line covers it"

@@ -14,10 +14,10 @@ from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
 from dsmc.checker.plan.variants.decisions import Variant
 from dsmc.engine.liveness.properties import list_temporal
-from dsmc.frontend.lower.faults.copies import BACKLOG, FINITE, JOINED
+from dsmc.frontend.lower.faults.copies import ABANDONED, BACKLOG, FINITE, JOINED
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
-from dsmc.ir.access import find_observed_channels
+from dsmc.ir.access import find_counted_channels
 from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Action, Kind, System
 from dsmc.reduce import late
@@ -34,6 +34,8 @@ class Rung(enum.Enum):
     MERGED = enum.auto()
     #: Only the growing kinds are merged.
     EXACT_REPLIES = enum.auto()
+    #: An abandoned request of a remote call arrives repeatedly only if it was sent repeatedly.
+    COUNTED_CALLS = enum.auto()
     #: Copies beyond some number are dropped, and nothing is duplicated.
     NO_DUPLICATES = enum.auto()
 
@@ -44,7 +46,7 @@ def may_merge(program: Program, system: System, growing: frozenset[str]) -> bool
     if growing <= duplicable or "" in duplicable:
         return False
     # Merging would change what these guards or properties see.
-    return not (system.watched or find_observed_channels(system))
+    return not find_counted_channels(system)
 
 
 class Approximations:
@@ -54,6 +56,7 @@ class Approximations:
         self._original = original
         self._system = system
         self._program = without_losses(original.program, system)
+        self._calls = list_exact_calls(original.program, system, if_needed=original.keeps_systems)
 
     def build(self, rung: Rung, growing: frozenset[str], copies: int = 1) -> Variant | None:
         """Return the variant of a rung, or None if it would not differ from that of the next."""
@@ -68,13 +71,18 @@ class Approximations:
             case Rung.MERGED:
                 return self._merge(kinds)
             case Rung.EXACT_REPLIES:
-                return self._merge(growing)
+                return self._merge(growing | (kinds & self._calls))
+            case Rung.COUNTED_CALLS:
+                if self._calls.isdisjoint(growing):
+                    return None
+                variant = self._merge(kinds)
+                return replace(variant, program=replace(variant.program, alike=copies))
             case Rung.NO_DUPLICATES:
                 return self._drop_copies(kinds, copies)
 
     def _merge(self, kinds: frozenset[str]) -> Variant:
         """Return the over-approximation in which a message of some kinds stands for a backlog."""
-        program = with_copies(self._program, kinds)
+        program = with_copies(self._program, kinds, calls=self._calls)
         merged = self._derive(program, "identical messages merged", Relation.OVER_APPROXIMATION)
         if merged.only_proves:
             return merged
@@ -83,7 +91,7 @@ class Approximations:
 
     def _drop_copies(self, kinds: frozenset[str], copies: int) -> Variant:
         """Return the under-approximation that keeps only some copies of a message in flight."""
-        program = with_copies(self._program, kinds, frozenset({JOINED}))
+        program = with_copies(self._program, kinds, frozenset({JOINED}), calls=self._calls)
         label = "identical messages merged without duplicates"
         if copies > 1:
             program = replace(program, alike=copies)
@@ -125,6 +133,13 @@ def _list_retried(system: System) -> frozenset[str]:
 def add_replies(system: System, kinds: frozenset[str]) -> frozenset[str]:
     """Add to some message kinds all that are sent in reply to them, directly or indirectly."""
     steps = [(_list_kinds(a, "receive"), _list_kinds(a, "send")) for a in system.actions]
+    for calls in system.private_calls:
+        if calls.requests in system.watched:
+            # Late replies pile up only if abandoned requests can, and a thread answers in a later step.
+            both = frozenset(
+                system.variable(name).subject for name in (calls.requests, calls.replies)
+            )
+            steps.append((both, both))
     size = 0
     while len(kinds) > size:
         size = len(kinds)
@@ -153,10 +168,35 @@ def list_duplicable(program: Program) -> frozenset[str]:
     return frozenset(f.message for f in program.faults if f.name == "duplicate" and f.limit is None)
 
 
+def list_exact_calls(
+    program: Program, system: System, *, if_needed: bool = False
+) -> frozenset[str]:
+    """Return the kinds of message of the remote calls that need no abstraction while they are in progress.
+
+    Without a `TIMEOUT`, a call has only a few messages in flight, so only those of abandoned calls pile up.
+    Keeping the others exact is *needed* if a guard looks for them: after a merge, it could miss a copy that
+    is really there, and allow a run that the program does not have.
+    """
+    private = {system.variable(calls.requests).subject: calls for calls in system.private_calls}
+    kinds: set[str] = set()
+    for instance in program.call_instances:
+        if calls := private.get(instance.request):
+            is_useful = instance.is_endless and not (instance.is_timed or if_needed)
+            if is_useful or calls.requests in system.watched:
+                kinds |= {instance.request, instance.reply}
+    return frozenset(kinds)
+
+
 def with_copies(
-    program: Program, kinds: Iterable[str], flags: frozenset[str] = frozenset({BACKLOG})
+    program: Program,
+    kinds: Iterable[str],
+    flags: frozenset[str] = frozenset({BACKLOG}),
+    *,
+    calls: frozenset[str] = frozenset(),
 ) -> Program:
-    """Allow unlimited duplication of some message kinds in a program."""
-    new = sorted(set(kinds) - list_duplicable(program))
-    faults = (Fault("duplicate", None, kind, "", None, flags) for kind in new)
-    return replace(program, faults=(*program.faults, *faults))
+    """Allow unlimited duplication of some message kinds. Of those in `calls`, only of abandoned ones."""
+    faults = list(program.faults)
+    for kind in sorted(set(kinds) - list_duplicable(program)):
+        own_flags = flags | {ABANDONED} if kind in calls else flags
+        faults.append(Fault("duplicate", None, kind, "", None, own_flags))
+    return replace(program, faults=tuple(faults))

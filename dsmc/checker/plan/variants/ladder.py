@@ -69,6 +69,9 @@ class _Ladder:
             stop = yield from self._check(rung)
             if stop in (*RESUMABLE, Cause.UNBOUNDED_CHANNEL):
                 break  # a finer one would be larger still
+        else:
+            if self._has_spurious_run:
+                yield from self._check(Rung.COUNTED_CALLS, copies=2)
 
         is_worth_refuting = self._has_spurious_run or stop not in RESUMABLE
         if is_worth_refuting and not self._original.only_proves:

@@ -14,7 +14,8 @@ from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply
+from dsmc.ir.build import apply, conj, fields_of
+from dsmc.ir.channels import Take, classify_write
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, MessageDecl, Program
@@ -24,6 +25,9 @@ from dsmc.ir.system import Action, Fairness, Kind
 JOINED = "joined"
 #: A flag of the fault: an abstraction has added it, and each duplicate stands for a copy that was sent.
 BACKLOG = "backlog"
+#: A flag of the fault: it concerns only the messages of remote calls that have given up their number. One
+#: stands for further copies only if `Program.alike` of them are in flight.
+ABANDONED = "abandoned"
 #: A flag of `lose`: an abstraction has removed its budget, so a run still has only finitely many losses.
 FINITE = "finite"
 
@@ -46,7 +50,9 @@ def any_number(program: Program, fault: Fault) -> Program:
     for action in program.actions:
         joined = replace(action, body=_joining(action.body, enough))
         actions.append(joined)
-        if JOINED not in fault.flags and (again := leave_in_flight(joined, fault, holding)):
+        if JOINED not in fault.flags and (
+            again := leave_in_flight(joined, fault, holding, program.alike)
+        ):
             actions.append(replace(again, name=unique(again.name, taken)))
     return replace(
         program, actions=tuple(actions), init=_joining(program.init, enough),
@@ -68,16 +74,19 @@ class _Enough(NamedTuple):
 
     many: int
     how: str
+    only_abandoned: bool
 
 
 def _enough(program: Program, decl: MessageDecl, fault: Fault) -> _Enough:
     """One if all can be lost; else more than can be lost, by as many as the program tells apart."""
     kinds = ("", decl.kind.name)
     losses = [f for f in program.faults if f.name == "lose" and f.message in kinds]
+    only_abandoned = ABANDONED in fault.flags
     if decl.lossy or any(f.limit is None and f.when == x.TRUE for f in losses):
         # Without duplicates, only the copies that are kept can arrive.
-        return _Enough(program.alike if JOINED in fault.flags else 1, "join")
-    return _Enough(program.alike + sum(f.limit or 0 for f in losses), "merge")
+        is_counted = JOINED in fault.flags or only_abandoned
+        return _Enough(program.alike if is_counted else 1, "join", only_abandoned)
+    return _Enough(program.alike + sum(f.limit or 0 for f in losses), "merge", only_abandoned)
 
 
 #: By channel and kind of message.
@@ -101,14 +110,15 @@ def _joins(statement: s.Statement, enough: _Joins) -> tuple[str, x.Expr] | None:
     """How what is sent joins others, and when; None if it does not, or nothing is sent."""
     match statement:
         case s.Assign(place, x.Apply(Op.BAG_ADD, (bag, message))):
-            for (variable, _), (many, how) in enough.items():
+            for (variable, _), (many, how, only_abandoned) in enough.items():
                 if variable == place.base.name:
-                    return how, x.negation(has_fewer_copies(message, bag, many))
+                    is_full = x.negation(has_fewer_copies(message, bag, many))
+                    return how, conj(_is_abandoned(message), is_full) if only_abandoned else is_full
         case s.Assign(place, x.Apply(Op.CONCAT, (queue, x.Make(_, (x.Make() as message,))))):
             if isinstance(message.type, t.Message):
                 kind = message.type.kinds[message.case].name
                 if (place.base.name, kind) in enough:
-                    many, how = enough[place.base.name, kind]
+                    many, how, _ = enough[place.base.name, kind]
                     return how, ends_with_copies(message, queue, many)
     return None
 
@@ -133,13 +143,17 @@ def has_fewer_copies(message: x.Expr, bag: x.Expr, count: int) -> x.Expr:
     return apply(Op.LT, length, x.number(count))
 
 
-def leave_in_flight(action: Action, fault: Fault, holding: set[str]) -> Action | None:
+def leave_in_flight(action: Action, fault: Fault, holding: set[str], alike: int) -> Action | None:
     """If an action receives a message of the fault, return one that leaves a copy of it in flight."""
     marks = (st for st in action.body if isinstance(st, s.Mark))
     received = [mark for mark in marks if _receives(mark, fault.message)]
     less = [st for st in action.body if _takes(st, holding)]
     if not received or not less:
         return None
+    if ABANDONED in fault.flags:
+        taken = classify_write(less[0], holding)
+        assert isinstance(taken, Take)
+        action = replace(action, guard=conj(action.guard, _may_have_more(taken, alike)))
     copied = s.Mark("duplicate", received[0].args)
     body = (copied, *(st for st in action.body if st not in less))
     whole = action.origin.whole and f"{action.origin.whole}_{own('again')}"
@@ -148,6 +162,21 @@ def leave_in_flight(action: Action, fault: Fault, holding: set[str]) -> Action |
         origin = replace(origin, copy_of=action.origin.kind)
     name = f"{action.name}_{own('again')}"
     return replace(action, name=name, body=body, origin=origin, fairness=Fairness.NONE)
+
+
+def _may_have_more(taken: Take, alike: int) -> x.Expr:
+    """Return the condition that copies of a remote call's message may have merged with it."""
+    if alike == 1:
+        return _is_abandoned(taken.chosen)
+    is_full = x.negation(has_fewer_copies(taken.chosen, taken.channel, alike))
+    return conj(_is_abandoned(taken.chosen), is_full)
+
+
+def _is_abandoned(message: x.Expr) -> x.Expr:
+    _sender, _receiver, number, *_ = (
+        message.args if isinstance(message, x.Make) else fields_of(message)
+    )
+    return x.equal(number, x.number(0))
 
 
 def _receives(mark: s.Mark, kind: str) -> bool:

@@ -32,6 +32,9 @@ from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
 from dsmc.ir.types import BOOL, Type
 
+#: The kinds of mark that become part of the step before them.
+_KEPT_MARKS = (s.EMIT, s.DESCRIBE, s.ENTRY, s.CALL_TIMEOUT)
+
 
 class _Target(Frozen):
     """Where a jump leads, and how many locks are held there."""
@@ -105,7 +108,7 @@ class Builder:
     def _block(self, block: s.Block, after: int, context: _Context) -> int:
         """The point where a block begins. Other marks than emits concern the code of a single step."""
         for statement in reversed(self._constants.fold(block)):
-            if isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE, s.ENTRY):
+            if isinstance(statement, s.Mark) and statement.kind in _KEPT_MARKS:
                 after = self._emit(statement, after)
             elif expanded := s.expand_mark(statement):
                 after = self._emit(expanded, after)

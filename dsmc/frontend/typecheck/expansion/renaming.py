@@ -90,6 +90,10 @@ class RenumberCall(ast.Call):
     """`renumber(Request, Reply, number)` in a standard component."""
 
 
+class TimeoutCall(ast.Call):
+    """`count_timeout(Request, number, BUDGET)` in a standard component."""
+
+
 def _is_called(node: Node) -> bool:
     """Can an expression call this declaration?"""
     if isinstance(node, ast.Procedure | ast.Callback):
@@ -310,6 +314,8 @@ class Renamer:
             procedures = [self._refer(argument, _PROCEDURES) for argument in call.arguments[1:]]
             arguments = (*keys, *procedures)
             return TransactionCall(callee, arguments, name, self.space.group_name).at(span)
+        if path == "count_timeout" and is_prelude(span.source):
+            return TimeoutCall(callee, self.rewrite(call.arguments)).at(span)
         if path == "renumber" and is_prelude(span.source):
             return RenumberCall(callee, self.rewrite(call.arguments)).at(span)
         if self.scope.find(path, _PROCEDURES):

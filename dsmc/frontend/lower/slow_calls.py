@@ -1,0 +1,184 @@
+"""`SLOW_TIMEOUTS`: a budget for the timeouts of remote calls that are only slow.
+
+Example: with a budget of 0, a client waits while its request is on the way to a running server. If the
+request is lost, the client still times out.
+
+A call is *only slow* while its answer needs no retry and no recovery from a fault. That is so if:
+
+1. a reply is in flight, and no partition holds it up; or
+2. the request is in flight or being handled, no partition separates the two nodes, and the server *works*.
+
+A server works unless it is down, paused or `slow`, or waits for a call of its own that is not only slow.
+Every other timeout is free. The budget only disables steps, so each run with it is a run without it.
+
+Needs: the channels. Leaves: no mark `CALL_TIMEOUT`, and a counter for each instance that had one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.lower.build import as_node, between
+from dsmc.frontend.lower.remote_calls import get_bag
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import any_of, apply, assign, conj, fields_of, internal, read
+from dsmc.ir.fresh import Fresh, code_of
+from dsmc.ir.names import own
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import CallInstance, HandledMessage, Program
+from dsmc.ir.system import Purpose, Variable
+from dsmc.ir.traversal import rewrite_block
+
+
+def limit_slow_timeouts(program: Program) -> Program:
+    """Let each timeout of a call that is only slow spend the budget of its instance."""
+    instances = {i.request: i for i in program.call_instances if i.slow_timeouts is not None}
+    if not instances:
+        return program
+    tests = _SlownessTests(program)
+    counters = {kind: _declare_counter(instance) for kind, instance in instances.items()}
+
+    def charge(statement: s.Statement) -> s.Block:
+        match statement:
+            case s.Mark(s.CALL_TIMEOUT, (client, number), kind):
+                is_only_slow = tests.is_only_slow(instances[kind], client, number)
+                return (s.If(is_only_slow, _spend(counters[kind])),)
+        return (statement,)
+
+    actions = tuple(replace(a, body=rewrite_block(a.body, charge)) for a in program.actions)
+    return replace(
+        program,
+        actions=actions,
+        variables=(*program.variables, *counters.values()),
+        watched=(*program.watched, *sorted(tests.inspected)),
+    )
+
+
+def _declare_counter(instance: CallInstance) -> Variable:
+    assert instance.slow_timeouts is not None
+    counter = internal(own(f"{instance.name}.slow_timeouts"), t.Int(0, instance.slow_timeouts))
+    return replace(counter, is_hidden=True)
+
+
+def _spend(counter: Variable) -> s.Block:
+    """Return code that counts a timeout, or blocks the step if the budget is used up."""
+    assert isinstance(counter.type, t.Int)
+    is_allowed = apply(Op.LT, read(counter), x.number(counter.type.high))
+    one_more = x.Apply(Op.ADD, (read(counter), x.number(1)), counter.type)
+    return s.Require(is_allowed), assign(counter, one_more)
+
+
+class _SlownessTests:
+    """Builds the conditions, and collects the channels that they read in `inspected`."""
+
+    def __init__(self, program: Program) -> None:
+        self._program = program
+        self._fresh = Fresh(code_of(program))
+        self.inspected: set[str] = set()
+
+    def is_only_slow(
+        self, instance: CallInstance, client: x.Expr, number: x.Expr, chain: tuple[str, ...] = ()
+    ) -> x.Expr:
+        """Return the condition that a call is only slow. Calls of the instances in `chain` wait for it."""
+
+        def is_this_call(its_client: x.Expr, its_number: x.Expr) -> x.Expr:
+            return conj(self._is_same_node(its_client, client), x.equal(its_number, number))
+
+        def can_arrive(reply: x.Local) -> x.Expr:
+            server, receiver, its_number, *_ = fields_of(reply)
+            return conj(is_this_call(receiver, its_number), self._is_linked(server, client))
+
+        def will_answer(server: x.Local) -> x.Expr:
+            def is_on_its_way(request: x.Local) -> x.Expr:
+                sender, receiver, its_number, *_ = fields_of(request)
+                return conj(is_this_call(sender, its_number), self._is_same_node(receiver, server))
+
+            has_request = [self._has_message(instance.request, is_on_its_way)]
+            for handled in self._program.handled_messages:
+                if handled.kind == instance.request and handled.sender.owner == server.type:
+                    has_request.append(self._is_handling(handled, (server,), is_this_call))
+            return conj(
+                any_of(has_request),
+                self._is_linked(client, server),
+                self._is_linked(server, client),
+                self._works(server, (*chain, instance.name)),
+            )
+
+        receiver = self._program.message(instance.request).receiver
+        roles = [receiver] if isinstance(receiver, t.Role) else self._program.roles
+        served = [self._exists(role, x.whole(role), will_answer) for role in roles]
+        return any_of((self._has_message(instance.reply, can_arrive), *served))
+
+    def _is_handling(
+        self,
+        handled: HandledMessage,
+        keys: tuple[x.Expr, ...],
+        is_this_call: Callable[[x.Expr, x.Expr], x.Expr],
+    ) -> x.Expr:
+        """Return the condition that a thread runs `serve` for a call. The `keys` begin with the server."""
+        number = read(handled.first_field, *keys)
+        if isinstance(number.type, t.Map):
+            threads = number.type.key
+            return self._exists(
+                threads,
+                x.whole(threads),
+                lambda thread: self._is_handling(handled, (*keys, thread), is_this_call),
+            )
+
+        is_held = is_this_call(read(handled.sender, *keys), number)
+        if t.default(number.type) == 0:
+            return is_held
+        # An idle thread has the lowest number, which here is also that of the first call.
+        point = read(handled.counter, *keys)
+        store = next(v for v in self._program.variables if v.name == handled.first_field.name)
+        points = (x.equal(point, x.Lit(live, point.type)) for live in store.live_at)
+        return conj(is_held, any_of(points))
+
+    def _works(self, server: x.Local, chain: tuple[str, ...]) -> x.Expr:
+        """Return the condition that no fault holds up a server, or one of its own calls."""
+        conditions = []
+        for status in Purpose.STATUS.select(self._program.variables).values():
+            if status.owner == server.type and status.subject == "up":
+                conditions.append(read(status, server))
+            elif status.owner == server.type and status.subject in ("paused", "slow"):
+                conditions.append(x.negation(read(status, server)))
+
+        for instance in self._program.call_instances:
+            for pending in instance.select("pending", self._program.variables):
+                if pending.owner == server.type:
+                    conditions.append(self._has_no_failed_call(instance, pending, server, chain))
+        return conj(*conditions)
+
+    def _has_no_failed_call(
+        self, instance: CallInstance, pending: Variable, node: x.Local, chain: tuple[str, ...]
+    ) -> x.Expr:
+        """Return the condition that all calls which a node has in progress are only slow."""
+
+        def may_have_failed(number: x.Local) -> x.Expr:
+            if chain.count(instance.name) > 1:
+                return x.TRUE  # the calls may wait for each other in a circle
+            return x.negation(self.is_only_slow(instance, node, number, chain))
+
+        numbers = read(pending, node)
+        assert isinstance(numbers.type, t.Set)
+        return x.negation(self._exists(numbers.type.of, numbers, may_have_failed))
+
+    def _has_message(self, kind: str, test: Callable[[x.Local], x.Expr]) -> x.Expr:
+        bag = get_bag(self._program, kind)
+        assert isinstance(bag.type, t.Bag)
+        self.inspected.add(bag.name)
+        return self._exists(bag.type.of, read(bag), test)
+
+    def _exists(self, of: t.Type, domain: x.Expr, test: Callable[[x.Local], x.Expr]) -> x.Expr:
+        element = x.Local(own(f"slow{self._fresh.suffix()}"), of)
+        binder = x.Binder(element.name, of, domain, x.TRUE)
+        return x.Fold(x.Quantifier.EXISTS, (binder,), test(element), t.BOOL)
+
+    def _is_linked(self, sender: x.Expr, receiver: x.Expr) -> x.Expr:
+        return between(self._program.delivery, self._program, sender, receiver)
+
+    def _is_same_node(self, first: x.Expr, second: x.Expr) -> x.Expr:
+        return x.equal(as_node(self._program, first), as_node(self._program, second))

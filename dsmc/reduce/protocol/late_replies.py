@@ -1,0 +1,122 @@
+"""Discards the replies to remote calls that have ended.
+
+Example: `call_until_answered` resends a request, and both copies are answered. The caller takes one reply.
+The other stays in flight for any time, which doubles the states of everything that follows.
+
+`dead` finds such replies by itself, unless a guard reads their channel or `ENDLESS` reuses their numbers.
+For those channels, this module relies on what `PrivateCalls` guarantees instead: once a number is not
+pending, no caller accepts or looks for a reply that has it now. Its only receipt is the component's handler
+that drops it. So each run has a counterpart without those receipts, which is at rest wherever the run is.
+That preserves all safety properties and all temporal ones without `next`, provided that:
+
+1. the number is not the highest, which several calls share once `CALLS` is exceeded (`_build_late_test`);
+2. no earlier reduction has removed or reset the pending numbers (`_is_intact`);
+3. no property or probe notices the step that drops a reply (`_is_dropping_noticed`), and a `transition`
+   property still sees a step that changes nothing (`discard_late_replies`);
+4. for temporal properties, that step satisfies no fairness constraint of other steps (`_shares_fairness`).
+
+The argument is in docs/design/remote-calls.md.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.access import find_observed_channels, find_renumbered_channels
+from dsmc.ir.build import any_of, apply, conj, fields_of, is_node_of, narrowed, read
+from dsmc.ir.names import own
+from dsmc.ir.ops import Op
+from dsmc.ir.simplify import simplify
+from dsmc.reduce.dead import followed_by
+from dsmc.reduce.declined import Remedy, decline
+from dsmc.reduce.protocol.dead import remove_where
+from dsmc.reduce.protocol.rewrite import build_stuttering
+from dsmc.smt.abstraction import Prover
+
+
+def find_discardable(system: y.System, reset: Collection[str]) -> Iterator[y.PrivateCalls]:
+    """Yield the instances whose late replies can be discarded. Earlier reductions `reset` some variables."""
+    unrouted = find_renumbered_channels(system).union(system.watched)
+    checks_liveness = any(isinstance(prop, y.Temporal) for prop in system.properties)
+    for calls in system.private_calls:
+        if calls.replies not in unrouted or not _is_intact(system, calls, reset):
+            continue
+        dropping = _list_dropping(system, calls)
+        if _is_dropping_noticed(system, calls, dropping):
+            continue
+        if checks_liveness and _shares_fairness(system, dropping):
+            reason = (
+                "a role both makes and serves these calls, so late replies can starve a request"
+            )
+            decline("dead_messages", reason, dropping[0].origin.span, Remedy.NONE)
+            continue
+        yield calls
+
+
+def _is_intact(system: y.System, calls: y.PrivateCalls, reset: Collection[str]) -> bool:
+    exact = {variable.name for variable in system.variables}.difference(reset)
+    return exact.issuperset((calls.replies, *calls.pending))
+
+
+def _list_dropping(system: y.System, calls: y.PrivateCalls) -> list[y.Action]:
+    """Return the actions of the handler that drops late replies. Callers use a `receive` instead."""
+    kind = system.variable(calls.replies).subject
+    receipts = (action for action in system.actions if action.origin.receives == kind)
+    return [action for action in receipts if action.origin.construct is not y.Construct.RECEIVE]
+
+
+def _is_dropping_noticed(
+    system: y.System, calls: y.PrivateCalls, dropping: Sequence[y.Action]
+) -> bool:
+    """Return whether a property reads the replies, or asks whether their handler runs."""
+    names = {action.name for action in dropping}
+    goals = (prop for prop in system.properties if isinstance(prop, y.Fires))
+    is_goal = any(names.intersection(goal.actions) for goal in goals)
+    return is_goal or calls.replies in find_observed_channels(system)
+
+
+def _shares_fairness(system: y.System, dropping: Sequence[y.Action]) -> bool:
+    constraints = {action.owed or action.name for action in dropping}
+    others = (action for action in system.actions if action not in dropping)
+    return any(action.owed in constraints for action in others)
+
+
+def discard_late_replies(system: y.System, instances: Sequence[y.PrivateCalls]) -> y.System:
+    """Make each step that sends a reply or ends a call discard the replies that are late."""
+    sweeps = {}
+    for calls in instances:
+        bag = system.variable(calls.replies)
+        assert isinstance(bag.type, t.Bag)
+        reply = x.Local(own(f"late{len(sweeps)}"), bag.type.of)
+        place = s.Place(x.Global(bag.name, bag.type))
+        sweeps[calls] = remove_where(place, reply, _build_late_test(system, calls, reply))
+
+    actions = []
+    for action in system.actions:
+        written = s.assigned(action.body)
+        needed = [sweeps[calls] for calls in instances if written & {calls.replies, *calls.pending}]
+        actions.append(replace(action, body=followed_by(action.body, *needed)))
+
+    stuttering = build_stuttering(system, Prover(system))
+    actions += [action for action in stuttering if action not in actions]
+    return replace(system, actions=tuple(actions))
+
+
+def _build_late_test(system: y.System, calls: y.PrivateCalls, reply: x.Local) -> x.Expr:
+    """Return the condition that the receiver of a reply has no call in progress with its number."""
+    _server, client, number, _response = fields_of(reply)
+    assert isinstance(number.type, t.Int)
+
+    awaited = []
+    for pending in map(system.variable, calls.pending):
+        assert pending.owner is not None
+        numbers = read(pending, narrowed(client, pending.owner))
+        awaited.append(conj(is_node_of(client, pending.owner), apply(Op.IN, number, numbers)))
+
+    is_unique = apply(Op.LT, number, x.number(number.type.high))
+    return simplify(conj(is_unique, x.negation(any_of(awaited))))
