@@ -6,10 +6,10 @@ Each has a pass in `frontend/lower/`.
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import Frozen
-from dsmc.ir.types import Role
+from dsmc.ir.types import Enum, Role, Type
 
 
 class Takes(enum.Enum):
@@ -56,6 +56,8 @@ class FaultForm(Frozen):
 
 #: The modifier of a crash that may leave any unsynced writes on the disk.
 TORN = "with torn writes"
+#: The modifier of an outage that stops all its roles at once.
+TOGETHER = "together"
 _OF_NODE = Trait.IMMEDIATE | Trait.SCRIPTED | Trait.MONOTONE
 FAULTS: dict[str, FaultForm] = {
     "crash": FaultForm(
@@ -74,7 +76,7 @@ FAULTS: dict[str, FaultForm] = {
     ),
     "outage": FaultForm(
         Takes.ROLE,
-        ("between steps", TORN),
+        (TOGETHER, "between steps", TORN),
         "All nodes of a role stop at once and recover later.",
         ("outage", "outages"),
         _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,
@@ -283,3 +285,16 @@ STOPPING, THROWING = list_faults(Trait.STOPS), list_faults(Trait.THROWS)
 REACTIONS = ("resume", "suspect", "trust", "stabilise")
 #: The traits of the faults that only change which messages are in flight, or their order.
 TRANSPORT = Trait.REMOVES | Trait.COPIES | Trait.MOVES
+
+
+def list_stopped_roles(mark_types: Sequence[Type]) -> tuple[str, ...]:
+    """Return the roles that a fault within a step stops, given the types of the values in its mark.
+
+    The first value is the interrupted node. An outage of several roles adds an enum with their names.
+    """
+    match mark_types:
+        case [Role(), Enum(members=roles)]:
+            return roles
+        case [Role(name=role), *_]:
+            return (role,)
+    return ()

@@ -232,6 +232,13 @@ class Origin(Node):
     #: Of a step that takes one copy from a backlog and leaves the message in flight: the kind of the real
     #: step for which it stands. A declared `duplicate` has none (see `lower.faults.copies`).
     copy_of: Kind | None = None
+    #: Of an outage of several roles, and of a step that it interrupts: all those roles.
+    joint_roles: tuple[str, ...] = ()
+
+    @property
+    def struck_roles(self) -> tuple[str, ...]:
+        """The roles whose nodes the fault of the action may strike."""
+        return self.joint_roles or (self.role,)
 
     @property
     def holds_time(self) -> bool:

@@ -135,6 +135,10 @@ def list_for_faults():
         conditions = [] if name == "drift" else ["when R.1.v"]
         if TORN in form.words:
             limited = limited.replace("stable v:", "buffered v:")
+        if name == "outage":
+            limited = limited.replace(
+                "faults { outage R", "role S { var w: bool }\nfaults { outage R, S"
+            )
         yield limited, "", [*form.words, *groups, *conditions]
         yield FAULTY + f"faults {{ {line} at most @ }}", "1", ["2"]
         if form.takes is Takes.MESSAGE:

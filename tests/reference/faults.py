@@ -32,6 +32,7 @@ from tests.reference.values import as_node, as_nodes, list_elements
 MODIFIERS = (
     "between steps",
     "with torn writes",
+    "together",
     "servers",
     "asymmetric",
     "heals",
@@ -80,6 +81,10 @@ class Clause:
             nodes = self.scope.find(word.text).values
             found += [nodes[word.node.value - 1]] if word.node else nodes
         return found
+
+    def list_struck(self, role):
+        """Return the nodes that an outage stops if it strikes this role."""
+        return [node for node in self.nodes if node.group is role or "together" in self.modifiers]
 
     def covers(self, letter):
         return not self.targets or letter.message.form.name in self.names
@@ -309,8 +314,8 @@ def interrupt_others(clause, cut, interrupted):
     if clause.spend(cut.state) is None:
         return
     yield from cut_power(clause, cut, cut.node.group)
-    for node in clause.nodes:
-        if node.group is cut.node.group and node not in interrupted:
+    for node in clause.list_struck(cut.node.group):
+        if node not in interrupted:
             runs = roles.list_node_runs(cut.spec, cut.state, node)
             for other in {one.state: one for run in runs for one in run.cuts}.values():
                 both = cut.fork(state=other.state, later=(*cut.later, other.events, *other.later))
@@ -324,7 +329,7 @@ def list_outages(clause, spec, state):
 
 
 def cut_power(clause, run, role):
-    nodes = [n for n in clause.nodes if n.group is role and run.state.of(n).status == "up"]
+    nodes = [n for n in clause.list_struck(role) if run.state.of(n).status == "up"]
     state = clause.spend(run.state)
     if state and any(clause.holds(run.state, node) for node in nodes):
         runs, known = [run.fork(state=state)], len(run.later)

@@ -82,7 +82,7 @@ _EDITS: dict[str, Edit | Skip] = {
         "faults.channel", "default(remaining.type)", "remaining"
     ),
     "outages: two nodes are never both interrupted": Edit(
-        "faults.outage", "role.size < 2", "role.size < 3"
+        "faults.outage", "roles.values()) < 2", "roles.values()) < 3"
     ),
     "cascade: a node's load is what it has sent": Edit(
         "faults.cascade", "_sender, receiver, *_", "receiver, *_"

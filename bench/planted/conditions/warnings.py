@@ -22,6 +22,7 @@ _CHECKS = {
     "D841": ("effects", "check_histories"),
     "D842": ("effects", "check_labels"),
     "D844": ("constants", "check_conditions"),
+    "D848": ("outages", "check_outages"),
     "D850": ("transactions", "check_transactions"),
     "D851": ("transactions", "_check_instance"),
     "D852": ("threads", "check_sessions"),

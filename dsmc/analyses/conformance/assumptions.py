@@ -55,7 +55,8 @@ def _count_faults(system: System, steps: Sequence[RawStep]) -> Counter[tuple[str
 
         is_logged = bool(list_all_emits(marks))
         node = locate_actor(action).find_node(labels)
-        where = f" of {origin.role}" if origin.role and origin.fault in STOPPING else ""
+        roles = " and ".join(origin.struck_roles)
+        where = f" of {roles}" if origin.role and origin.fault in STOPPING else ""
         if origin.is_interrupted:
             counts["crash", f" of {origin.role} within a step"] += 1
         elif origin.kind is Kind.RECOVERY:

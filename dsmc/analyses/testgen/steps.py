@@ -61,7 +61,7 @@ def mark_choices(system: System) -> System:
 
 
 def list_acting(system: System, action: Action, labels: Sequence[t.Value]) -> Sequence[int]:
-    """Return the ordinals of the nodes that a step belongs to: one, none, or a role in an outage."""
+    """Return the ordinals of the nodes that a step belongs to: one, none, or all that an outage stops."""
     role = next((role for role in system.roles if role.name == action.origin.role), None)
     if role is None:
         return ()
@@ -69,7 +69,11 @@ def list_acting(system: System, action: Action, labels: Sequence[t.Value]) -> Se
     if action.origin.node in names:
         index_in_role = labels[names.index(action.origin.node)]
         return [role.first + index_in_role]
-    return range(role.first, role.first + role.size) if action.origin.fault else ()
+    if not action.origin.fault:
+        return ()
+    by_name = {role.name: role for role in system.roles}
+    struck = (by_name[name] for name in action.origin.struck_roles)
+    return [role.first + index for role in struck for index in range(role.size)]
 
 
 def list_step_nodes(system: System, step: TracedStep) -> Sequence[int]:

@@ -1419,6 +1419,14 @@ CODES: dict[str, Page] = {
         " is missing. With the environment variable `DSMC_STRICT_REDUCTIONS=1` the check ends instead,"
         " with the details that a bug report needs.",
     ),
+    "D848": Page(
+        "an outage of one role at a time",
+        "In a fault line, a list of roles shares one budget, and each fault strikes one of them. So"
+        " `outage A, B at most 1` never stops both, and data that only their memories hold survives."
+        " Add `together` for one power failure of all listed roles.",
+        "role A { var x: bool }\nrole B { var y: bool }\nfaults { outage A, B at most 1 }",
+        "role A { var x: bool }\nrole B { var y: bool }\nfaults { outage A, B together at most 1 }",
+    ),
     "D850": Page(
         "a statement outside its transaction",
         "Outside a transaction a statement commits at once, which releases its lock, and an `on commit`"

@@ -9,7 +9,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.checker.fault_lines import FaultLine
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import set_budget
-from dsmc.ir.faults import BYZANTINE, DRIFT, OMISSIONS, OMIT_SEND
+from dsmc.ir.faults import BYZANTINE, DRIFT, OMISSIONS, OMIT_SEND, TOGETHER
 from dsmc.ir.protocol import Fault
 from dsmc.traces.model import Step, Trace
 
@@ -84,6 +84,8 @@ def _struck(faults: Faults, trace: Trace, step: Step) -> str:
     alike = [fault for fault in faults if fault.name == step.fault]
     if len({fault.span for fault in alike}) < len(alike):
         return ""  # one target stands for several roles, so no line can spare just one of them
+    if any(TOGETHER in fault.flags for fault in alike):
+        return ""  # without one of its roles, it would be another outage
     declared = {_subject(fault) for fault in alike}
     found = declared & _touched(trace, step)
     return found.pop() if len(found) == 1 < len(declared) and "" not in declared else ""

@@ -196,7 +196,10 @@ def _fault(trace: Trace, step: Step) -> str:
         return f"{' and '.join(trace.lanes[n].name for n in step.crashed)} byzantine from the start"
     if step.lane is None:
         return step.title
-    events = trace.execution.steps[step.number - 1].events if trace.execution else ()
+    taken = trace.execution.steps[step.number - 1] if trace.execution else None
+    if taken and (roles := taken.action.origin.joint_roles):
+        return f"outage of {' and '.join(roles)} {_moment(trace, step)}"
+    events = taken.events if taken else ()
     stops = Stopped.among(events)
     if step.fault in STOPPING and any(show(*e.node) != trace.lanes[step.lane].name for e in stops):
         # The node may be a synchronous receiver rather than the one that takes the step.

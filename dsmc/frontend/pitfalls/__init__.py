@@ -24,6 +24,7 @@ from dsmc.frontend.pitfalls import (
     faults,
     isolation,
     liveness,
+    outages,
     quorums,
     recovery,
     rows,
@@ -60,6 +61,7 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
     yield from map(Suspect, transactions.check_transactions(written))
     yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, disks.check_torn_writes(written))
+    yield from map(Suspect, outages.check_outages(written))
     yield from map(Suspect, stores.check_stores(written))
     yield from map(Suspect, isolation.check_boundaries(written))
     yield from map(Suspect, threads.check_sessions(inlined))

@@ -30,6 +30,7 @@ from dsmc.ir.faults import (
     MUTATE,
     REPLAYING,
     SERVERS,
+    TOGETHER,
     FaultForm,
     Takes,
 )
@@ -315,6 +316,20 @@ def _check_timed(scope: Scope, messages: tuple[MessageDecl, ...], found: tuple[F
             scope.problems.add("D405", fault.span, message, help=help)
 
 
+def _check_joint_outages(
+    scope: Scope, messages: tuple[MessageDecl, ...], found: tuple[Fault, ...]
+) -> None:
+    """An outage within a synchronous handler cannot end the step of its caller, so runs would be missing."""
+    if not any(message.network is NetworkKind.SYNCHRONOUS for message in messages):
+        return
+    lines = {fault.shared: fault for fault in found if fault.shared and TOGETHER in fault.flags}
+    for fault in lines.values():
+        if "between steps" not in fault.flags:
+            message = "with synchronous messages, an outage of several roles cannot interrupt steps"
+            help = "add `between steps`, or use another kind of network"
+            scope.problems.add("D405", fault.span, message, help=help)
+
+
 def _track_replays(
     scope: Scope, messages: tuple[MessageDecl, ...], found: tuple[Fault, ...]
 ) -> None:
@@ -337,6 +352,7 @@ def check_in_flight(
     queue has an order.
     """
     _check_timed(scope, messages, found)
+    _check_joint_outages(scope, messages, found)
     _track_replays(scope, messages, found)
     known = {m.kind.name: m for m in messages}
     struck = [(m.span, [m], "be lost") for m in messages if m.lossy]

@@ -230,7 +230,7 @@ def has_restarting_client(system: y.System) -> bool:
         if any(mark.kind == "begin" for mark in marks):
             client_roles.add(action.origin.role)
         if action.origin.fault in ("restart", "outage"):
-            restarting_roles.add(action.origin.role)
+            restarting_roles.update(action.origin.struck_roles)
     return not client_roles.isdisjoint(restarting_roles)
 
 

@@ -129,7 +129,7 @@ class ControlFlow:
         """Return whether a step crashes or restarts a node that runs the process."""
         origin = step.action.origin
         restarts = origin.kind is y.Kind.RECOVERY and origin.construct is y.Construct.RESTART
-        return origin.role == self.role.name and (step.crashes or restarts)
+        return self.role.name in origin.struck_roles and (step.crashes or restarts)
 
     def has_extra_params(self, step: Step) -> bool:
         """Return whether a step has a parameter other than the number of its thread."""

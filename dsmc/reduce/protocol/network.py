@@ -181,7 +181,8 @@ class Step(Frozen):
     def crashes(self) -> bool:
         """Whether a node stops in it: this is a crash, or a step that a crash interrupts."""
         origin = self.action.origin
-        return origin.fault in STOPPING and f"{origin.role}.{UP}" in self.writes
+        flags = (f"{role}.{UP}" for role in origin.struck_roles)
+        return origin.fault in STOPPING and not self.writes.isdisjoint(flags)
 
 
 class Network:

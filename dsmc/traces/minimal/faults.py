@@ -16,7 +16,10 @@ def list_plain_crashes(system: System, acts: Sequence[Act]) -> Iterator[list[Act
         if not act.is_interrupted or act.node is None:
             continue
         for action in whole:
-            if (action.origin.role, action.origin.fault) == (act.node.role.name, act.fault):
+            if (
+                action.origin.fault == act.fault
+                and act.node.role.name in action.origin.struck_roles
+            ):
                 labels = tuple(label for label in act.labels if label[0] == action.origin.node)
                 crash = replace(act, action=action.name, labels=labels, is_interrupted=False)
                 yield [*acts[:place], crash, *acts[place + 1 :]]

@@ -12,7 +12,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import conj, disj, read
-from dsmc.ir.faults import STOPPING
+from dsmc.ir.faults import STOPPING, list_stopped_roles
 from dsmc.ir.names import SELF, own
 from dsmc.ir.selections import build_fit
 from dsmc.traces.scenarios.matching import OF_MESSAGES, find_role
@@ -27,7 +27,8 @@ def build_part_condition(system: y.System, mark: s.Mark, line: y.Take) -> x.Expr
         return _fit_message(mark.args, wanted | {"message": line.name})
     word = "outage" if mark.kind == "outage" else "crash"
     is_named = line.sort == "fault" and line.name in (word, "fault") and line.role
-    if not (mark.kind in STOPPING and is_named and mark.args[0].type == find_role(system, line)):
+    stopped = list_stopped_roles([argument.type for argument in mark.args])
+    if not (mark.kind in STOPPING and is_named and line.role in stopped):
         return x.FALSE
     return build_fit(mark.args[0], wanted[SELF]) if word == "crash" and SELF in wanted else x.TRUE
 

@@ -26,6 +26,7 @@ from dsmc.ir.faults import (
     STOPPING,
     THROWING,
     list_ends,
+    list_stopped_roles,
     restrict_cut,
 )
 from dsmc.ir.names import HOST, SELF
@@ -193,7 +194,12 @@ def _may_strike_node(system: y.System, line: y.Take, action: y.Action, marks: li
     kinds = {mark.kind for mark in marks}
     if not origin.fault and kinds.isdisjoint(THROWING):
         return False
-    if origin.role in ("", line.role) or origin.fault == OMIT_SEND or "outage" in kinds:
+    if (
+        not origin.role
+        or line.role in origin.struck_roles
+        or origin.fault == OMIT_SEND
+        or "outage" in kinds
+    ):
         return True
     lane = find_role(system, line).first + dict(line.labels)[SELF]
     receipts = [mark.args for mark in marks if mark.kind == "receive"]
@@ -245,9 +251,9 @@ def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
     if line.sort != "fault" or line.name not in (word, "fault") or not line.role:
         return False
     assert isinstance(event, NodeEvent)
-    role, node = event.node
+    node = event.node.value
     is_struck = word == "outage" or wanted.get(SELF, node) == node
-    return role == find_role(system, line) and is_struck
+    return line.role in list_stopped_roles(event.types) and is_struck
 
 
 def find_role(system: y.System, line: y.Take) -> t.Role:
@@ -274,7 +280,7 @@ def _affects(step: TracedStep, system: y.System, line: y.Take) -> bool:
     if origin.hosts:
         return role.name in origin.hosts and bool(labels.get(HOST, node) == node)
     if origin.role:
-        return origin.role == role.name and bool(labels.get(origin.node, node) == node)
+        return role.name in origin.struck_roles and bool(labels.get(origin.node, node) == node)
     cut_off = {receiver for _, _, receiver in labels.get("cut", ())}
     return lane in cut_off or bool(labels.get("to") == lane)
 
@@ -290,7 +296,8 @@ def may_fit(line: y.Take, action: y.Action) -> bool:
     """Can a step of the action begin with what a line about an action, process or fault asks for?"""
     origin = action.origin
     is_of_host = line.sort == "action" and line.role in origin.hosts
-    if line.role and origin.role != line.role and not is_of_host:
+    roles = (origin.role,) if origin.node else origin.struck_roles
+    if line.role and line.role not in roles and not is_of_host:
         return _is_global_tick(line, origin)
     title = "" if origin.labels else origin.text
     # Faults derive these variants from the node's own steps.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.ir.faults import FAULTS, SERVERS, TORN, Takes
+from dsmc.ir.faults import FAULTS, SERVERS, TOGETHER, TORN, Takes
 from tests.support.generator import constructs
 from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
@@ -56,6 +56,10 @@ def add_fault(draft, name=None):
         # Properties that are added later can change which of several roles are servers.
         # The shape `stores` covers such specs.
         words.remove(SERVERS)
+    if TOGETHER in words:
+        words.remove(TOGETHER)
+        if "," in target and "synchronous" not in draft.text and draft.chance(0.8):
+            clause.append(TOGETHER)
     clause += [word for word in words if draft.chance(0.35)]
     if name != "drift" and not is_unlimited:
         if draft.risk and draft.chance(0.4):
@@ -101,7 +105,7 @@ def _choose_target(draft, name, form):
     match form.takes:
         case Takes.ROLE:
             everyone = ", ".join(r.name for r in draft.roles)
-            if draft.chance(0.15):
+            if draft.chance(0.5 if name == "outage" else 0.15):
                 return everyone, code
             target = node if draft.chance(0.1) else role.name
             return target, code if name == "outage" else Code(draft, role, readable=role.variables)

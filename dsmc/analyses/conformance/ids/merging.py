@@ -344,7 +344,9 @@ class Merger:
 
     def _concerns_all(self, task: _Task) -> bool:
         """Is it a common step, or one that ends in the crash of a node that all ids use?"""
-        return task.is_common or (task.origin.is_interrupted and task.origin.role != self._id_role)
+        return task.is_common or (
+            task.origin.is_interrupted and task.origin.struck_roles != (self._id_role,)
+        )
 
     def _search_exit(self, start: State, slot: Slot) -> list[RawStep]:
         """Return the fewest steps that make a thread idle, emit nothing, and change nothing shared."""
@@ -477,7 +479,8 @@ class Merger:
         for number, action in enumerate(self._actions):
             origin = action.origin
             is_same_crash = (
-                origin.fault == task.origin.interrupted_by and origin.role == task.origin.role
+                origin.fault == task.origin.interrupted_by
+                and origin.struck_roles == task.origin.struck_roles
             )
             if is_same_crash and not origin.is_interrupted:
                 steps += list_steps(self._machine, number, source)

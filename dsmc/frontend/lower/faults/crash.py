@@ -6,6 +6,9 @@ the faults and of recovery, and for each step that a crash may cut a second one 
 
 A cut step (see `cuts.py`) did everything before some effect, or sent a broadcast to some of its
 receivers, and then the node stopped.
+
+Roles are lowered one by one. So an outage of several roles first gets a placeholder for each of them, and
+the code that stops their nodes is filled in at the end.
 """
 
 from __future__ import annotations
@@ -25,6 +28,7 @@ from dsmc.frontend.lower.faults.byzantine import lies_of, track_powers
 from dsmc.frontend.lower.faults.cuts import STOP, Cutter, find_nested, stops_in
 from dsmc.frontend.lower.faults.disk import Disk
 from dsmc.frontend.lower.faults.noticed import noticed
+from dsmc.frontend.lower.faults.outage import list_joint_roles
 from dsmc.frontend.lower.faults.torn import TornDisk
 from dsmc.frontend.lower.faults.tried import Tried, refused_later, stopped, without_asserts
 from dsmc.frontend.lower.roles import set_first
@@ -32,7 +36,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
-from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
+from dsmc.ir.build import apply, assign, conj, disj, lit, me, quantify, read, status_of, up_of
 from dsmc.ir.faults import (
     BYZANTINE,
     CASCADE,
@@ -60,22 +64,44 @@ from dsmc.ir.system import (
     Variable,
     Variant,
 )
+from dsmc.ir.traversal import rewrite_block
 
 _TITLES = {"outage": "outage", BYZANTINE: "turns byzantine"}
 #: Each node that an outage stops.
 _NODE = own("node")
+#: The kind of mark that stands for stopping one role in an outage of several.
+_PLACEHOLDER = own("stop role")
 _LASTING = (Storage.STABLE, Storage.BUFFERED, Storage.SHARED, Storage.GHOST)
 
 
 def crash(program: Program) -> Program:
     """Let nodes stop, and come back."""
+    stops: dict[s.Statement, s.Block] = {}
     for code in program.codes:
         faults = [f for f in program.faults if f.role == code.role and f.name in STOPPING]
         if faults:
-            program = _Crashing(program, code, faults).lowered()
+            crashing = _Crashing(program, code, faults)
+            program = crashing.lowered()
+            stops |= crashing.build_joint_stops()
         program = _without_sync(program, code.role)
+    if stops:
+        program = _fill_placeholders(program, stops)
     codes = tuple(replace(code, on_crash=(), on_restart=()) for code in program.codes)
     return replace(program, codes=codes)
+
+
+def _make_placeholder(fault: Fault, role: t.Role) -> s.Mark:
+    return s.Mark(_PLACEHOLDER, (x.number(fault.shared),), role.name)
+
+
+def _fill_placeholders(program: Program, stops: dict[s.Statement, s.Block]) -> Program:
+    fresh = Fresh([*code_of(program), *stops.values()])
+
+    def fill(statement: s.Statement) -> s.Block:
+        return fresh.apart(stops[statement]) if statement in stops else (statement,)
+
+    steps = tuple(replace(step, body=rewrite_block(step.body, fill)) for step in program.steps)
+    return replace(program, steps=steps)
 
 
 def _without_sync(program: Program, role: t.Role) -> Program:
@@ -94,6 +120,12 @@ class _Fault(Frozen):
 
     fault: Fault
     budget: Budget
+    #: Of an outage of several roles, all of them.
+    joint: tuple[t.Role, ...]
+
+    @property
+    def joint_names(self) -> tuple[str, ...]:
+        return tuple(role.name for role in self.joint)
 
     @property
     def lasts(self) -> bool:
@@ -124,7 +156,9 @@ class _Crashing:
         self._role = code.role
         self._code = code
         taken = names_of(program.variables)
-        self._faults = [_Fault(f, Budget(f, taken)) for f in faults]
+        self._faults = [_Fault(f, Budget(f, taken), list_joint_roles(program, f)) for f in faults]
+        #: The roles whose nodes may stop at the same moment as one of this role.
+        self._struck = {code.role, *(role for f in self._faults for role in f.joint)}
         self._taken = names_of(program.steps)
         self._lasting = any(f.lasts for f in self._faults)
         self._passing = not all(f.lasts for f in self._faults)
@@ -144,7 +178,7 @@ class _Crashing:
         for step in map(self._guarded, program.steps):
             marked = replace(step, body=self._mark_overwrites(step.body))
             steps += [marked, *self._cut_steps(marked)]
-        steps += [self._fault_step(f) for f in self._faults if FROM_START not in f.fault.flags]
+        steps += [self._fault_step(f) for f in self._faults if self._has_step(f)]
         if self._passing:
             restart = self._restart_step()
             steps += [restart, *self._cut_steps(restart)]
@@ -159,6 +193,20 @@ class _Crashing:
             awake=conj(program.awake, self._of_this_role(read(self._up, self._there), True)),
             gone=self._or_gone(program.gone),
         )  # fmt: skip
+
+    def build_joint_stops(self) -> dict[s.Statement, s.Block]:
+        """Return the code for each placeholder of this role."""
+        return {
+            _make_placeholder(fault.fault, self._role): self._carry_out_syncs(self._stop_all(fault))
+            for fault in self._faults
+            if fault.joint
+        }
+
+    def _has_step(self, fault: _Fault) -> bool:
+        """An outage of several roles is one step, which belongs to the first of them."""
+        if fault.joint:
+            return fault.joint[0] == self._role
+        return FROM_START not in fault.fault.flags
 
     @property
     def _lies(self) -> tuple[Variable, ...]:
@@ -249,9 +297,13 @@ class _Crashing:
             sent = s.Forget(as_node(self._program, me(self._role)), sent=True)
             said = (*lies, sent) if fault.fault.name == BYZANTINE else ()
             return (*fault.budget.spend, *self._stops(me(self._role), fault), *said)
+        placeholders = tuple(_make_placeholder(fault.fault, role) for role in fault.joint)
+        return (*fault.budget.spend, *(placeholders or self._stop_all(fault)))
+
+    def _stop_all(self, fault: _Fault) -> s.Block:
         node = x.Local(_NODE, self._role)
         each = s.If(read(self._up, node), self._stops(node, fault))
-        return (*fault.budget.spend, s.For(_NODE, self._role, x.whole(self._role), (each,)))
+        return (s.For(_NODE, self._role, x.whole(self._role), (each,)),)
 
     def _grant_powers(self, fault: _Fault, node: x.Expr) -> s.Block:
         """What a Byzantine node may do from now on."""
@@ -295,13 +347,12 @@ class _Crashing:
 
     def _fault_step(self, fault: _Fault) -> Step:
         outage = fault.fault.name == "outage"
-        node = x.Local(_NODE, self._role)
-        binder = x.Binder(_NODE, self._role, x.whole(self._role), x.TRUE)
-        someone = x.Fold(x.Quantifier.EXISTS, (binder,), read(self._up, node), t.BOOL)
+        someone = disj(*map(_is_any_up, fault.joint or (self._role,)))
         up = someone if outage else read(self._up, me(self._role))
         name = unique(f"{self._role.name}.{own(fault.fault.name)}", self._taken)
         acting = "" if outage else SELF
         origin = Origin(Kind.FAULT, fault.title, acting, self._role.name, fault.fault.name)
+        origin = replace(origin, joint_roles=fault.joint_names)
         return Step(
             name, () if outage else (all_nodes(self._role),),
             None, conj(fault.budget.left, up, fault.fault.when), self._fails(fault), Fairness.NONE,
@@ -345,6 +396,12 @@ class _Crashing:
         return find_nested(self._program)
 
     @cached_property
+    def _struck_hooks(self) -> s.Block:
+        """The `on crash` code that may run when a node of this role stops."""
+        codes = (code for code in self._program.codes if code.role in self._struck)
+        return tuple(st for code in codes for hook in code.on_crash for st in _hooked(hook))
+
+    @cached_property
     def _told(self) -> set[str]:
         """The variables of which something is left after a crash, that its hooks or condition read, or whose
         values on the way somebody notices. That a node is up is none: a restart that a crash cuts is none.
@@ -353,9 +410,10 @@ class _Crashing:
             {v.name for v in self._program.variables if v.storage in storages}
             for storages in (_LASTING, LOST)
         )
-        hooks = tuple(st for hook in self._code.on_crash for st in _hooked(hook))
         conditions = (fault.fault.when for fault in self._faults)
-        parts = (part for e in (*s.all_exprs(hooks), *conditions) for part in x.walk(e))
+        parts = (
+            part for e in (*s.all_exprs(self._struck_hooks), *conditions) for part in x.walk(e)
+        )
         seen = {part.name for part in parts if isinstance(part, x.Global)}
         ours = [v for v in self._program.variables if v.owner == self._role]
         volatile = {v.name for v in ours if v.storage is Storage.VOLATILE}
@@ -364,10 +422,10 @@ class _Crashing:
     @cached_property
     def _is_seen(self) -> bool:
         """Can a property tell a crash in a step from one right before or after it?"""
-        hooks = tuple(st for hook in self._code.on_crash for st in _hooked(hook))
-        ours = [v for v in self._program.variables if v.owner == self._role]
+        ups = {up_of(role).name for role in self._struck}
+        ours = [v for v in self._program.variables if v.owner in self._struck]
         erased = {v.name for v in ours if v.storage in (*LOST, Storage.BUFFERED)}
-        return not self._followed.isdisjoint({self._up.name, *erased, *s.assigned(hooks)})
+        return not self._followed.isdisjoint({*ups, *erased, *s.assigned(self._struck_hooks)})
 
     def _splits_rendezvous(self, step: Step, fault: _Fault) -> bool:
         """Does a crash on taking a synchronous message differ from one before the sender's step?"""
@@ -395,6 +453,8 @@ class _Crashing:
     def _cut_step(self, step: Step, fault: _Fault) -> Step | None:
         """The step with a crash in the middle; None if a crash there is one before or after it."""
         told = s.Mark(fault.fault.name, (me(self._role),), step.origin.title)
+        if fault.joint:  # a scenario may call the outage by any of its roles
+            told = replace(told, args=(*told.args, x.Lit(0, t.Enum("Struck", fault.joint_names))))
         allowed = s.Require(conj(fault.budget.left, fault.fault.when))
         failing = (allowed, told.at(step.origin.span), *self._fails(fault))
         # Losing the message differs from an earlier crash if the node comes back, or cannot crash earlier.
@@ -413,11 +473,17 @@ class _Crashing:
             return None
         body = self._tried.stopped(cut, failing) if refused_later(cut) else stopped(cut, failing)
         origin = step.origin.vary(Variant.INTERRUPTED, fault.fault.name)
+        origin = replace(origin, joint_roles=fault.joint_names)
         return replace(
             step, name=unique(f"{step.name}_{CUT_BY}_{fault.fault.name}", self._taken),
             guard=conj(fault.budget.left, step.guard), body=body,
             fairness=Fairness.NONE, origin=replace(origin, interrupted_by=origin.fault, whole=step.name),
         )  # fmt: skip
+
+
+def _is_any_up(role: t.Role) -> x.Expr:
+    binder = x.Binder(_NODE, role, x.whole(role), x.TRUE)
+    return x.Fold(x.Quantifier.EXISTS, (binder,), read(up_of(role), x.Local(_NODE, role)), t.BOOL)
 
 
 def _event(kind: str, node: x.Expr) -> s.Event:

@@ -19,14 +19,23 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, build_head, conj, default, me
+from dsmc.ir.faults import TOGETHER
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import CUT_BY, SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Program
+from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Action, Variant
 from dsmc.ir.traversal import map_blocks
 
 _OUTAGE = "outage"
+
+
+def list_joint_roles(program: Program, fault: Fault) -> tuple[t.Role, ...]:
+    """Return the roles of a line such as `outage A, B together`, and nothing for any other fault."""
+    if fault.name != _OUTAGE or TOGETHER not in fault.flags or not fault.shared:
+        return ()
+    line = (other for other in program.faults if other.shared == fault.shared)
+    return tuple(dict.fromkeys(other.role for other in line if other.role))
 
 
 def outages(program: Program) -> Program:
@@ -34,15 +43,17 @@ def outages(program: Program) -> Program:
     actions = list(program.actions)
     taken = names_of(actions)
     for fault in program.faults:
-        role = fault.role
-        if fault.name != _OUTAGE or role is None or role.size < 2 or "between steps" in fault.flags:
+        if fault.name != _OUTAGE or fault.role is None or "between steps" in fault.flags:
             continue
-        of_role = [a for a in program.actions if a.origin.role == role.name]
-        interrupted = [a for a in of_role if a.origin.interrupted_by == _OUTAGE]
+        roles = {role.name: role for role in list_joint_roles(program, fault) or (fault.role,)}
+        if fault.role.name != next(iter(roles)) or sum(role.size for role in roles.values()) < 2:
+            continue
+        of_roles = [a for a in program.actions if a.origin.role in roles]
+        interrupted = [a for a in of_roles if a.origin.interrupted_by == _OUTAGE]
         if not interrupted:
             continue
-        outage = next(a for a in of_role if a.span == fault.span and not a.origin.node)
-        beginnings = _interrupt_nodes(role, interrupted, Fresh(code_of(program)))
+        outage = next(a for a in of_roles if a.span == fault.span and not a.origin.node)
+        beginnings = _interrupt_nodes(roles, interrupted, Fresh(code_of(program)))
         origin = outage.origin.vary(Variant.INTERRUPTED, _OUTAGE)
         actions.append(
             replace(
@@ -56,14 +67,23 @@ def outages(program: Program) -> Program:
     return replace(program, actions=tuple(actions))
 
 
-def _interrupt_nodes(role: t.Role, cuts: list[Action], fresh: Fresh) -> s.Block:
+def _interrupt_nodes(roles: dict[str, t.Role], cuts: list[Action], fresh: Fresh) -> s.Block:
     """Code in which two or more nodes, in any order, each begin one of the actions."""
-    busy = x.Local(own("interrupted"), t.Set(role))
-    turn = x.Local(own("turn"), t.Int(0, role.size - 1))
-    beginnings = (_begin(action, role, busy, fresh.suffix()) for action in cuts)
+    busy = {
+        name: x.Local(own(f"interrupted{position or ''}"), t.Set(role))
+        for position, (name, role) in enumerate(roles.items())
+    }
+    nodes = sum(role.size for role in roles.values())
+    turn = x.Local(own("turn"), t.Int(0, nodes - 1))
+    beginnings = (
+        _begin(cut, roles[cut.origin.role], busy[cut.origin.role], fresh.suffix()) for cut in cuts
+    )
     skip_turn = (s.Require(apply(Op.GT, turn, x.number(1))),)  # but neither of the first two
     loop = s.For(turn.name, turn.type, x.whole(turn.type), (s.Choose((*beginnings, skip_turn)),))
-    return s.SetLocal(busy.name, busy.type, default(busy.type)), loop
+    nobody_is_busy = (
+        s.SetLocal(local.name, local.type, default(local.type)) for local in busy.values()
+    )
+    return (*nobody_is_busy, loop)
 
 
 def _begin(action: Action, role: t.Role, busy: x.Local, suffix: str) -> s.Block:
@@ -71,21 +91,22 @@ def _begin(action: Action, role: t.Role, busy: x.Local, suffix: str) -> s.Block:
     is_free = x.negation(apply(Op.IN, me(role), busy))
     head = build_head(replace(action, guard=conj(is_free, action.guard)))
     scope = f"begun{suffix}"
-    body = s.Scoped(scope, redirect_exits(_without_outage(action.body, role), scope))
+    beginning = _without_outage(action.body, role, len(action.origin.struck_roles))
+    body = s.Scoped(scope, redirect_exits(beginning, scope))
     this_node = x.Make(busy.type, (x.Local(SELF + suffix, role),))
     becomes_busy = s.SetLocal(busy.name, busy.type, x.Apply(Op.UNION, (busy, this_node), busy.type))
     return (*rename_locals((*head, body), suffix), becomes_busy)
 
 
-def _without_outage(block: s.Block, role: t.Role) -> s.Block:
+def _without_outage(block: s.Block, role: t.Role, loops: int) -> s.Block:
     """Return interrupted code in which only the mark of each outage is left.
 
-    An outage consists of its condition, its mark, and code up to the loop that stops all nodes.
+    An outage consists of its condition, its mark, and code up to the `loops` that each stop a role.
     """
     for position, statement in enumerate(block):
         match statement:
-            case s.Mark(kind, (node,)) if kind == _OUTAGE and node == me(role):
+            case s.Mark(kind, (node, *_)) if kind == _OUTAGE and node == me(role):
                 condition = position - 1
                 loop = next(n for n in range(position, len(block)) if isinstance(block[n], s.For))
-                return (*block[:condition], statement, *block[loop + 1 :])
-    return tuple(map_blocks(st, lambda b: _without_outage(b, role)) for st in block)
+                return (*block[:condition], statement, *block[loop + loops :])
+    return tuple(map_blocks(st, lambda b: _without_outage(b, role, loops)) for st in block)

@@ -27,7 +27,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     kinds,
 )
 from dsmc.histories.declarations import judges_recoveries
-from dsmc.ir.faults import FAULTS, SEPARATING, SERVERS, TORN
+from dsmc.ir.faults import FAULTS, SEPARATING, SERVERS, TOGETHER, TORN
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 from dsmc.ir.ops import WRITTEN
 
@@ -52,7 +52,7 @@ _OPERATORS = frozenset((*(word for _, word in WRITTEN), "network", "signed", "su
 _RECORD = "transaction.record_"
 _FAULT_WORDS = frozenset(
     word for name, form in FAULTS.items() for words in (name, *form.words) for word in words.split()
-) - {SERVERS, *TORN.split()}  # elsewhere in a line, these may be the name of a target
+) - {SERVERS, TOGETHER, *TORN.split()}  # elsewhere in a line, these may be the name of a target
 
 
 class FieldOrVariable(ast.Ident):
@@ -573,6 +573,8 @@ def _find_fault_targets(clause: ast.FaultClause) -> dict[int, ast.Word]:
     for position, part in enumerate(clause.parts):
         if part == ast.Word("with"):
             break  # only modifiers follow
+        if part == ast.Word(TOGETHER) and targets and clause.parts[position - 1] != ast.Word(","):
+            break
         if position > 0 and isinstance(part, ast.Word) and part.text not in _FAULT_WORDS:
             targets[position] = part
     return targets

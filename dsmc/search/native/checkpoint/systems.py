@@ -34,7 +34,7 @@ _MODULES = (expr, history, ops, selections, stmt, system, temporal, types, sets,
 DESCRIPTIVE = frozenset(
     {"doc", "shown", "file", "text", "message", "component", "is_deadline", "is_hidden", "events"}
     | {"purpose", "subject", "construct", "receives", "labels", "starts_at", "starts", "variants"}
-    | {"interrupted_by", "whole", "pace", "hosts", "private_calls", "copy_of"}
+    | {"interrupted_by", "whole", "pace", "hosts", "private_calls", "copy_of", "joint_roles"}
     | {"description", "process_title", "point_titles", "shown_at", "live_at", "is_false_edge"}
 )
 #: The fields whose strings have a meaning. Any other string is a name, whose spelling does not matter.
