@@ -38,7 +38,7 @@ _CHECKS = {
     "D877": ("stores", "_check_version_reads"),
     "D880": ("liveness", "check_first_state"),
     "D883": ("broadcasts", "_check_group"),
-    "D892": ("stores", "_check_s3_calls"),
+    "D892": ("s3", "_Bucket.check_calls"),
 }
 
 FAULTS = {

@@ -1618,8 +1618,9 @@ CODES: dict[str, Page] = {
     "D892": Page(
         "a feature of the store that S3 lacks",
         "A `Store` with `CONTENT_VERSIONS` stands for S3. There, a plain delete also succeeds if the key"
-        " is missing, no write can depend on another key, and no client can grant a lease or set an"
-        " expiry. A design that relies on one of these may hold here and fail on S3."
+        " is missing, and no write can depend on another key. There are no leases, times to live or"
+        " watches. Versions are hashes without an order, and a whole listing has none."
+        " A design that relies on one of these may hold here and fail on S3."
         " `dsmc manual design/components` lists the calls of each product.",
         _BUCKET + "role R { process { if s3.delete(0) { s3.put(1, true) } } }",
         _BUCKET + "role R { process { s3.delete(0); s3.put(1, true) } }",

@@ -11,29 +11,16 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.frontend.pitfalls.databases import list_running_code
+from dsmc.frontend.pitfalls.s3 import check_s3
 from dsmc.frontend.prelude.components import STORE
 from dsmc.frontend.prelude.library import is_prelude
-from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at, of_property
-from dsmc.ir.fresh import code_of, list_blocks
+from dsmc.ir.fresh import list_blocks
 from dsmc.ir.names import split_qualified
 from dsmc.ir.protocol import Proc, Program, RoleCode
-from dsmc.ir.simplify import simplify_block
 from dsmc.ir.traversal import walk_with_calls
-
-_USE_ONE_KEY = "keep the fence and the data in one key, and use `{store}.put_if_version`"
-_STORE_DEADLINE = (
-    "keep a deadline in the value, and take the key over with `{store}.put_if_version`"
-)
-#: The operations for which S3 has no call, and what to do instead.
-_MISSING_IN_S3 = {
-    "put_fenced": _USE_ONE_KEY,
-    "delete_fenced": _USE_ONE_KEY,
-    "grant": _STORE_DEADLINE,
-    "expire": _STORE_DEADLINE,
-}
 
 
 def check_stores(written: Program) -> Iterator[Diagnostic]:
@@ -50,37 +37,7 @@ def check_stores(written: Program) -> Iterator[Diagnostic]:
         _, written_name = split_qualified(store)
         yield from _check_watches(written, written_name)
         if any(f"{store}.CONTENT_VERSIONS" in used.switches for used in written.instances):
-            yield from _check_s3_calls(written, store)
-
-
-def _check_s3_calls(written: Program, store: str) -> Iterator[Diagnostic]:
-    """Warn of the operations and results that the store offers, but S3 does not."""
-    _, name = split_qualified(store)
-    operations = {
-        proc.name: proc.written_name.rpartition(".")[2]
-        for proc in written.procs
-        if proc.instance == store
-    }
-    label = "with `CONTENT_VERSIONS`, the store stands for S3"
-
-    # Simplifying removes the branches that the constants of this model rule out.
-    for block in map(simplify_block, code_of(written)):
-        for call in s.walk(block):
-            if not isinstance(call, s.CallProc):
-                continue
-            operation = operations.get(call.procedure, "")
-            if operation in _MISSING_IN_S3:
-                message = f"S3 has no call like `{name}.{operation}`"
-                help = _MISSING_IN_S3[operation].format(store=name)
-                yield Diagnostic("D892", message, call.span, label, help)
-            elif operation == "delete" and _is_result_read(call, block):
-                message = f"the result of `{name}.delete` is used, but on S3 a missing key gives success too"
-                help = f"to choose one winner, create a key with `{name}.put_if_absent`"
-                yield Diagnostic("D892", message, call.span, label, help)
-
-
-def _is_result_read(call: s.CallProc, block: s.Block) -> bool:
-    return any(call.result in x.free_names(expr) for expr in s.all_exprs(block))
+            yield from check_s3(written, store)
 
 
 def _check_direct_writes(written: Program, store: str) -> Iterator[Diagnostic]:
