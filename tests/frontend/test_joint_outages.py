@@ -3,7 +3,9 @@
 import pytest
 
 import dsmc
+from dsmc.checker.api import compile_job
 from dsmc.frontend.syntax.format import format_source
+from dsmc.reduce.monitors.rewrite import has_restarting_client
 from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.common import words
 from tests.support.meaning.compare import compare
@@ -103,3 +105,12 @@ def test_the_code_of_both_roles_crashes(spec, tmp_path):
     path = spec(f"role A {lamp}\nrole B {lamp}\nfaults {{ outage A, B together at most 1 }}")
     report = dsmc.check_code(path, {"A": Lamp, "B": Lamp}, faults=["outage"], out=tmp_path)
     assert report.uncovered == ()
+
+
+def test_reductions_know_that_the_second_role_restarts(spec):
+    text = """history h: register<bool>
+    role Disk { var busy: bool }
+    role Client { var n: 0..2; process { n := 1; n := 2; begin h.read; end h.read -> false } }
+    faults { outage Disk, Client together at most 1 between steps }
+    guarantee monotonic_reads(h)"""
+    assert has_restarting_client(compile_job(dsmc.load(spec(text))[0]))

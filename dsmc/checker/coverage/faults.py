@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.faults.outage import list_simultaneous
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.faults import BYZANTINE, FROM_START, MUTATE, OMISSIONS, TOGETHER
+from dsmc.ir.faults import BYZANTINE, FROM_START, MUTATE, OMISSIONS
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.traversal import rewrite_block
@@ -41,7 +42,7 @@ def list_committed(action: y.Action, faults: Sequence[Fault]) -> list[Fault]:
     labels = {mark.text for mark in marks if mark.kind == origin.fault}
     if origin.fault == MUTATE:
         labels = {origin.receives or origin.text}
-    roles = (*origin.struck_roles, *origin.hosts)
+    roles = (origin.role, *origin.hosts)
 
     def matches(fault: Fault) -> bool:
         if fault.name != origin.fault or fault.message not in kinds:
@@ -51,9 +52,8 @@ def list_committed(action: y.Action, faults: Sequence[Fault]) -> list[Fault]:
         return fault.role is None or fault.name in OMISSIONS or fault.role.name in roles
 
     candidates = list(filter(matches, faults))
-    if origin.joint_roles:
-        return [fault for fault in candidates if TOGETHER in fault.flags]
-    return [fault for fault in candidates if fault.span == origin.span] or candidates
+    committed = [fault for fault in candidates if fault.span == origin.span] or candidates
+    return [other for fault in committed for other in list_simultaneous(fault, faults)]
 
 
 def list_marked(statement: s.Statement, faults: Sequence[Fault]) -> list[Fault]:

@@ -14,6 +14,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.checker.coverage.faults import describe_fault, list_committed, list_marked
 from dsmc.checker.coverage.points import POINT, Marked, Point, Sort
+from dsmc.frontend.lower.faults.outage import list_simultaneous
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -21,7 +22,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of, variables_in
 from dsmc.ir.names import own, written
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Program
+from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.width import is_wide_domain
 
@@ -87,9 +88,7 @@ class Instrument:
         self._properties: list[y.Property] = [p for p in system.properties if isinstance(p, kept)]
         self._points: dict[Point, y.Assertion] = {}
         self._marked = marked.points
-        self._faults = {
-            f: Point(Sort.FAULT, describe_fault(f), f.span) for f in self._program.faults
-        }
+        self._faults = {f: _make_fault_point(f, self._program.faults) for f in self._program.faults}
         for point in (*marked.points, *self._faults.values(), *_messages(self._program)):
             self._assertion(point)
         self._guards: dict[Span, tuple[list[int], list[int]]] = {}
@@ -250,6 +249,12 @@ class Instrument:
         e = x.Fold(x.Quantifier.EXISTS, binders, e, t.BOOL) if binders else e
         self._properties.append(y.Reachable(f"guard {len(self._properties)}", simplify(e)))
         return len(self._properties) - 1
+
+
+def _make_fault_point(fault: Fault, declared: tuple[Fault, ...]) -> Point:
+    """Return the point of a declared fault. The roles of an outage `together` share one."""
+    line = list_simultaneous(fault, declared)
+    return Point(Sort.FAULT, " and ".join(map(describe_fault, line)), line[-1].span)
 
 
 def _messages(program: Program) -> Iterator[Point]:

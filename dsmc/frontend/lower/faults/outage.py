@@ -12,6 +12,8 @@ outage one more action, in which two or more nodes each run such an action up to
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.procs import redirect_exits
@@ -30,11 +32,18 @@ from dsmc.ir.traversal import map_blocks
 _OUTAGE = "outage"
 
 
+def list_simultaneous(fault: Fault, declared: Sequence[Fault]) -> list[Fault]:
+    """Return the faults that always occur with one: itself, or one for each role of its `together` line."""
+    if fault.name != _OUTAGE or TOGETHER not in fault.flags or not fault.shared:
+        return [fault]
+    return [other for other in declared if other.shared == fault.shared]
+
+
 def list_joint_roles(program: Program, fault: Fault) -> tuple[t.Role, ...]:
     """Return the roles of a line such as `outage A, B together`, and nothing for any other fault."""
-    if fault.name != _OUTAGE or TOGETHER not in fault.flags or not fault.shared:
+    line = list_simultaneous(fault, program.faults)
+    if len(line) == 1:
         return ()
-    line = (other for other in program.faults if other.shared == fault.shared)
     return tuple(dict.fromkeys(other.role for other in line if other.role))
 
 

@@ -1,0 +1,26 @@
+"""Faults in the outages of several roles."""
+
+from __future__ import annotations
+
+from bench.planted.edits import Edit, Fault
+
+_TEST = "frontend/test_joint_outages.py::test_"
+
+FAULTS = {
+    "joint outage: only one role stops": Fault(
+        f"{_TEST}only_together_stops_both_roles",
+        Edit("frontend.lower.faults.crash", "placeholders or self._stop_all", "self._stop_all"),
+    ),
+    "joint outage: only one role is interrupted": Fault(
+        f"{_TEST}it_interrupts_a_step_of_each_role",
+        Edit(
+            "frontend.lower.faults.outage",
+            "a.origin.role in roles",
+            "a.origin.role == fault.role.name",
+        ),
+    ),
+    "joint outage: reductions see only its first role": Fault(
+        f"{_TEST}reductions_know_that_the_second_role_restarts",
+        Edit("ir.system", "self.joint_roles or (self.role,)", "(self.role,)"),
+    ),
+}
