@@ -160,6 +160,8 @@ docs: $(DEV)
 fuzz: FLAGS = $(SECONDS:%=--seconds %) $(SEED:%=--seed %) $(SPECS:%=--specs %) $(PROCESSES:%=--processes %)
 fuzz: $(DEV)
 	$(BIN)/python -m tests.support.fuzz $(FLAGS); status=$$?; \
+	  $(BIN)/python -m tests.support.instruments address $(FLAGS) || status=1; \
+	  $(BIN)/python -m tests.support.instruments thread $(FLAGS) || status=1; \
 	  $(BIN)/python -m tests.support.meaning $(FLAGS) || status=1; \
 	  $(BIN)/python -m tests.support.symbolic $(FLAGS) || status=1; \
 	  $(BIN)/python -m tests.support.symbolic --in-c $(FLAGS) || status=1; \

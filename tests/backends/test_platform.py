@@ -67,10 +67,13 @@ def test_no_other_file_depends_on_the_system():
 
 
 @pytest.mark.skipif(sys.platform != "linux" or not shutil.which("cc"), reason="needs Linux and cc")
-def test_spilling_needs_neither_advice_nor_huge_writes(tmp_path):
+@pytest.mark.parametrize("system", ["LINUX", "MACOS"])
+def test_spilled_pages_leave_memory_and_stay_intact(tmp_path, system):
     program = tmp_path / "spill"
     source = ROOT / "tests/data/c/spill.c"
-    subprocess.run(["cc", "-pthread", f"-I{RUNTIME}", source, "-o", program], check=True)
+    subprocess.run(
+        ["cc", "-pthread", f"-D{system}", f"-I{RUNTIME}", source, "-o", program], check=True
+    )
     assert subprocess.run([program], check=False).returncode == 0
 
 

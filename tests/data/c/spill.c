@@ -1,4 +1,5 @@
-/* Spills pages on Linux with the limits of macOS. The exit code is the number of the first failed check. */
+/* Spills pages on Linux, with the limits of macOS unless LINUX is defined.
+ * The exit code is the number of the first failed check. */
 #define _GNU_SOURCE
 #include <limits.h>
 #include <stdio.h>
@@ -11,8 +12,11 @@ static ssize_t write_little(int file, const void *from, size_t bytes, off_t offs
 	return bytes > INT_MAX ? -1 : pwrite(file, from, bytes < 65536 ? bytes : 65536, offset);
 }
 
+#ifndef LINUX
+#undef __linux__
 #define pwrite write_little
 #define madvise(at, bytes, advice) ((void)0)
+#endif
 #include "platform.h"
 
 #define BYTES (8u << 20)
