@@ -204,6 +204,13 @@ def test_the_rows_are_one_map(spec, rows, code):
     assert len(raised.value.diagnostics) == 1
 
 
+def test_a_misspelt_history_is_blamed_and_not_the_rows(spec):
+    with pytest.raises(Mistakes, match="D201") as raised:
+        check(load(spec(write_in_place().replace("acid(tx", "acid(txn")))[0])
+    (mistake,) = raised.value.diagnostics
+    assert mistake.span.text == "txn"
+
+
 def list_codes(spec, text):
     return [warning.code for warning in warnings(load(spec(text))[0])]
 

@@ -190,36 +190,39 @@ def _history(node: ast.Guarantee | ast.NoAnomaly) -> str:
     return first.ident.text if isinstance(first, ast.Name) else ""
 
 
+def _find_history(scope: Scope, node: ast.Guarantee | ast.NoAnomaly) -> History | None:
+    """Return the history that a guarantee names. None means that an error has been reported."""
+    history = _history(node)
+    if not history:
+        message = f"`{node.name}` needs a history as its argument"
+        scope.problems.add("D303", node.span, message, help=suggest_argument(scope, node.name))
+        return None
+    known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.History)]
+    if history not in known and history not in scope.histories:  # a database has no declaration
+        help = did_you_mean(history, known) or suggest_argument(scope, node.name, history)
+        scope.unknown(history, node.arguments[0].span, "history", known, help=help)
+    return scope.histories.get(history)
+
+
 def _promise(
     scope: Scope, node: ast.Guarantee | ast.NoAnomaly, guarantee: str, doc: str, *, several: bool
 ) -> Promise | None:
-    rows = recovery.find_written_rows(node, scope.histories.get(_history(node)))
+    of = _find_history(scope, node)
+    if of is None:
+        return None
+    rows = recovery.find_written_rows(node, of)
     if rows is not None:
         node = replace(node, arguments=node.arguments[:1])
     names = [a.ident.text for a in node.arguments if isinstance(a, ast.Name)]
-    if _history(node) and len(names) != len(node.arguments):
+    if len(names) != len(node.arguments):
         scope.problems.add(
             "D303", node.span, f"`{node.name}` cannot take these arguments after `{names[0]}`",
             help="only guarantees such as `acid(tx, rows)` take rows,"
             " as one map",
         )  # fmt: skip
         return None
-    if not names or len(names) != len(node.arguments):
-        scope.problems.add(
-            "D303", node.span, f"`{node.name}` needs a history as its argument",
-            help=suggest_argument(scope, node.name),
-        )  # fmt: skip
-        return None
     history, *words = names
-    declared = scope.declared.get(history)
-    is_declared = declared is not None and isinstance(declared.node, ast.History)
-    if not is_declared and history not in scope.histories:  # a database has no declaration
-        known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.History)]
-        help = did_you_mean(history, known) or suggest_argument(scope, node.name, history)
-        scope.unknown(history, node.arguments[0].span, "history", known, help=help)
-        return None
-    of = scope.histories.get(history)
-    if of is None or not _is_known(scope, node, of, words):  # or the history has a mistake
+    if not _is_known(scope, node, of, words):
         return None
     no = ["no"] if isinstance(node, ast.NoAnomaly) else []
     name = "_".join([*no, guarantee, *words, *([history] if several else [])])

@@ -34,11 +34,9 @@ def check_rows(scope: Scope, history: History, call: ast.Expr, env: Env) -> x.Ex
             return POISON
 
 
-def find_written_rows(
-    node: ast.Guarantee | ast.NoAnomaly, history: History | None
-) -> ast.Expr | None:
+def find_written_rows(node: ast.Guarantee | ast.NoAnomaly, history: History) -> ast.Expr | None:
     """Return the second argument of a guarantee, if that stands for rows."""
-    if history is None or history.object != "transactions" or history.definition is not None:
+    if history.object != "transactions" or history.definition is not None:
         return None
     match node:
         case ast.Guarantee(name, (_, rows)) if judges_recoveries(name):
