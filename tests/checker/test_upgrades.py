@@ -391,3 +391,45 @@ def test_a_correction_sees_the_faults_of_the_command_line(spec, faults, names):
 def test_a_correction_applies_only_where_a_path_may_have_been_lost(spec, code, names):
     (job,) = load(spec(f"var n: 0..2\nrole A {{ on crash {{ {code} }} }}\nfaults {{ crash A }}"))
     assert [one.name for one in list_corrections(job, compile_job(job))] == names
+
+
+RECORDED = """history h: transactions<bool, bool> = false
+role A {{ on start {{ h.begin; h.write(true, true); {} }} }}
+guarantee {}(h)
+"""
+CLIENT = """history h: register<bool> = false
+message M
+role C { process { begin h.read; send M to S.1; receive { M { end h.read -> false } } } }
+role S[2] { on M { reply M } }
+guarantee available(h)
+"""
+HOOK = "role A { stable n: 0..2; on start { for i in 1..2 { n := i } } }\nfaults { restart A }"
+SQUARE = "var n: 0..4000000000 = 1\naction a { n := n * n * n mod 3 }"
+TOTAL = "var m: map<1..4, 0..4000000000000000000>\ninvariant small { sum(m[k] for k in 1..4) < 5 }"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "cause", "replacement"),
+    [
+        ("one-outcome", RECORDED.format("h.commit", "acid"), "acid", "serializable"),
+        ("untimed-pl-ss", RECORDED.format("h.commit", "pl_ss"), "pl_ss", "strict_serializable"),
+        ("forced-abort", RECORDED.format("h.abort", "available"), "abort", "commit"),
+        (
+            "failed-observer",
+            RECORDED.format("h.commit", "pl_3") + "var b: bool\nexplore while not b",
+            "explore while not b",
+            "",
+        ),
+        ("client-on-both-sides", CLIENT + "faults { partition servers }", " servers", ""),
+        ("crash-before-start", HOOK, "for i", "n := 1; for i"),
+        ("integer-overflow", SQUARE, "4000000000", "4"),
+        ("sum-overflow", TOTAL, "4000000000000000000", "4"),
+    ],
+)
+def test_a_nearby_spec_keeps_its_checkpoint(spec, name, text, cause, replacement):
+    def is_corrected(text):
+        (job,) = load(spec(text))
+        return name in [correction.name for correction in list_corrections(job, compile_job(job))]
+
+    assert is_corrected(text)
+    assert not is_corrected(text.replace(cause, replacement))

@@ -121,7 +121,14 @@ def test_a_skipped_insert_does_not_read_the_value(checked):
 @pytest.mark.verdicts
 @pytest.mark.parametrize(
     ("script", "level", "is_corrected"),
-    [("db.scan()", "causal", True), ("db.scan()", "pl_3", False), ("db.read(0)", "causal", False)],
+    [
+        ("db.scan()", "causal", True),
+        ("db.scan()", "pl_3", False),
+        ("db.read(0)", "causal", False),
+        ("db.write(0, 1)", "causal", False),
+        ("db.insert(0, 1)", "read_atomic", False),
+        ("db.insert_if_absent(0, 1)", "causal", True),
+    ],
 )
 def test_only_a_corrected_observer_discards_saved_work(checked, script, level, is_corrected):
     report = checked(write_spec([script], f"guarantee {level}(db)"))

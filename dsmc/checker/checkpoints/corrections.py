@@ -45,6 +45,7 @@ from dsmc.ir.system import (
     STANDSTILL,
     Construct,
     NoDeadlock,
+    Observer,
     System,
     Temporal,
     Transition,
@@ -52,6 +53,7 @@ from dsmc.ir.system import (
 )
 from dsmc.ir.types import BOOL
 from dsmc.ir.width import list_wide_choices
+from dsmc.reduce.symmetry.observed import find_all_events
 
 
 class Correction(Frozen):
@@ -242,8 +244,17 @@ def _may_wait_for_fault(job: Job, system: System) -> bool:
     return {"emit", "fault"} <= words or may_only_throw
 
 
+def _list_recorded_methods(system: System, observer: Observer) -> set[str]:
+    """The observer's own list also has the events in code that constant arguments have turned off."""
+    return {observer.occasions[event.event].method for event in find_all_events(system, observer)}
+
+
 def _judges_searches_as_reads(_: Job, system: System) -> bool:
-    names = [observer.promise.guarantee for observer in system.observers if observer.has_searches]
+    names = [
+        observer.promise.guarantee
+        for observer in system.observers
+        if observer.has_searches and "search" in _list_recorded_methods(system, observer)
+    ]
     return any(list_parts(Subject.TRANSACTIONS, name)[0].name in SEARCH_RULES for name in names)
 
 
