@@ -37,9 +37,15 @@ from dsmc.histories.observing.observers import (
     UnknownGuaranteeError,
 )
 from dsmc.histories.observing.observers import Observer as Remembers
+from dsmc.histories.observing.outcome_monitors import (
+    LatestMonitor,
+    PromptMonitor,
+    SeparateRecoveries,
+    SingleStoreMonitor,
+)
 from dsmc.histories.observing.outcomes import OutcomeObserver
 from dsmc.histories.observing.recorded import SessionObserver
-from dsmc.histories.observing.recovery import Atomicity, Durability, Rows
+from dsmc.histories.observing.recovery import Atomicity, Durability, Rows, WellFormedness
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
@@ -47,17 +53,22 @@ from dsmc.histories.observing.transacting import TransactionObserver, Transactio
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir import types as t
 from dsmc.ir.history import (
+    ALL_KEYS,
     ALONE,
     ANY_ORDER,
     BROKEN,
     FAULT,
     GLOBAL,
     INITIAL,
+    LATEST,
     MOST,
     PER_KEY,
+    PROMPT,
     REAL_TIME,
     RECOVER,
     RECOVERED,
+    SINGLE_STORE,
+    UNCHECKED,
     UNDECIDED,
     History,
     Occasion,
@@ -342,14 +353,25 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
 
 
 def _observe_recoveries(observer: Observer, guarantee: type[Atomicity | Durability]) -> Remembers:
-    alone = guarantee(find_initial_value(observer.history))
-    if ALONE in observer.promise.words:
-        return alone
+    """Return the observer of atomicity or durability, or the monitor that a word selects."""
+    initial = find_initial_value(observer.history)
+    words = observer.promise.words
+    is_delegated = observer.history.delegated
+    methods = {occasion.method for occasion in observer.occasions if occasion.kind == "does"}
+    if ALONE in words:
+        return guarantee(initial)
+    if PROMPT in words or LATEST in words:
+        key_type, _ = observer.history.get_row_types()
+        least_keys = (t.size(key_type) or 0) if ALL_KEYS in words else 0
+        monitor = PromptMonitor if PROMPT in words else LatestMonitor
+        return monitor(initial, methods, is_delegated=is_delegated, least_keys=least_keys)
+    if SINGLE_STORE in words:
+        return SingleStoreMonitor(initial, is_delegated=is_delegated)
+    if UNCHECKED in words:
+        return SeparateRecoveries(WellFormedness(initial), is_delegated=is_delegated)
+    has_shards = len(observer.members) > 1
     return OutcomeObserver(
-        alone,
-        {occasion.method for occasion in observer.occasions if occasion.kind == "does"},
-        has_shards=len(observer.members) > 1,
-        is_delegated=observer.history.delegated,
+        guarantee(initial), methods, has_shards=has_shards, is_delegated=is_delegated
     )
 
 

@@ -42,6 +42,10 @@ RECOVER = "recover"
 #: The word with which atomicity and durability judge each recovery alone, as release 0.8.0 did. No spec
 #: can write it: it serves only to compare the counts in `expect` lines.
 ALONE = "alone"
+#: The words that select a monitor of atomicity or durability. The last only rejects misplaced events.
+PROMPT, LATEST, SINGLE_STORE, UNCHECKED = "prompt", "latest", "single store", "unchecked"
+#: With this further word, the first two assume that an abandoned transaction counts only with all keys.
+ALL_KEYS = "all keys"
 #: The object of the history that a `Database` records, and the kind of all its events.
 DATABASE = "database"
 #: The built-in methods whose last argument has a value type of the history.

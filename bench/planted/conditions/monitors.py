@@ -10,14 +10,28 @@ _BROADCAST = "reduce.monitors.broadcast"
 _COMMITMENT = "reduce.monitors.commitment"
 _DEPENDENCIES = "reduce.monitors.dependencies"
 _MONITOR = "reduce.monitors.monitor"
+_OUTCOMES = "histories.observing.outcome_monitors"
 _REPLICAS = "reduce.monitors.replicas"
 _REWRITE = "reduce.monitors.rewrite"
 _SAGAS = "reduce.monitors.sagas"
 _SESSIONS = "reduce.monitors.sessions"
 _TRANSACTIONS = "reduce.monitors.transactions"
 _STRICTER = "checker/test_stricter_forms.py::test_only_a_broken_design_gets_a_line_that_exposes_it"
+_OF_OUTCOMES = "histories/test_outcome_monitors.py::test_"
 
 FAULTS = {
+    "monitors: every run has outcomes": Fault(
+        f"{_OF_OUTCOMES}a_vanished_transaction_rings_the_alarm",
+        Skip(_OUTCOMES, "PromptMonitor._is_violated", "False"),
+    ),
+    "monitors: no shown transaction aborts": Fault(
+        f"{_OF_OUTCOMES}a_single_store_rings_where_recoveries_must_be_compared",
+        Edit(_OUTCOMES, "owner == node", "False"),
+    ),
+    "monitors: a store runs no transaction": Fault(
+        f"{_OF_OUTCOMES}a_single_store_rings_where_recoveries_must_be_compared",
+        Edit(_OUTCOMES, "node in state.nodes", "False"),
+    ),
     "monitors: every history is well-formed": Fault(
         f"{_NOTICED}[sent twice]", Skip(_MONITOR, "Monitor.reject_if", "when(x.FALSE)")
     ),

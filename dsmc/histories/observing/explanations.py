@@ -191,11 +191,20 @@ class Explanation(NamedTuple):
         if not names:
             yield self
             return
-        tx = self.get(names[0])
-        if self._can_count(tx.id):
-            yield from self._keep_for_good(tx).decide_abandoned()
+        for decided in self.decide(names[0]):
+            yield from decided.decide_abandoned()
+
+    def decide(self, name: TransactionId) -> Iterator[Explanation]:
+        """Guess now whether an abandoned transaction counts, and forget it."""
+        if self._can_count(name):
+            yield self._keep_for_good(self.get(name))
+        yield from self.drop(name)
+
+    def drop(self, name: TransactionId) -> Iterator[Explanation]:
+        """Guess that an unfinished transaction never counts, and forget it."""
+        tx = self.get(name)
         if tx.outcome is not Outcome.COUNTED and not tx.is_required:
-            yield from self._drop_for_good(tx).decide_abandoned()
+            yield self._drop_for_good(tx)
 
     def forget_decided(self) -> Explanation:
         """Forget the abandoned transactions that can no longer change the rows."""

@@ -46,7 +46,9 @@ class _RecoveredRow(NamedTuple):
     value: Value
 
 
-class _State(NamedTuple):
+class OutcomeState(NamedTuple):
+    """The state of an `OutcomeObserver`."""
+
     #: The state of the observer that judges each recovery alone.
     alone: ObserverState
     #: Empty once the other guarantee is violated.
@@ -87,7 +89,7 @@ class OutcomeObserver:
         is_delegated: bool = False,
     ) -> None:
         first = Explanation(alone.initial_value)
-        self.initial: ObserverState = _State(alone.initial, frozenset({first}))
+        self.initial: ObserverState = OutcomeState(alone.initial, frozenset({first}))
         self.undecided_reason = ""
         self._alone = alone
         self._has_reads = any(method in methods for method in _READS)
@@ -97,7 +99,7 @@ class OutcomeObserver:
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
         """See `Observer`."""
-        assert isinstance(state, _State)
+        assert isinstance(state, OutcomeState)
         if event.kind == "crash":
             node, _ = event.client
             stopped = {client for client in state.running if client[0] == node}
@@ -112,19 +114,20 @@ class OutcomeObserver:
         if alone is VIOLATED:
             return VIOLATED
 
-        after = _simplify(self._follow(state._replace(alone=alone), event))
+        after = simplify_state(self._follow(state._replace(alone=alone), event))
         if after.explanations:
             return after
         if not state.is_exact:
             return self._give_up(_TOO_LATE)
+        return VIOLATED if self._is_violated(state, event) else after
 
+    def _is_violated(self, state: OutcomeState, event: HistoryEvent) -> bool:
+        """Return whether an event that has no explanation violates this guarantee, and not the other."""
         if isinstance(self._alone, Atomicity):
-            is_violated = self._violates_atomicity(state, event)
-        else:
-            is_violated = bool(state.explanations) and not self._violates_atomicity(state, event)
-        return VIOLATED if is_violated else after
+            return self._violates_atomicity(state, event)
+        return bool(state.explanations) and not self._violates_atomicity(state, event)
 
-    def _violates_atomicity(self, state: _State, event: HistoryEvent) -> bool:
+    def _violates_atomicity(self, state: OutcomeState, event: HistoryEvent) -> bool:
         """Return whether an event that has no explanation shows more than the loss of transactions."""
         if event.method == "recover":
             return not self._fits_other_stores(state, _get_recovery(event))
@@ -135,7 +138,7 @@ class OutcomeObserver:
             return all(guess.rests_on_lost_write(name) for guess in state.explanations)
         return True  # a transaction that counts aborts, writes a shown row, or reads a lost one
 
-    def _fits_other_stores(self, state: _State, recovery: Recovery) -> bool:
+    def _fits_other_stores(self, state: OutcomeState, recovery: Recovery) -> bool:
         """Return whether whole transactions explain a recovery and the latest ones of the other stores."""
         rows = {(row.key, row.value) for row in _remove_superseded(state.recovered, recovery)}
         alone = state.alone
@@ -149,8 +152,8 @@ class OutcomeObserver:
         return UNDECIDED
 
     def _continue_after_crash(
-        self, state: _State, event: HistoryEvent
-    ) -> tuple[_State, HistoryEvent]:
+        self, state: OutcomeState, event: HistoryEvent
+    ) -> tuple[OutcomeState, HistoryEvent]:
         """Prepare for the event of a client without a running transaction. It may have an interrupted one."""
         client = event.client
         if self._is_delegated:
@@ -163,8 +166,16 @@ class OutcomeObserver:
             state = self._abandon(state, client)
         return state, event
 
-    def _abandon(self, state: _State, client: Client) -> _State:
-        """Leave a client's interrupted transaction unfinished for good.
+    def _abandon(self, state: OutcomeState, client: Client) -> OutcomeState:
+        """Leave a client's interrupted transaction unfinished for good."""
+        may_count = not state.is_rolled_back(client)
+        return self._explain_abandoned(state, client)._replace(
+            alone=self._alone.close(state.alone, client, may_count=may_count),
+            interrupted=state.interrupted - {client},
+        )
+
+    def _explain_abandoned(self, state: OutcomeState, client: Client) -> OutcomeState:
+        """Update the explanations for a transaction that its client abandons.
 
         It usually stays undecided, because it may take effect late. But an endless run could collect any
         number of such transactions. So once their writes recur in turns, each is decided at once.
@@ -178,16 +189,9 @@ class OutcomeObserver:
         # Without recoveries, nothing can show when it took effect, so an early guess loses nothing.
         if not (is_exact and self._has_recoveries):
             explanations = extend_each(explanations, Explanation.decide_abandoned)
+        return state._replace(explanations=explanations, is_exact=is_exact)
 
-        may_count = not state.is_rolled_back(client)
-        return state._replace(
-            alone=self._alone.close(state.alone, client, may_count=may_count),
-            explanations=explanations,
-            interrupted=state.interrupted - {client},
-            is_exact=is_exact,
-        )
-
-    def _follow(self, state: _State, event: HistoryEvent) -> _State:
+    def _follow(self, state: OutcomeState, event: HistoryEvent) -> OutcomeState:
         """Return the state after a well-formed event."""
         client = event.client
         before = state.explanations
@@ -212,7 +216,7 @@ class OutcomeObserver:
                 return state
         return state._replace(explanations=after)
 
-    def _recover(self, state: _State, recovery: Recovery) -> _State:
+    def _recover(self, state: OutcomeState, recovery: Recovery) -> OutcomeState:
         before = state.explanations
         after = extend_each(before, lambda guess: guess.recover(recovery, state.interrupted))
 
@@ -224,7 +228,7 @@ class OutcomeObserver:
                     recovered.add(_RecoveredRow(recovery.store, key, value))
         return state._replace(explanations=after, recovered=frozenset(recovered))
 
-    def _note_write(self, state: _State, key: Value, value: Value) -> _State:
+    def _note_write(self, state: OutcomeState, key: Value, value: Value) -> OutcomeState:
         state = state._replace(
             recovered=frozenset(row for row in state.recovered if row.key != key)
         )
@@ -246,13 +250,13 @@ def _remove_superseded(rows: frozenset[_RecoveredRow], recovery: Recovery) -> se
     return {row for row in rows if row.key not in keys or recovery.store not in (row.store, None)}
 
 
-def _reopen(state: _State, client: Client) -> _State:
+def _reopen(state: OutcomeState, client: Client) -> OutcomeState:
     return state._replace(
         running=state.running | {client}, interrupted=state.interrupted - {client}
     )
 
 
-def _note_end(state: _State, client: Client) -> _State:
+def _note_end(state: OutcomeState, client: Client) -> OutcomeState:
     state = state._replace(running=state.running - {client})
     if not state.explanations:
         return state
@@ -261,7 +265,7 @@ def _note_end(state: _State, client: Client) -> _State:
     return state._replace(settled=state.settled | (own & state.written))
 
 
-def _simplify(state: _State) -> _State:
+def simplify_state(state: OutcomeState) -> OutcomeState:
     """Remove what no later event can depend on, so that more runs lead to equal states."""
     simplified = []
     for explanation in state.explanations:

@@ -169,6 +169,16 @@ class Durability(RecoveryObserver):
         return all(rows[write.key] in write.values_since for write in committed)
 
 
+class WellFormedness(RecoveryObserver):
+    """Only rejects misplaced events."""
+
+    def _accepts(self, state: _State, recovered: Rows) -> bool:
+        return True
+
+    def _write(self, state: _State, client: _Client, key: Value, value: Value) -> ObserverState:
+        return state
+
+
 def _commit(state: _State, client: _Client) -> _State:
     own_writes = state.list_writes(client)
     candidates = []

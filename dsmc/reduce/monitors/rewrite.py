@@ -32,7 +32,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import inline_names, of_property, reads, variables_in
 from dsmc.ir.build import disj, me, narrowed
-from dsmc.ir.history import FAULT
+from dsmc.ir.history import FAULT, UNCHECKED
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
@@ -44,6 +44,7 @@ from dsmc.reduce.monitors.broadcast import BroadcastMonitor, list_destination_ty
 from dsmc.reduce.monitors.commitment import CommitMonitor
 from dsmc.reduce.monitors.dependencies import DependencyMonitor
 from dsmc.reduce.monitors.monitor import Checks, Event, Monitor
+from dsmc.reduce.monitors.outcomes import install_monitor, list_outcome_monitors
 from dsmc.reduce.monitors.replicas import ReplicaMonitor
 from dsmc.reduce.monitors.sagas import SagaEffectMonitor, SagaMonitor, SagaOnceMonitor
 from dsmc.reduce.monitors.sessions import SessionMonitor
@@ -89,12 +90,15 @@ def add_monitors(
     next monitor, and in the end back to its observer.
     """
     properties_of = _list_replaceable_observers(system)
+    of_outcomes = _monitor_outcomes(system, properties_of, wanted, false_alarms)
     monitors: dict[str, Monitor] = {}
     shared: dict[tuple[str, Checks], Monitor] = {}
-    alarms: set[int] = set()
-    removable: set[int] = set()
+    alarms = set(of_outcomes.alarms)
+    removable = set(of_outcomes.removable)
 
     for observer, properties in properties_of.items():
+        if list_outcome_monitors(system, observer):
+            continue
         is_wanted = not properties.isdisjoint(wanted)
         classes = _list_supporting_classes(observer)
         clients = _find_client_types(system, observer)
@@ -124,10 +128,36 @@ def add_monitors(
         key = (observer.history.name, attempt.checks)
         monitors[observer.variable] = shared.setdefault(key, monitor)
 
-    if not monitors:
+    if not monitors and of_outcomes.system is system:
         return None
-    rewritten = _Rewriter(monitors).rewrite(system)
+    rewritten = _Rewriter(monitors).rewrite(of_outcomes.system)
     return Monitored(rewritten, frozenset(alarms), frozenset(removable))
+
+
+def _monitor_outcomes(
+    system: y.System,
+    properties_of: Mapping[Observer, set[int]],
+    wanted: Collection[int],
+    false_alarms: Sequence[int],
+) -> Monitored:
+    """Replace the observers of atomicity and durability by their monitors."""
+    alarms: set[int] = set()
+    removable: set[int] = set()
+    for observer, properties in properties_of.items():
+        monitors = list_outcome_monitors(system, observer)
+        if not monitors:
+            continue
+        removable |= properties.intersection(wanted)
+        tried = sum(number in properties for number in false_alarms)
+        if properties.isdisjoint(wanted):
+            system = install_monitor(system, observer, (UNCHECKED,))
+        elif tried >= len(monitors):
+            _report_false_alarm(observer, ", as when several equal requests take effect late")
+        elif properties <= set(wanted):
+            system = install_monitor(system, observer, monitors[tried])
+            alarms |= properties
+
+    return Monitored(system, frozenset(alarms), frozenset(removable))
 
 
 def _list_replaceable_observers(system: y.System) -> dict[Observer, set[int]]:
@@ -176,7 +206,7 @@ def _choose_attempt(
     if failures >= len(attempts):
         if failures:
             last_class = attempts[-1].monitor_class if attempts else classes[0]
-            _report_false_alarm(observer, last_class)
+            _report_false_alarm(observer, last_class.false_alarm)
         return None
     if not properties.issubset(wanted):
         return None  # its properties would share one alarm, so all or none are monitored
@@ -190,9 +220,9 @@ def _choose_attempt(
     return _Attempt(classes[0], cheapest)
 
 
-def _report_false_alarm(observer: Observer, monitor_class: type[Monitor]) -> None:
+def _report_false_alarm(observer: Observer, example: str) -> None:
     reason = f"a run that satisfies `{observer.promise.guarantee}` raised the alarm"
-    decline("monitors", reason + monitor_class.false_alarm, observer.history.span, Remedy.NONE)
+    decline("monitors", reason + example, observer.history.span, Remedy.NONE)
 
 
 def _explain_no_monitor(observer: Observer) -> Refusal:

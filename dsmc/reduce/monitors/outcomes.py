@@ -1,0 +1,89 @@
+"""Chooses the monitors of atomicity and durability.
+
+They keep sets of possible rows, which ghost variables cannot hold. So they are observers themselves
+(`histories/observing/outcome_monitors.py`), and the words of the guarantee select one.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.history import ALL_KEYS, LATEST, PROMPT, RECOVER, SINGLE_STORE
+from dsmc.ir.system import Observer, System, map_property
+from dsmc.ir.traversal import rewrite_block
+from dsmc.reduce.symmetry.observed import find_events
+
+
+def list_outcome_monitors(system: System, observer: Observer) -> list[tuple[str, ...]]:
+    """Return the words of each monitor to try, the cheapest first. A small observer needs none."""
+    promise = observer.promise
+    if promise.guarantee not in ("atomicity", "durability") or promise.words:
+        return []
+    if observer.history.method(RECOVER) is None or not _may_abandon(system, observer):
+        return []
+
+    monitors: list[tuple[str, ...]] = [(PROMPT, ALL_KEYS), (LATEST, ALL_KEYS), (PROMPT,)]
+    if promise.guarantee == "atomicity" and len(observer.members) <= 1:
+        monitors.append((SINGLE_STORE,))
+    return [*monitors, (LATEST,)]
+
+
+def has_outcome_monitors(system: System) -> bool:
+    """Return whether any observer of a system has these monitors."""
+    return any(list_outcome_monitors(system, observer) for observer in system.observers)
+
+
+def install_monitor(system: System, observer: Observer, words: tuple[str, ...]) -> System:
+    """Replace an observer by the monitor that some words name.
+
+    Its variable gets a new name, because a replay expects variables of one name to have equal values.
+    """
+    old = observer.variable
+    new = f"{old}.monitor"
+    monitor = replace(observer, variable=new, promise=replace(observer.promise, words=words))
+
+    def rename(expr: x.Expr) -> x.Expr:
+        if isinstance(expr, x.Global) and expr.name == old:
+            return replace(expr, name=new)
+        if isinstance(expr, x.Observe) and expr.observer == old:
+            expr = replace(expr, observer=new)
+        return x.map_children(rename, expr)
+
+    def redirect(statement: s.Statement) -> s.Block:
+        if isinstance(statement, s.Assign) and statement.place.base.name == old:
+            place = s.Place(replace(statement.place.base, name=new))
+            return (replace(statement, place=place, value=rename(statement.value)),)
+        return (statement,)
+
+    variables = [replace(v, name=new) if v.name == old else v for v in system.variables]
+    actions = [
+        replace(action, body=rewrite_block(action.body, redirect)) for action in system.actions
+    ]
+    return replace(
+        system,
+        variables=tuple(variables),
+        init=rewrite_block(system.init, redirect),
+        actions=tuple(actions),
+        properties=tuple(map_property(prop, rename) for prop in system.properties),
+        observers=tuple(monitor if other == observer else other for other in system.observers),
+    )
+
+
+def _may_abandon(system: System, observer: Observer) -> bool:
+    """Return whether a client may begin a transaction although its last one has no outcome."""
+    if observer.history.delegated:
+        return False  # a crash ends no transaction
+
+    client_roles = set()
+    restarting_roles = set()
+    for action in system.actions:
+        events = [
+            event for event in find_events(action.body) if event.observer == observer.variable
+        ]
+        methods = {observer.occasions[event.event].method for event in events}
+        if "begin" in methods:
+            client_roles.add(action.origin.role)
+        if action.origin.fault in ("restart", "outage"):
+            restarting_roles.add(action.origin.role)
+    return not client_roles.isdisjoint(restarting_roles)
