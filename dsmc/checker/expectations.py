@@ -208,6 +208,11 @@ def _expects_violation(job: Job, results: tuple[Result, ...]) -> bool:
     return any(result.name in named and result.verdict is Verdict.VIOLATED for result in results)
 
 
+def expects_length(job: Job, name: str) -> bool:
+    """Return whether a model states the number of steps in the run of a property."""
+    return any(e.name == name and e.steps is not None for e in _of_properties(job))
+
+
 def list_accepted_excuses(job: Job, name: str) -> set[str]:
     """Return the names of the excuses that a model accepts of a property."""
     lines = (line for line in job.acceptances if isinstance(line, AcceptExcuse))

@@ -96,6 +96,8 @@ class Options(Frozen):
     counterexamples: int = 1
     #: What `--strict` asks of one model. `check_strictly` also judges all models of a spec together.
     fail_on_caveats: bool = False
+    #: Also find the causes of the runs that the model expects, and the faults that they need.
+    explain_expected: bool = True
 
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 

@@ -16,6 +16,7 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, no_overtime
 from dsmc.checker.coverage.vacuity import Probed, Vacuity
+from dsmc.checker.expectations import expects_length, should_hold
 from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.ledger import (
     Bounded,
@@ -134,6 +135,16 @@ def add_details(report: Report, detailed: tuple[Result, ...]) -> Report:
         assert after.prop is before.prop
         assert after.verdict is before.verdict
     return replace(report, results=detailed)
+
+
+def needs_explanation(job: Job, options: Options, prop: Property) -> bool:
+    """Return whether to find the causes of a property's run. A test shows only those of a failure."""
+    if not options.minimise:
+        return False
+    if options.explain_expected or expects_length(job, prop.name):
+        return True  # the analysis of faults may also shorten the run
+    is_required = should_hold(job, Result(prop, Verdict.VIOLATED), ())
+    return not is_required if is_witness(prop) else is_required
 
 
 def has_counterexample(results: Iterable[Result]) -> bool:
@@ -402,9 +413,8 @@ class Evidence:
         from dsmc.checker.explaining import explain_run
         from dsmc.checker.hints import find_hint
 
-        explain = partial(
-            explain_run, self._job, self._machine, number, tests_causes=self._options.minimise
-        )
+        tests_causes = needs_explanation(self._job, self._options, prop)
+        explain = partial(explain_run, self._job, self._machine, number, tests_causes=tests_causes)
         try:
             found = explain(run)
         except LimitReached:

@@ -172,19 +172,29 @@ def test_a_model_that_counts_asks_for_more(spec: Callable[[str], Path]) -> None:
 
 
 def test_the_tool_is_asked_about(
-    spec: Callable[[str], Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    spec: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Of another version, or with other sources, it might answer something else."""
     path = spec(SPEC)
     asked(path)
     monkeypatch.setattr(key, "tool", lambda: "another")
     assert not asked(path).cached
-    source = tmp_path / "sources" / "module.py"
-    source.parent.mkdir()
-    source.write_text("")
-    before = list(key._sources(str(source.parent)))
-    os.utime(source, ns=(1, 1))
-    assert list(key._sources(str(source.parent))) != before
+
+
+def test_the_key_survives_a_new_installation_but_no_change(tmp_path: Path) -> None:
+    def install(name: str, text: str, file: str = "module.py") -> str:
+        folder = tmp_path / name / "inner"
+        (folder / "__pycache__").mkdir(parents=True)
+        (folder / "__pycache__" / "module.pyc").write_text(name)
+        (folder / file).write_text(text)
+        if name != "again":
+            os.utime(folder / file, ns=(1, 1))
+        return key.hash_folder(str(folder.parent))
+
+    first = install("first", "x = 1")
+    assert install("again", "x = 1") == first
+    assert install("edited", "x = 2") != first
+    assert install("renamed", "x = 1", "other.py") != first
 
 
 @pytest.mark.parametrize("limits", [Limits(states=1), Limits(seconds=1e-9), Limits(memory=1)])

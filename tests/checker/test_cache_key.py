@@ -51,6 +51,8 @@ scenario s impossible {
 }
 """
 OTHER_OPTIONS = {
+    "fail_on_caveats": {"fail_on_caveats": True},
+    "explain_expected": {"explain_expected": False},
     "first": {"first": True},
     "checkpoint": {"checkpoint": "saved"},
     "resume": {"checkpoint": "saved", "resume": True},

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import functools
 import hashlib
+import io
 import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from enum import Enum
 from typing import Any
 
@@ -20,6 +21,8 @@ from dsmc.base.limits import poll
 
 #: The fields that a report takes from the current spec, also when the result is cached.
 UNKEYED = frozenset({"doc"})
+#: The folders with bytecode, parse tables and the manual. Two builds of one version may differ in them.
+_GENERATED = ("__pycache__", "shipped")
 
 
 def key_of(*values: Any) -> str:
@@ -65,22 +68,28 @@ def write_out(value: Any, select: Callable[[Frozen], dict[str, Any]] = select_fi
 
 @functools.cache
 def tool() -> str:
-    """The version of the tool: also of sources that are being changed."""
+    """Return a hash of dsmc itself. Installing the same files again, or elsewhere, does not change it."""
+    package = sys.modules["dsmc"]
+    archive = getattr(package.__loader__, "archive", None)  # if it runs from a zip file
     try:
-        sources = sorted(_sources(sys.modules["dsmc"].__path__[0]))
-    except OSError:  # it has no files of its own, but is in an archive: nobody changes it
-        from importlib import metadata  # slow to import
-
-        return f"{metadata.version('dsmc')} {sys.version}"
-    return f"{sources} {sys.version}"
+        digest = _hash_file(archive) if archive else hash_folder(package.__path__[0])
+    except OSError:  # a change would go unnoticed, so no other process may reuse the results
+        digest = os.urandom(16).hex()
+    return f"{digest} {sys.version}"
 
 
-def _sources(folder: str) -> Iterator[tuple[str, int, int]]:
-    """The files of a package, each with its size and when it was changed."""
-    with os.scandir(folder) as files:
-        for file in files:
-            if file.is_dir():
-                yield from _sources(file.path) if file.name != "__pycache__" else ()
-            else:
-                s = file.stat()
-                yield file.path, s.st_size, s.st_mtime_ns
+def hash_folder(folder: str) -> str:
+    """Return a hash of the names and the contents of the files in a package."""
+    hashes = {}
+    with os.scandir(folder) as entries:
+        for entry in entries:
+            if entry.is_file():
+                hashes[entry.name] = _hash_file(entry.path)
+            elif entry.is_dir() and entry.name not in _GENERATED:
+                hashes[entry.name] = hash_folder(entry.path)
+    return hashlib.sha256(ascii(sorted(hashes.items())).encode()).hexdigest()
+
+
+def _hash_file(path: str) -> str:
+    with io.FileIO(path) as file:  # much faster than `Path`, for a package of many small files
+        return hashlib.sha256(file.readall()).hexdigest()

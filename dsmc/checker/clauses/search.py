@@ -15,7 +15,7 @@ from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import ClauseResult, Result
 from dsmc.checker.strategies.explicit import ProgramVariant
-from dsmc.checker.verdicts import add_details, find_result
+from dsmc.checker.verdicts import add_details, find_result, needs_explanation
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import FIRST_FOUND, Cause, catch_stop, cause_of
@@ -138,7 +138,8 @@ def _search_clauses(check: Check, system: System, wholes: list[Result]) -> dict[
 
     if check.options.first:
         return give_up(FIRST_FOUND)
-    if not any(may_hide_worse(system, whole) for whole in wholes):
+    shown = (whole for whole in wholes if needs_explanation(check.job, check.options, whole.prop))
+    if not any(may_hide_worse(system, whole) for whole in shown):
         # No further run can lead the report, and explaining one can cost more than finding it.
         check = replace(check, options=replace(check.options, minimise=False))
 

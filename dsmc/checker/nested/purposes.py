@@ -291,6 +291,7 @@ OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
     },
     "strict": _set(False, *REVIEWS),
     "fail_on_caveats": _set(False, *REVIEWS),
+    "explain_expected": _set(True, *REVIEWS),
     "fair": {CheckPurpose.RECURRENCE: True},
     "narrow": {},
     "compiler": {},

@@ -21,7 +21,7 @@ from dsmc.checker.plan.variants import Checked, Variant
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.caching import VariantCache
 from dsmc.checker.subject import Subject
-from dsmc.checker.verdicts import Evidence, collect_evidence
+from dsmc.checker.verdicts import Evidence, collect_evidence, needs_explanation
 from dsmc.engine.outcome import Run
 from dsmc.engine.stop import (
     catch_stop,
@@ -109,7 +109,8 @@ def _analyse_faults(
     findings = evidence.findings
     violated = citation.numbers.intersection(violations(findings, target.system))
     unexplained = violated - findings.needs.keys()
-    if not (check.options.minimise and unexplained):
+    properties = (target.system.properties[number] for number in unexplained)
+    if not any(needs_explanation(check.job, check.options, prop) for prop in properties):
         return ""
 
     effort = min(1 + visited // _STATES_PER_EFFORT, _MOST_EFFORT)

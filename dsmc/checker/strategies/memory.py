@@ -27,6 +27,7 @@ UNKEYED_OPTIONS = (
     "resume",
     "coverage",
     "strict",
+    "explain_expected",
     "fail_on_caveats",
     "handler_coverage",
     "explicit",

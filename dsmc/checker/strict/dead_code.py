@@ -14,6 +14,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.base.source import Span
+from dsmc.checker.cache.store import Cache
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.entries import mark_entries
 from dsmc.checker.coverage.points import Marked, Point
@@ -24,7 +25,7 @@ from dsmc.checker.results import Surprise
 from dsmc.checker.review.covering import search_points, walk_to_points
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Statistics
-from dsmc.engine.stop import catch_stop
+from dsmc.engine.stop import Cause, catch_stop, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptUnused
 from dsmc.frontend.variants import derive
@@ -75,6 +76,26 @@ def find_dead_code(models: Sequence[CheckedModel], files: Container[str]) -> lis
                 sought[place] = point
     search = _Search({place: point for place, point in sought.items() if place not in accepted})
     return search.run(models, marks)
+
+
+def recall_dead_code(
+    cache: Cache, models: Sequence[CheckedModel], files: Container[str]
+) -> list[DeadCode]:
+    """Like `find_dead_code`, but search only if a file has changed, or the last search was stopped."""
+    from dsmc.checker.cache.key import key_of
+    from dsmc.checker.cache.records import identify_check, load_record, store_record
+
+    checks = tuple(identify_check(model.job, model.options) for model in models)
+    names = (parsed.source.name for model in models for parsed in model.job.files)
+    judged = frozenset(name for name in names if os.path.realpath(name) in files)
+    key = key_of("dead code", checks, judged)
+    if isinstance(known := load_record(cache.answers, key), list):
+        return known
+
+    found = find_dead_code(models, files)
+    if all(not dead.doubt or cause_of(dead.doubt) is Cause.STATE_LIMIT for dead in found):
+        store_record(cache.answers, key, found)
+    return found
 
 
 def refuse_unknown_code(job: Job) -> None:

@@ -21,7 +21,13 @@ from dsmc.checker.cache.store import Cache
 from dsmc.checker.expectations import is_optional_scenario, is_saved_regression
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Surprise, Vacuous
-from dsmc.checker.strict.dead_code import CheckedModel, DeadCode, Place, find_dead_code
+from dsmc.checker.strict.dead_code import (
+    CheckedModel,
+    DeadCode,
+    Place,
+    find_dead_code,
+    recall_dead_code,
+)
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.prelude.library import is_prelude
@@ -202,6 +208,8 @@ class SuiteReview:
                 left = max(seconds - self._seconds[user], 0.0)
                 options = replace(options, limits=options.limits.with_left(left))
             models.append(CheckedModel(job, options, self._get_summary(user).statistics))
+        if self._cache:
+            return recall_dead_code(self._cache, models, files)
         return find_dead_code(models, files)
 
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING
 
+from dsmc.base import graphviz
 from dsmc.base.aliases import forward
+from dsmc.base.caveats import CaveatKind
 from dsmc.base.defects import contain_defect
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render_message
@@ -14,6 +15,8 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.checker import api
+from dsmc.checker.cache.key import key_of
+from dsmc.checker.cache.records import identify_check, load_record, store_record
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Result, Surprise
@@ -23,7 +26,7 @@ from dsmc.cli.running import check_with_progress, code_of
 from dsmc.cli.suite.caveats import describe_failure, list_caveat_findings
 from dsmc.cli.suite.update import find_updates
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import Cause, stop_of
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import (
@@ -57,10 +60,8 @@ from dsmc.reports.stale_traces import (
     name_excuse_folder,
 )
 from dsmc.traces.formats import Detail
+from dsmc.traces.page.document import Section
 from dsmc.traces.wording import words
-
-if TYPE_CHECKING:
-    from dsmc.traces.page.document import Section
 
 __getattr__ = forward(__name__, "dsmc.reports.cases", "Skipped", "list_findings", "name_case")
 
@@ -89,10 +90,15 @@ def run_case(settings: Settings, job: Job) -> Case:
 
 
 def _check_model(settings: Settings, job: Job) -> Case:
-    options = settings.options
+    shows_all_traces = settings.with_data or settings.with_section
+    options = replace(settings.options, explain_expected=shows_all_traces)
     if apply_settings(job, options).limits.memory is None:
         options = replace(options, limits=replace(options.limits, memory=settings.default_memory))
     cache = known_answers() if settings.use_cache else None
+    key = _build_key(settings, job) if cache else ""
+    if cache and isinstance(known := load_record(cache.answers, key), Case):
+        return known
+
     check = check_with_progress if settings.show_search else api.check
     try:
         with enforce(options.limits.seconds, options.limits.memory):
@@ -102,7 +108,39 @@ def _check_model(settings: Settings, job: Job) -> Case:
         return make_stopped_case(job, stop_of(error))
     except Mistakes as mistakes:
         return make_error_case(job, mistakes)
-    return _summarise_report(report, settings)
+
+    case = _summarise_report(report, settings)
+    if cache and case.passed and _is_final(report, options):
+        store_record(cache.answers, key, _mark_cached(case, report, settings))
+    return case
+
+
+def _build_key(settings: Settings, job: Job) -> str:
+    """Return the cache key of a case that passes. The other settings concern only failures."""
+    can_draw = settings.with_section and graphviz.is_installed()
+    forms = (settings.with_data, settings.with_section, can_draw, settings.detail)
+    return key_of("passed case", identify_check(job, settings.options), forms)
+
+
+def _is_final(report: Report, options: Options) -> bool:
+    """Would another check say the same, even with more time and memory?"""
+    if report.interrupted or report.is_limited:
+        return False
+    if apply_settings(report.job, options).store != "exact":
+        return False
+    if any(caveat.kind is CaveatKind.INCOMPLETE_REVIEW for caveat in report.caveats):
+        return False
+    causes = {attempt.statistics.cause for attempt in report.attempts if attempt.statistics}
+    return causes.isdisjoint({Cause.TIME_LIMIT, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY})
+
+
+def _mark_cached(case: Case, report: Report, settings: Settings) -> Case:
+    """Return a case as a later run reports it, which has made no attempt of its own."""
+    text = report_text(replace(report, cached=True), traces=False, detail=settings.detail)
+    data = case.data
+    if data:
+        data = data | {"statistics": data["statistics"] | {"cached": True}, "attempts": []}
+    return replace(case, cached=True, text=text, data=data)
 
 
 def _summarise_report(report: Report, settings: Settings) -> Case:

@@ -465,10 +465,10 @@ def _describe_unmet(report: Report | Simulation | Proof) -> Iterator[Alert]:
             yield Alert(unmet.describe(), "red")
         if unmet.accepted_by and report.job.name:
             yield Alert(f"help: {unmet.describe_acceptance()}", "yellow")
-        elif unmet.accepted_by:
-            yield Alert(
-                f"help: to accept this, add `model main {{ {unmet.accepted_by} }}`", "yellow"
-            )
+
+    lines = "; ".join(unmet.accepted_by for unmet in report.surprises if unmet.accepted_by)
+    if lines and not report.job.name:
+        yield Alert(f"help: to accept this, add `model main {{ {lines} }}`", "yellow")
 
 
 def _list_excused_rows(result: Result) -> list[tuple[str, Cell]]:

@@ -1,0 +1,86 @@
+"""A suite that has passed is not compiled again, and only failures are explained."""
+
+import os
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.checker import api
+from dsmc.checker.cache.records import load_record, store_record
+from dsmc.checker.cache.store import Store
+from dsmc.checker.strict import dead_code
+from dsmc.cli import main
+from dsmc.traces.explanation import causes
+from tests.support.common import ROOT
+
+
+@pytest.fixture(autouse=True)
+def _copy_specs(tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/strict", tmp_path / "work"))
+    monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
+
+
+def run(arguments):
+    return CliRunner().invoke(main, ["test", *arguments.split()], catch_exceptions=False)
+
+
+def edit(name, old, new):
+    Path(name).write_text(Path(name).read_text().replace(old, new))
+
+
+@pytest.mark.parametrize("form", ["", "--json", "--html page.html"])
+def test_a_second_run_reports_the_same_without_a_check(form, tmp_path, monkeypatch):
+    files = "free_refund.dsm vacuous_2.dsm seats.dsm s3_marker.dsm"
+    run(f"{files} {form} --sarif first")
+    monkeypatch.chdir(shutil.copytree(".", tmp_path / "another checkout"))
+    monkeypatch.delattr(api, "_dispatch")
+    monkeypatch.delattr(dead_code, "find_dead_code")
+
+    second = run(f"{files} {form} --sarif second --max-time 500")
+    assert len(re.findall(r'  cached|"cached": true', second.stdout)) == 4
+    assert Path("second").read_text() == Path("first").read_text()
+
+
+@pytest.mark.parametrize(
+    ("name", "old", "new"),
+    [
+        ("shop.dsm", "<= STOCK", "< STOCK"),
+        ("shop.dsm", "SoldOut when status == waiting", "SoldOut when status == cart"),
+        ("models.dsm", "STOCK = 0", "STOCK = 1"),
+        ("models.dsm", "{}", "{ expect no_surplus excuses stuck }"),
+    ],
+)
+def test_an_edit_to_any_file_is_noticed(name, old, new):
+    models = 'model a of "shop.dsm" {}\nmodel b of "shop.dsm" { const STOCK = 0 }'
+    Path("models.dsm").write_text(models)
+    assert run("models.dsm --strict").exit_code == 0
+    edit(name, old, new)
+    assert run("models.dsm --strict").exit_code == 1
+
+
+@pytest.mark.parametrize("name", ["free_refund.dsm", "dead_handler.dsm", "silent_history.dsm"])
+def test_no_cached_pass_hides_a_strict_failure(name):
+    assert [run(f"{name} {flag}").exit_code for flag in ("", "--strict", "--strict")] == [0, 1, 1]
+
+
+def test_an_entry_cannot_name_a_function(tmp_path):
+    store = Store(tmp_path)
+    for function in (os.getcwd, api.load):
+        store_record(store, "0" * 64, function)
+        assert load_record(store, "0" * 64) is None
+
+
+@pytest.mark.parametrize(
+    ("word", "form", "is_explained"),
+    [("violated", "", False), ("violated", "--json", True), ("holds", "", True)],
+)
+def test_a_counterexample_is_explained_only_if_it_is_shown(word, form, is_explained, monkeypatch):
+    edit("seats.dsm", "explore while Agent.asked <= 2", "")
+    edit("seats.dsm", "all hold", f"not_oversold {word}")
+    explained = []
+    monkeypatch.setattr(causes, "add_causes", lambda trace, *_: explained.append(trace) or trace)
+    run(f"seats.dsm {form}")
+    assert bool(explained) == is_explained

@@ -1,0 +1,335 @@
+"""`--strict` fails when a change weakens a design, and each failure names the line that accepts it."""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+import dsmc
+from dsmc.cli import main
+from tests.support.common import ROOT
+
+DATA = ROOT / "tests/data/strict"
+COUNTER = """
+var x: 0..3
+action up when x < 3 { x += 1 }
+invariant bounded { x <= 3 }
+invariant small { x < 2 }
+invariant tiny { x < 1 }
+"""
+#: With `ON`, all code runs.
+ALL_KINDS_OF_CODE = """
+import "std/queue.dsm"
+use q: Queue<B, 0..1>
+const ON = false
+message Ask
+message Answer
+var lit: bool = ON
+action dim when lit { lit := false }
+role A {
+  var x: 0..3 = if ON then 0 else 3
+  timeout late when x == 0 { x := 1; q.publish(1) }
+  action ask(n in 2..2) when x == 1 {
+    x := n
+    send Ask to B
+    receive { Answer { x := 3 } timeout { x := 3 } }
+  }
+  action blocked { require x == 0; x := 3 }
+}
+role B {
+  var y: 0..1
+  on q.deliver(v) { y := v }
+  on Ask when y == 0 { await y == 1; reply Answer }
+  on Ask when y == 1 { reply Answer }
+}
+model off {}
+"""
+TORN = """
+history tx: transactions<1..2, 0..1> = 0
+role Store {
+  stable rows: map<1..2, 0..1>
+  on start { tx.begin; for k in 1..2 { tx.write(k, 1); rows[k] := 1 }; tx.commit }
+}
+guarantee acid(tx, Store.rows)
+"""
+
+
+@pytest.fixture(autouse=True)
+def _copy_specs(tmp_path, monkeypatch):
+    monkeypatch.chdir(shutil.copytree(DATA, tmp_path / "work"))
+
+
+def run(command):
+    return CliRunner().invoke(main, command.split(), catch_exceptions=False)
+
+
+def write(text, name="spec.dsm"):
+    Path(name).write_text(text, encoding="utf-8")
+
+
+def add_to_last_model(name, lines):
+    before, _, after = Path(name).read_text(encoding="utf-8").rpartition("}")
+    write("\n".join([before, *lines, "}" + after]), name)
+
+
+def list_advice(output):
+    return re.findall(r"to accept this, add `(.*?)`", output)
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+@pytest.mark.parametrize(
+    ("name", "line"),
+    [
+        ("free_refund", "expect all_or_compensated excuses exactly_once"),
+        ("broken_chain", "expect all_or_compensated_at_rest violated"),
+        ("dead_handler", "expect Order.SoldOut unused"),
+        ("vacuous", "expect replicated vacuous"),
+        ("vacuous_2", "expect fair_refusal vacuous"),
+        ("silent_history", "expect fifo_order vacuous"),
+        ("refund", "expect all_or_compensated excuses exactly_once"),
+        pytest.param(
+            "double_release",
+            "expect all_or_compensated excuses exactly_once",
+            marks=pytest.mark.slow,
+        ),
+    ],
+)
+def test_a_weakness_fails_only_a_strict_run_until_its_line_is_added(command, name, line):
+    assert run(f"{command} {name}.dsm").exit_code == 0
+    strict = run(f"{command} {name}.dsm --strict")
+    assert strict.exit_code == 1
+    assert line in list_advice(strict.output)
+
+    add_to_last_model(f"{name}.dsm", list_advice(strict.output))
+    assert run(f"{command} {name}.dsm --strict").exit_code == 0
+    assert run(f"{command} {name}.dsm").exit_code == 0
+
+
+def test_a_spec_without_models_is_advised_one_model():
+    write(Path("vacuous.dsm").read_text().partition("model")[0])
+    (model,) = list_advice(run("check spec.dsm --strict").output)
+    write(Path("spec.dsm").read_text() + model)
+    assert run("check spec.dsm --strict").exit_code == 0
+
+
+def test_an_excused_run_is_shown_and_drawn_even_after_a_lenient_run():
+    run("test free_refund.dsm")
+    result = run("test free_refund.dsm --strict --out out --markdown summary.md")
+    assert "exactly_once is violated after 2 steps" in result.output
+    assert "sequenceDiagram" in Path("summary.md").read_text()
+    picture = Path("out/usual-excused/exactly_once.svg")
+    assert picture.exists()
+
+    add_to_last_model("free_refund.dsm", list_advice(result.output))
+    assert "::warning" not in run("test free_refund.dsm --strict --out out --github").output
+    assert not picture.exists()
+
+
+def test_an_accepted_excuse_hides_no_other():
+    write("""
+    history s: saga
+    role Flow {
+      on start {
+        s.step(1)
+        either { s.step(2) } or { skip } or { s.compensate(1); s.compensate(1) }
+        s.end
+      }
+    }
+    guarantee all_or_compensated(s)
+    model m { expect all_or_compensated excuses exactly_once }
+    """)
+    advice = list_advice(run("test spec.dsm --strict").output)
+    assert advice == ["expect all_or_compensated excuses skipped_steps"]
+
+
+def test_a_strict_reading_has_no_budget(monkeypatch):
+    def refuse_budget(_):
+        raise AssertionError
+
+    monkeypatch.setattr("dsmc.checker.excuses.search.Deadline", refuse_budget)
+    assert run("test free_refund.dsm --strict").exit_code == 1
+
+
+def test_an_undecided_reading_is_unknown(monkeypatch):
+    from dsmc.checker.excuses.search import Answer, ReadingSearch
+
+    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="a limit"))
+    assert run("test free_refund.dsm").exit_code == 0
+    result = run("test free_refund.dsm --strict")
+    assert result.exit_code == 3
+    add_to_last_model("free_refund.dsm", list_advice(result.output))
+    assert run("test free_refund.dsm --strict").exit_code == 0
+
+
+@pytest.mark.slow
+def test_a_lenient_reading_may_work_as_much_as_the_check():
+    assert "excuses a run" in run("check commit_forgets_prepare.dsm --threads 1").output
+
+
+@pytest.mark.parametrize(
+    ("lines", "code"),
+    [("expect bounded holds", 1), ("expect states 4", 1), ("expect small violated", 0)],
+)
+def test_an_uncovered_violation_fails_a_model_that_expects_none(lines, code):
+    write(f"{COUNTER}model m {{ {lines} }}")
+    assert "tiny is violated, and no `expect`" in run("test spec.dsm").output
+    assert run("test spec.dsm --strict").exit_code == code
+
+
+def test_a_part_of_a_guarantee_must_hold_beside_an_expected_violation():
+    add_to_last_model("broken_chain.dsm", ["expect unpaid violated"])
+    write(Path("broken_chain.dsm").read_text() + "invariant unpaid { not Bank.paid }")
+    advice = list_advice(run("test spec.dsm --strict").output)
+    assert advice == ["expect all_or_compensated_at_rest violated"]
+
+
+def test_an_acceptance_alone_still_expects_everything_to_hold():
+    write(f"{COUNTER}action idle when x > 3 {{ x := 0 }}\nmodel m {{ expect idle unused }}")
+    assert run("test spec.dsm").exit_code == 1
+
+
+@pytest.mark.parametrize(
+    ("line", "code", "message"),
+    [
+        ("Order.SoldOut unused", 1, "found: it runs"),
+        ("no_surplus vacuous", 1, "found: it holds non-vacuously"),
+        ("no_surplus excuses stuck", 1, "found: it excuses no run"),
+        ("Order.SoldOot unused", 2, "did you mean `Order.SoldOut`"),
+        ("no_surpluss vacuous", 2, "D407"),
+        ("no_surplus excuses", 2, "D406"),
+        ("acid holds", 2, "D407"),
+    ],
+)
+def test_a_needless_or_misspelt_line_is_reported(line, code, message):
+    add_to_last_model("two_models.dsm", [f"expect {line}"])
+    result = run("test two_models.dsm")
+    assert result.exit_code == code
+    assert message in result.output
+
+
+@pytest.mark.parametrize(
+    ("rest", "code"),
+    [
+        ("model m { expect acid holds }", 0),
+        ("model m { faults { restart Store at most 1 }; expect acid holds }", 1),
+        ("invariant empty { Store.rows[1] == 0 }\nmodel m { expect acid holds }", 1),
+        ("model m { expect acid violated }", 2),
+    ],
+)
+def test_expect_acid_holds_covers_all_four_letters(rest, code):
+    write(TORN + rest)
+    assert run("test spec.dsm").exit_code == code
+
+
+def test_all_kinds_of_code_are_dead_unless_one_model_runs_them():
+    write(ALL_KINDS_OF_CODE)
+    advice = list_advice(run("test spec.dsm --strict").output)
+    names = "dim A.late A.ask A.Answer A.receive_timeout A.blocked B.q.deliver B.Ask B.Ask_2"
+    assert advice == [f"expect {name} unused" for name in names.split()]
+    add_to_last_model("spec.dsm", advice)
+    assert run("test spec.dsm --strict").exit_code == 0
+
+    write(ALL_KINDS_OF_CODE + "model lively { const ON = true }")
+    assert run("test spec.dsm --strict").exit_code == 0
+
+
+def test_code_beyond_the_random_walks_is_found_by_a_search():
+    write("""
+    var x: 0..300
+    action up when x < 300 { x += 1 }
+    action reset when x == 300 { x := 0 }
+    invariant zero { x == 0 }
+    model m { expect zero violated }
+    """)
+    assert run("test spec.dsm --strict").exit_code == 0
+    limited = run("test spec.dsm --strict --max-states 50")
+    assert limited.exit_code == 3
+    assert list_advice(limited.output) == ["expect reset unused"]
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_the_models_of_a_spec_may_be_in_several_files(command):
+    write('model empty of "vacuous_2.dsm" { const STOCK = 0 }')
+    assert run(f"{command} spec.dsm vacuous_2.dsm --strict").exit_code == 0
+    assert run(f"{command} two_models.dsm --strict").exit_code == 0
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "test -k stocked",
+        "test -m empty",
+        "check -m empty",
+        "check -D STOCK=1",
+        "check -p no_surplus",
+    ],
+)
+def test_a_partial_run_says_that_it_does_not_judge_dead_code(command):
+    result = run(f"{command} dead_handler.dsm --strict")
+    assert result.exit_code == 0
+    assert "not judged" in result.output
+
+
+def test_a_selection_judges_the_specs_whose_models_all_run():
+    assert run("test dead_handler.dsm two_models.dsm -k dead_handler --strict").exit_code == 1
+
+
+def test_a_failure_of_the_whole_suite_reaches_each_format():
+    result = run("test dead_handler.dsm --strict --json --junit j --sarif s --markdown m")
+    first, last = json.loads(result.stdout)
+    assert (first["as_expected"], last["as_expected"]) == (True, False)
+    assert last["surprises"][0]["accepted_by"] == "expect Order.SoldOut unused"
+    for name in "jsm":
+        assert "Order.SoldOut unused" in Path(name).read_text()
+
+
+@pytest.mark.parametrize("name", ["dead_handler", "free_refund", "vacuous", "two_models"])
+def test_python_agrees_with_the_command(name):
+    reports = dsmc.check_strictly(dsmc.load(f"{name}.dsm"))
+    lines = [unmet.accepted_by for report in reports for unmet in report.unmet_expectations]
+    assert lines == list_advice(run(f"test {name}.dsm --strict").output)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("arguments", "code", "text"),
+    [
+        ("pytest dead_handler.dsm", 0, "runs in no model"),
+        ("pytest dead_handler.dsm::empty --dsmc-strict", 0, "not judged"),
+        ("pytest dead_handler.dsm free_refund.dsm two_models.dsm --dsmc-strict", 1, "2 failed, 3 passed"),
+        ("dsmc test dead_handler.dsm vacuous.dsm --strict --jobs 2", 1, "2 not as expected"),
+    ],
+)  # fmt: skip
+def test_other_processes_agree(arguments, code, text):
+    command = [sys.executable, "-m", *arguments.split()]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == code
+    assert text in done.stdout
+
+
+def test_the_starter_passes():
+    assert "--strict" in run("new locks").output
+    assert run("test locks.dsm --strict").exit_code == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", sorted(path.name for path in ROOT.glob("models/guide/*.dsm")))
+def test_the_models_of_the_guide_pass(name, monkeypatch):
+    monkeypatch.chdir(ROOT)
+    result = run(f"test models/guide/{name} --strict")
+    assert result.exit_code == 0, result.output
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("git"), reason="git applies the changes")
+@pytest.mark.parametrize("name", sorted(path.stem for path in DATA.glob("checkout/changes/*")))
+def test_only_harmless_changes_to_a_checkout_design_pass(name):
+    """The changes are model-labelled."""
+    subprocess.run(["git", "apply", f"changes/{name}.patch"], cwd="checkout", check=True)
+    result = run("test checkout/models --strict")
+    assert result.exit_code == (0 if name.startswith("harmless") else 1)
