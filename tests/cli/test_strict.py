@@ -136,7 +136,7 @@ def test_an_accepted_excuse_hides_no_other():
     role Flow {
       on start {
         s.step(1)
-        either { s.step(2) } or { skip } or { s.compensate(1); s.compensate(1) }
+        either { s.step(2) } or { skip } or { s[self].compensate(1); s[self].compensate(1) }
         s.end
       }
     }
