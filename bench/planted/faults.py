@@ -23,6 +23,10 @@ HISTORICAL = {
             ":\n        return [(v.places(type)[key], True)] if key in v.places(type) else []",
         ),
     ),
+    "only the last copy of a backlog satisfies fairness": Fault(
+        "checker/test_endless_retries.py::test_any_copy_satisfies_fairness",
+        Skip("frontend.lower.backlogs", "_list_fair_copies", "[]"),
+    ),
     "a merged send is no step": Fault(
         "traces/test_validate.py::test_a_merged_send_is_a_step",
         Edit("frontend.lower.merged_sends", "for action in stuttering", "for action in ()"),

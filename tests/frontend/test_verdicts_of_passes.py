@@ -10,6 +10,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check_program, program_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.lower import PASSES
+from dsmc.frontend.lower.faults.copies import BACKLOG
+from dsmc.ir.protocol import Fault
 
 pytestmark = pytest.mark.required
 
@@ -24,7 +26,13 @@ var other: bool = false
 action add when n < 2 { n += 1 }
 """
 #: These passes act only on the variants of a program that the checker derives.
-VARIANTS = {"cap_copies": {"most_copies": 1}, "limit_load": {"most_in_flight": 1}}
+VARIANTS = {
+    "cap_copies": {"most_copies": 1},
+    "limit_load": {"most_in_flight": 1},
+    "drain_backlogs": {
+        "faults": (Fault("duplicate", None, "Job", "", None, frozenset({BACKLOG})),)
+    },
+}
 
 
 @pytest.mark.slow

@@ -102,6 +102,7 @@ _EDITS: dict[str, Edit | Skip] = {
     "unforce_faults: a throw is work": Edit("faults.unforced", "(emits or may_be_forced)", "emits"),
     "share_fairness: each handler has its own": Skip("fairness", "_join_handlers", "program"),
     "detect_standstill: no state is remembered": Edit("standstill", "((), remember)", "((),)"),
+    "drain_backlogs: no backlog runs out": Skip("backlogs", "_mark_drain", "action"),
     "cap_copies: a full entry has exactly K copies": Edit(
         "network.capping", "_take(write, is_full, accounting)", "write"
     ),

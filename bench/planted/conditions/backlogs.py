@@ -1,0 +1,93 @@
+"""The rule that a backlog is finite, in both engines, and the ladder of variants that uses it."""
+
+from bench.planted.edits import Edit, Fault, Skip
+
+_RULE = "search/test_backlogs.py::test_"
+_STAYS = f"{_RULE}a_real_cycle_stays"
+_LADDER = "checker/test_endless_retries.py::test_"
+_FLOWS = "backends.flows"
+_LOWERING = "frontend.lower.backlogs"
+_VARIANTS = "checker.plan.variants"
+
+FAULTS = {
+    "backlogs: a declared duplicate drains nothing": Fault(
+        f"{_STAYS}[declared duplicates-python]",
+        Edit(_LOWERING, "action.origin.copy_of is None", 'action.origin.fault != "duplicate"'),
+    ),
+    "backlogs: only budgeted losses are finite": Fault(
+        f"{_STAYS}[unlimited losses-python]",
+        Edit("frontend.lower.faults.channel", "FINITE in fault.flags", 'fault.name == "lose"'),
+    ),
+    "backlogs: no formula has `next`": Fault(
+        f"{_RULE}next_counts_a_merged_send",
+        Edit(_LOWERING, "any(map(has_next, formulas))", "False"),
+    ),
+    "backlogs: a merged send feeds": Fault(
+        f"{_STAYS}[merged sends-python]",
+        Edit(_FLOWS, "isinstance(write, Send)", "isinstance(write, Send) and not write.merges"),
+        Edit(_FLOWS, "is_merge(statement) or ", ""),
+    ),
+    "backlogs: an unknown write feeds all": Fault(
+        f"{_RULE}a_write_of_unknown_form_feeds_every_backlog[python]", Skip(_FLOWS, "_only_removes")
+    ),
+    "backlogs: an unknown write feeds all, in C": Fault(
+        f"{_RULE}a_write_of_unknown_form_feeds_every_backlog[c]",
+        Edit("backends.c.runtime.live_fair", " && f->fed[SUPPLY_ALL_BACKLOGS] != own", ""),
+    ),
+    "backlogs: each send of a step feeds": Fault(
+        f"{_STAYS}[last of several sends-python]",
+        Edit("search.temporal.labels", "in fed or", "in fed[:1] or"),
+    ),
+    "backlogs: a self-loop that sends is an edge": Fault(
+        f"{_STAYS}[merged sends-python]", Edit("search.temporal.python_graph", " or label.fed", "")
+    ),
+    "backlogs: a self-loop that sends is an edge, in C": Fault(
+        f"{_STAYS}[merged sends-c]", Edit("backends.c.codegen.ends", " || f->fed", "")
+    ),
+    "backlogs: a fed one may be drained": Fault(
+        f"{_STAYS}[pairs-python]", Edit("engine.liveness.fairness", "drained - fed", "drained")
+    ),
+    "backlogs: a fed one may be drained, in C": Fault(
+        f"{_STAYS}[pairs-c]", Edit("backends.c.runtime.live_fair", "f->fed[supply] != own && ", "")
+    ),
+    "backlogs: the rest of a component is searched": Fault(
+        f"{_STAYS}[beside a backlog-python]",
+        Edit("engine.liveness.fairness", "(rest, removed", "([] if exhausted else rest, removed"),
+    ),
+    "backlogs: the rest of a component is searched, in C": Fault(
+        f"{_STAYS}[beside a backlog-c]",
+        Edit(
+            "backends.c.runtime.live_fair",
+            "\t\t\treturn look_again(",
+            "\t\t\treturn 1 || look_again(",
+        ),
+    ),
+    "backlogs: a waiver erases no feed": Fault(
+        f"{_RULE}a_waived_constraint_still_feeds",
+        Edit("search.temporal.native_builder", "self.hints and self.hints.relaxed", "False"),
+    ),
+    "backlogs: a throw is still counted": Fault(
+        f"{_RULE}a_throw_still_counts_as_a_step",
+        Skip("frontend.lower.merged_sends", "_throws_freely", "False"),
+    ),
+    "backlogs: runs need not end": Fault(
+        f"{_RULE}a_run_of_merged_sends_does_not_end",
+        Edit("reduce.quiescence", "system.has_backlogs", "False"),
+    ),
+    "ladder: a further loss is spurious": Fault(
+        f"{_LADDER}a_design_may_rely_on_its_budget_of_losses",
+        Edit(f"{_VARIANTS}.decisions", "loses and self.loses_more", "False"),
+    ),
+    "ladder: an observer stays until range errors are decided": Fault(
+        f"{_LADDER}the_observer_of_a_decided_guarantee_can_still_fail",
+        Skip(f"{_VARIANTS}.decisions", "Decision._may_hide_range_error", "False"),
+    ),
+    "ladder: a range error replaces a skipped search": Fault(
+        f"{_LADDER}a_refinement_reports_its_range_error",
+        Edit("checker.ledger", " | (skipped & other.decided)", ""),
+    ),
+    "ladder: a run of the unordered network is dropped": Fault(
+        f"{_LADDER}a_growing_queue_is_tried_as_unordered",
+        Edit(_VARIANTS, " - other.ledger.with_run", ""),
+    ),
+}
