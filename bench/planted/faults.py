@@ -27,6 +27,10 @@ HISTORICAL = {
         "checker/test_endless_retries.py::test_any_copy_satisfies_fairness",
         Skip("frontend.lower.backlogs", "_list_fair_copies", "[]"),
     ),
+    "a declared duplicate hides the last copy of a backlog": Fault(
+        "checker/test_endless_retries.py::test_a_declared_duplicate_hides_no_copy",
+        Skip("frontend.lower.backlogs", "may_miss_receipts", "False"),
+    ),
     "a merged send is no step": Fault(
         "traces/test_validate.py::test_a_merged_send_is_a_step",
         Edit("frontend.lower.merged_sends", "for action in stuttering", "for action in ()"),

@@ -59,6 +59,11 @@ def test_any_copy_satisfies_fairness():
     assert check_file(DATA / "shared_backlog.dsm").result("stops").word == "violated"
 
 
+def test_a_declared_duplicate_hides_no_copy(spec):
+    text = read("shared_backlog") + "faults { duplicate Job }"
+    assert check_file(spec(text)).result("stops").word == "violated"
+
+
 def test_further_losses_add_no_states(spec):
     texts = (read("upload").replace("at most 1", f"at most {n}") for n in (1, 4))
     assert [check_file(spec(text)).statistics.states for text in texts] == [46, 46]
@@ -67,7 +72,7 @@ def test_further_losses_add_no_states(spec):
 def test_a_design_may_rely_on_its_budget_of_losses(spec):
     text = """message Beat
     message Put
-    role C { start { send Put to S; send Put to S }; timeout beat { send Beat to C } }
+    role C { start { send Put to S; send Put to S }; action beat { send Beat to C } }
     role S { var stored: bool; on Put { stored := true } }
     faults { lose at most 1 }
     eventually stored { S.stored }

@@ -173,13 +173,21 @@ def test_a_run_of_merged_sends_does_not_end(spec):
 
 
 def test_a_throw_still_counts_as_a_step(spec):
-    text = INSISTS.replace("either { send Ping to B } or { quit := true }", "CODE")
-    text = text.replace("CODE", "try { call: quit := true } catch { skip }")
-    assert check_reduced(spec(text + "faults { fail call }")).result("p").word == "violated"
+    text = """message Ping
+    role A {
+      var quit: bool
+      start { send Ping to A }
+      timeout t when not quit { try { call: quit := true } catch { skip } }
+    }
+    faults { fail call }
+    eventually p { A.quit }
+    """
+    merged = derive(*load(spec(text)), rewrite=merge_all)
+    assert check_variant(merged, Options(engine="python")).result("p").word == "violated"
 
 
 def test_next_counts_a_merged_send(spec):
-    text = INSISTS.replace("eventually p {", "ltl p { next next")
+    text = INSISTS.replace("eventually p {", "ltl p { next next next not A.quit or next next")
     assert check_reduced(spec(text)).result("p").word == "violated"
 
 

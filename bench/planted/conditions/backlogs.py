@@ -70,10 +70,6 @@ FAULTS = {
         f"{_RULE}a_throw_still_counts_as_a_step",
         Skip("frontend.lower.merged_sends", "_throws_freely", "False"),
     ),
-    "backlogs: runs need not end": Fault(
-        f"{_RULE}a_run_of_merged_sends_does_not_end",
-        Edit("reduce.quiescence", "system.has_backlogs", "False"),
-    ),
     "ladder: a further loss is spurious": Fault(
         f"{_LADDER}a_design_may_rely_on_its_budget_of_losses",
         Edit(f"{_VARIANTS}.decisions", "loses and self.loses_more", "False"),
@@ -89,5 +85,11 @@ FAULTS = {
     "ladder: a run of the unordered network is dropped": Fault(
         f"{_LADDER}a_growing_queue_is_tried_as_unordered",
         Edit(_VARIANTS, " - other.ledger.with_run", ""),
+    ),
+}
+
+UNCAUGHT = {
+    "backlogs: liveness is not restated as quiescence": (
+        "the proof of termination already fails for a step that can send or receive forever"
     ),
 }

@@ -11,11 +11,13 @@ and such a delivery for each fair one that takes it. The reachable states stay t
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
-from dsmc.frontend.lower.faults.copies import BACKLOG, leave_in_flight
-from dsmc.ir.protocol import Program
-from dsmc.ir.system import Action, Fairness, Supply, Temporal
+from dsmc.frontend.lower.faults.copies import BACKLOG, JOINED, leave_in_flight
+from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.system import Action, Construct, Fairness, Supply, System, Temporal
 from dsmc.ir.temporal import has_next
 
 
@@ -27,7 +29,45 @@ def has_backlogs(program: Program) -> bool:
     formulas = [prop.formula for prop in program.properties if isinstance(prop, Temporal)]
     if not formulas or any(map(has_next, formulas)):
         return False
-    return any(BACKLOG in fault.flags for fault in program.faults)
+    return bool(_list_backlogs(program))
+
+
+def may_miss_receipts(system: System) -> bool:
+    """Might a fair run be missed, because a handler takes merged copies without satisfying its fairness?"""
+    copied = {a.origin.receives for a in system.actions if a.origin.fault == "duplicate"}
+    drained = {action.origin.receives for action in system.actions if action.drains}
+    return not _find_contested(system.actions).isdisjoint(copied - drained)
+
+
+def _list_backlogs(program: Program) -> list[Fault]:
+    """Return a fault for each kind of message whose deliveries drain a backlog."""
+    unlimited = [f for f in program.faults if f.name == "duplicate" and f.limit is None]
+    backlogs = [fault for fault in unlimited if BACKLOG in fault.flags]
+    if not program.counts_merges:
+        return backlogs
+
+    # This is the refinement for `may_miss_receipts`: declared duplicates merge with real copies too.
+    declared = [fault for fault in unlimited if fault.flags.isdisjoint({BACKLOG, JOINED})]
+    for kind in sorted(_find_contested(program.actions)):
+        for fault in declared:
+            if fault.message in ("", kind):
+                backlogs.append(replace(fault, message=kind, flags=fault.flags | {BACKLOG}))
+    return backlogs
+
+
+def _find_contested(actions: Iterable[Action]) -> set[str]:
+    """Return the kinds of message that one role takes both in a handler and in a `receive`.
+
+    These have different fairness constraints, and the last copy may always go to the `receive`.
+    """
+    in_handlers = set()
+    in_threads = set()
+    for action in actions:
+        origin = action.origin
+        if origin.receives and action.fairness is not Fairness.NONE:
+            receipts = in_threads if origin.construct is Construct.RECEIVE else in_handlers
+            receipts.add((origin.role, origin.receives))
+    return {kind for _role, kind in in_handlers & in_threads}
 
 
 def drain_backlogs(program: Program) -> Program:
@@ -39,9 +79,9 @@ def drain_backlogs(program: Program) -> Program:
     taken = names_of(program.actions)
     for copy in _list_fair_copies(program):
         unfair = actions.get(copy.name)
-        if unfair and _has_same_steps(unfair, copy):
+        if unfair and unfair.origin.copy_of and _has_same_steps(unfair, copy):
             actions[copy.name] = copy
-        else:  # a pass since `duplicate` has split or added the real action
+        else:  # a declared duplicate stays, or a later pass has split the real action
             name = unique(copy.name, taken)
             actions[name] = replace(copy, name=name)
     return replace(program, actions=tuple(map(_mark_drain, actions.values())))
@@ -50,7 +90,7 @@ def drain_backlogs(program: Program) -> Program:
 def _list_fair_copies(program: Program) -> list[Action]:
     """Return, for each fair delivery from a backlog, one that leaves the message in flight."""
     channels = {channel.variable for channel in program.channels}
-    backlogs = [fault for fault in program.faults if BACKLOG in fault.flags]
+    backlogs = _list_backlogs(program)
     copies = []
     for action in program.actions:
         if action.fairness is Fairness.NONE:

@@ -77,7 +77,7 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
     budgets = find_budgets(system)
     stuttering = [action for action in system.actions if _may_stutter(action, budgets)]
     if system.has_backlogs:  # its graph has an edge for each merged send
-        stuttering = [action for action in stuttering if _throws_freely(action, budgets)]
+        stuttering = [step for step in stuttering if _throws_freely(step, budgets)]
     sharing = Counter(action.owed or action.name for action in system.actions)
 
     def has_one_step(action: Action) -> bool:

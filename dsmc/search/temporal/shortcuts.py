@@ -65,6 +65,8 @@ def _fields_show_every_change(builder: GraphBuilder) -> bool:
     """Return whether every step that changes the real state changes a bit field of the stored state."""
     if builder.hints is not None:
         return False  # a reduction may have removed the variable that changes
+    if builder.system.has_backlogs:
+        return False  # the state does not count their copies
     return not builder.search.layout.boxed  # an unbounded value is stored outside those fields
 
 

@@ -21,8 +21,10 @@ from dsmc.checker.plan.variants.decisions import (
 )
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.stop import Cause
+from dsmc.frontend.lower.backlogs import may_miss_receipts
 from dsmc.frontend.lower.merged_sends import may_miss_runs
-from dsmc.ir.system import Temporal
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import System, Temporal
 
 #: Each refinement distinguishes twice as many identical messages, up to this number.
 MOST_ALIKE = 16
@@ -42,13 +44,19 @@ def check_variant(variant: Variant) -> Plan:
     checked = yield variant
     entries = dict(checked.ledger.entries)
     system = checked.evidence.system
-    if not variant.program.counts_merges and variant.relation is not Relation.UNDER_APPROXIMATION:
+    if variant.relation is not Relation.UNDER_APPROXIMATION:
         for number in checked.ledger.proved:
             prop = system.properties[number]
-            if isinstance(prop, Temporal) and may_miss_runs(system, prop):
+            if isinstance(prop, Temporal) and _may_miss_lasso(variant.program, system, prop):
                 entries[number] = _DOUBTED_PROOF
     decision = Decision(Ledger(entries), checked.evidence, checked, checked.notes)
     return replace(decision, is_interrupted=checked.is_interrupted, real=checked.real)
+
+
+def _may_miss_lasso(program: Program, system: System, prop: Temporal) -> bool:
+    if not program.most_copies and may_miss_receipts(system):  # a cap keeps each receipt fair
+        return True
+    return not program.counts_merges and may_miss_runs(system, prop)
 
 
 def refine(variant: Variant, decision: Decision) -> Plan:
@@ -97,7 +105,7 @@ def _list_doubts(variant: Variant, decision: Decision) -> dict[int, DoubtKind]:
     doubts = {}
     for number, entry in decision.ledger.open.items():
         if entry.doubt is DoubtKind.MERGED_STEP and variant.program.counts_merges:
-            continue  # the lasso needs a step of a backlog that still changes nothing
+            continue  # no finer model of these steps exists
         is_lasso = isinstance(system.properties[number], Temporal) and entry is not _DOUBTED_PROOF
         if is_lasso and system.has_backlogs and variant.loses_more:
             continue  # the cycle would stay, and the variant with the declared losses comes next
