@@ -14,7 +14,8 @@ from contextlib import suppress
 from typing import NamedTuple
 from weakref import WeakKeyDictionary, proxy
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends import acting
+from dsmc.backends.python.machine import Owed, PythonMachine, RawStep, TracedStep
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.engine.judge import is_within
@@ -23,6 +24,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.frontend.lower.work_steps import StepClass, label_steps
 from dsmc.ir import system as y
+from dsmc.ir.ops import RangeError
 
 #: One search may visit this many states. It gets fewer if it only adds detail, or if each needs the solver.
 MOST_STATES = 100_000
@@ -48,11 +50,19 @@ class PointOfNoReturn(NamedTuple):
     is_exact: bool
 
 
+class _Activity(NamedTuple):
+    """The name of an action, and the node that takes it, if any."""
+
+    action: str
+    node: object
+
+
 class _Move(NamedTuple):
     """A step of work or of a copy."""
 
-    action: str
+    activity: _Activity
     target: State
+    raw: RawStep
 
 
 def get_work_explorer(machine: PythonMachine, prop: y.Property) -> WorkExplorer:
@@ -72,7 +82,7 @@ class WorkExplorer:
         system, self._classes = label_steps(machine.system, [prop])
         actions = tuple(a for a in system.actions if self._classes[a.name] is not StepClass.OTHER)
         self._machine = machine.for_system(replace(system, actions=actions))
-        self._actions = list(zip(actions, self._machine.apart(), strict=True))
+        self._node_positions = list(map(_find_node_position, actions))
         self._evaluate = self._machine.facts([prop.expr])
         self._moves: dict[State, list[_Move]] = {}
         self._stuck: set[State] = set()
@@ -115,7 +125,7 @@ class WorkExplorer:
     def continue_into_loop(self, stem: Sequence[State]) -> Run:
         """Continue a run by work into a loop that work cannot leave, or until it comes to rest.
 
-        The loop has a step of each action that keeps running. Raises `UndecidedError`.
+        The loop has a step of each action that keeps running, for each node. Raises `UndecidedError`.
         """
         component = self._find_bottom_component(stem[-1])
         states = list(stem)
@@ -126,7 +136,7 @@ class WorkExplorer:
         start = len(states) - 1
         constraints = []
         for move in self._cover_component(states[-1], component):
-            constraints.append(self._trace(states[-1], move)[0].owed)
+            constraints.append(self._find_constraint(move))
             states.append(move.target)
         if not constraints:
             return Run(tuple(states))
@@ -181,32 +191,35 @@ class WorkExplorer:
                 path.append((new, iter(self._list_work(move.target))))
 
     def _cover_component(self, entry: State, component: Iterable[State]) -> list[_Move]:
-        """Return a short cycle through a bottom component, with a step of each of its actions."""
+        """Return a short cycle through a bottom component, with a step of each of its activities."""
         missing = set()
         for state in component:
-            missing |= {move.action for move in self._list_work(state) if move.target != state}
+            missing |= {move.activity for move in self._list_work(state) if move.target != state}
         # A resend changes nothing if nobody receives its message, but it is what the reader looks for.
         resends = {
-            move.action: move
+            move.activity: move
             for move in self._list_work(entry)
-            if move.action not in missing and self._merges(entry, move)
+            if move.activity not in missing and self._merges(move)
         }
 
         def is_missing(source: State, move: _Move) -> bool:
-            return move.action in missing and move.target != source
+            return move.activity in missing and move.target != source
 
         cycle = list(resends.values())
         state = entry
         while missing:
             cycle += self._find_moves(state, is_missing)
-            missing.remove(cycle[-1].action)
+            missing.remove(cycle[-1].activity)
             state = cycle[-1].target
         if state != entry:
             cycle += self._find_moves(state, lambda _, move: move.target == entry)
         return cycle
 
     def _find_moves(self, start: State, is_goal: Callable[[State, _Move], bool]) -> list[_Move]:
-        """Return the fewest work steps that end in a goal, among the states that were expanded already."""
+        """Return the fewest work steps that end in a goal, which an earlier search has reached.
+
+        A long search keeps to the states that were expanded already, and may then return more steps.
+        """
         parents: dict[State, tuple[State, _Move] | None] = {start: None}
         queue = [start]
         for state in queue:
@@ -218,22 +231,23 @@ class WorkExplorer:
                         source, earlier = parent
                         moves.append(earlier)
                     return moves[::-1]
-                if move.target not in parents and move.target in self._moves:
+                is_affordable = len(parents) < _DETAIL_STATES or move.target in self._moves
+                if move.target not in parents and is_affordable:
                     parents[move.target] = state, move
                     queue.append(move.target)
         raise AssertionError("the goal was found from this state before")
 
-    def _merges(self, state: State, move: _Move) -> bool:
-        events = (event for step in self._trace(state, move) for event in step.events)
-        return any(event.kind in _MERGES for event in events)
+    def _merges(self, move: _Move) -> bool:
+        return any(event.kind in _MERGES for event in self._machine.decode_step(move.raw).events)
 
-    def _trace(self, state: State, move: _Move) -> list[TracedStep]:
-        action = next(a for a in self._original.system.actions if a.name == move.action)
-        return [s for s in self._original.steps_from(state, [action]) if s.target == move.target]
+    def _find_constraint(self, move: _Move) -> Owed | None:
+        """Return the fairness constraint of a step, which tells it from others with the same result."""
+        action = next(a for a in self._original.system.actions if a.name == move.activity.action)
+        return replace(self._machine.decode_step(move.raw), action=action).owed
 
     def _list_work(self, state: State) -> list[_Move]:
         moves = self._list_moves(state)
-        return [move for move in moves if self._classes[move.action] is StepClass.WORK]
+        return [move for move in moves if self._classes[move.activity.action] is StepClass.WORK]
 
     def _list_moves(self, state: State) -> list[_Move]:
         """Return all steps of work and of copies from a state. Raises `UndecidedError`."""
@@ -246,18 +260,28 @@ class WorkExplorer:
         if machine.load and machine.load(state) > _MOST_MESSAGES:
             raise UndecidedError
 
-        moves: list[_Move] = []
-        violated: list[int] = []
-        for action, append_targets in self._actions:
-            targets: list[State] = []
-            append_targets(state, targets, violated)
-            for target in targets:
-                moves.append(_Move(action.name, target))
-        if machine.error in violated:
-            raise UndecidedError
+        steps: list[RawStep] = []
+        try:
+            for append_steps in machine.raw_actions:
+                append_steps(state, steps, [(), (), ""])
+        except RangeError:
+            raise UndecidedError from None
+
+        moves = []
+        for step in steps:
+            number, labels, _, target = step
+            position = self._node_positions[number]
+            node = None if position is None else labels[position]
+            moves.append(_Move(_Activity(machine.system.actions[number].name, node), target, step))
         self._moves[state] = moves
         return moves
 
     def _require_budget(self, states: int, budget: int) -> None:
         if states > (_SAMPLED_STATES if self._machine.is_sampled else budget):
             raise UndecidedError
+
+
+def _find_node_position(action: y.Action) -> int | None:
+    """Return which label of an action's steps is the acting node."""
+    names = [name for name, _ in acting.labels(action)]
+    return names.index(action.origin.node) if action.origin.node in names else None

@@ -108,6 +108,8 @@ def _tag_entry(
 
 def _explain_rest(trace: TraceData, node: str) -> list[str]:
     """Return lines that say why a node does nothing more at the end of a run."""
+    if trace.loop is not None:
+        return []  # it is stuck, but not at rest
     assert trace.execution is not None
     system = trace.execution.system
     world = make_world(system, trace.states[-1])
