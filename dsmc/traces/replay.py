@@ -63,7 +63,7 @@ from dsmc.traces.wording.down_nodes import describe_down_nodes
 from dsmc.traces.wording.forever import ReplayedLasso, goes_on, sentences, unroll
 from dsmc.traces.wording.formulas import describe_claims
 from dsmc.traces.wording.reasons import headline, reasons
-from dsmc.traces.wording.stuck import list_stuck_reasons, mark_point_of_no_return
+from dsmc.traces.wording.stuck import explain_false_goal, explain_stuck_run
 from dsmc.traces.wording.titles import add_title, place, where
 from dsmc.traces.wording.untaken import list_refusals
 
@@ -81,7 +81,7 @@ def record(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model
     """Like `replay`, but with one element for each stretch of ticks. Expand it before it is shown."""
     teller = _Teller(machine, prop, spec, model)
     if isinstance(prop, Quiescent) and run.start is not None:
-        return mark_point_of_no_return(teller.tell(run), machine, prop, run)
+        return explain_stuck_run(teller.tell(run), machine, prop, run)
     if not isinstance(prop, Temporal):
         return teller.tell(run)
     assert run.start is not None
@@ -297,8 +297,7 @@ class _Teller:
                 self._machine, known, Cone(self._system, self._prop, claims, states[-1])
             )
         if isinstance(self._prop, Quiescent) and run.start is not None:
-            lasso = ReplayedLasso(run, tuple(steps), self._lanes, tuple(self._ledger.messages))
-            return list_stuck_reasons(self._machine, self._prop, lasso, states)
+            return explain_false_goal(self._system, self._prop, states[-1])
         found = reasons(self._system, self._prop, states, told)
         if isinstance(self._prop, Quiescent) and states:
             world = make_world(self._system, states[-1])

@@ -51,6 +51,26 @@ class Graph:
         inside = self.list_inside()
         return [n for n in inside if all(step.kind != WORK for step in self.list_changes(n))]
 
+    def list_recoverable(self, is_goal):
+        """Return the states from which work leads to a goal, or to what is unexplored."""
+        found = self.outside | {n for n, state in enumerate(self.states) if is_goal(state)}
+        size = None
+        while size != len(found):
+            size = len(found)
+            for number in reversed(range(len(self.states))):
+                work = [target for step, target in self.steps[number] if step.kind == WORK]
+                if None in work or not found.isdisjoint(work):
+                    found.add(number)
+        return found
+
+    def judge_at_rest(self, judge, *, is_never_stuck):
+        """Return the answers of `judge` in the quiescent states. A stuck state may add False."""
+        answers = {judge(self.states[number]) for number in self.list_quiescent()}
+        if is_never_stuck:
+            recoverable = self.list_recoverable(lambda state: judge(state) is not False)
+            answers.add(len(recoverable) == len(self.states))
+        return answers
+
     def list_stuck(self):
         """Return the states that only a fault can change."""
         inside = self.list_inside()

@@ -55,7 +55,10 @@ def list_stated(code):
 def check_declaration(graph, code):
     verdicts = {}
     for word, *variants in list_stated(code):
-        found = check_guarantee(graph, histories.find_recorder(code), word, variants)
+        is_never_stuck = isinstance(code.node, ast.Guarantee) and code.node.is_never_stuck
+        found = check_guarantee(
+            graph, histories.find_recorder(code), word, variants, is_never_stuck
+        )
         if word in OF_RECOVERIES and find_rows(code):
             found = add_rows_at_rest(graph, code, word, found)
         verdicts |= found
@@ -67,12 +70,13 @@ def add_rows_at_rest(graph, code, word, of_recoveries):
     recorder = histories.find_recorder(code)
     ((name, verdict),) = of_recoveries.items()
     verdicts = {f"{name}_on_recovery": verdict} if recorder.list_nodes("recover") else {}
-    at_rest = set()
-    for number in graph.list_quiescent():
-        state = graph.states[number]
+
+    def judge(state):
         rows = evaluate(find_rows(code), Context(code.scope)._replace(state=state))
         record = recorder.add_recovery(recorder.get(state), None, rows)
-        at_rest.add(check_transactions(recorder, record, word))
+        return check_transactions(recorder, record, word)
+
+    at_rest = graph.judge_at_rest(judge, is_never_stuck=code.node.is_never_stuck)
     return verdicts | {name: combine_verdicts(at_rest)}
 
 
@@ -80,7 +84,7 @@ def combine_verdicts(answers):
     return "violated" if False in answers else "unknown" if None in answers else "holds"
 
 
-def check_guarantee(graph, recorder, word, variants):
+def check_guarantee(graph, recorder, word, variants, is_never_stuck=False):
     name = "_".join([word, *variants])
     guarantees = [c for c in graph.spec.properties if isinstance(c.node, _GUARANTEE)]
     if sum([word, *variants] in list_stated(code) for code in guarantees) > 1:
@@ -99,11 +103,14 @@ def check_guarantee(graph, recorder, word, variants):
         records = {recorder.get(state) for state in graph.states}
         parts.append({decide(recorder, record, variants) for record in records})
     if key in AT_REST and (word != "atomic_commit" or "ac5" in variants):
-        states = [graph.states[number] for number in graph.list_quiescent()]
-        pairs = [(recorder.get(one), list_correct(recorder, one, variants)) for one in states]
-        parts.append({AT_REST[key](recorder, record, correct) for record, correct in pairs})
-        if decide:  # a violation of the invariant part lasts
-            parts[-1].update(decide(recorder, record, variants) for record, _ in pairs)
+
+        def judge(state):
+            record = recorder.get(state)
+            is_met = AT_REST[key](recorder, record, list_correct(recorder, state, variants))
+            # A violation of the invariant part lasts.
+            return is_met and (decide(recorder, record, variants) if decide else True)
+
+        parts.append(graph.judge_at_rest(judge, is_never_stuck=is_never_stuck))
     verdicts = map(combine_verdicts, parts)
     return dict(zip([name, f"{name}_at_rest"], verdicts, strict=False))
 

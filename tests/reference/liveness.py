@@ -167,20 +167,6 @@ def list_enabled(graph):
     ]
 
 
-def has_endless_run(graph):
-    """Does some fair run take steps forever, and reach no quiescent state from some point on?"""
-    busy = set(graph.list_inside()) - set(graph.list_quiescent())
-    edges = {
-        (number,): [
-            ((target,), step.satisfies, frozenset())
-            for step, target in graph.steps[number]
-            if target in busy and (target != number or step.throws)
-        ]
-        for number in busy
-    }
-    return has_fair_cycle(set(edges), edges, list_enabled(graph))
-
-
 def check(graph, negation):
     """Return the verdict of the property whose negation is given."""
     enabled = list_enabled(graph)

@@ -135,9 +135,13 @@ def check_invariant(graph, code):
     return check_all(graph, code, [(state, None) for state in graph.states])
 
 
-@FORMULAS("quiescent")
+@FORMULAS("quiescent", "never stuck")
 def check_quiescent(graph, code):
-    return check_all(graph, code, [(graph.states[n], None) for n in graph.list_quiescent()])
+    def judge(state):
+        return check_all(graph, code, [(state, None)]) == HOLDS
+
+    answers = graph.judge_at_rest(judge, is_never_stuck=code.node.kind == "never stuck")
+    return VIOLATED if False in answers else HOLDS
 
 
 @FORMULAS("transition")

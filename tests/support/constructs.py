@@ -76,6 +76,8 @@ DECLARATIONS = [
     "invariant a {\n  let k = i\n  k < 4\n}",
     "transition a { old(i) <= i or i == 0 }",
     "quiescent a { b }",
+    "never stuck a { b }",
+    "guarantee reliable(b) never stuck",
     "reachable a { i == 0 }",
     "action go { i := 1 }\nreachable a by action go",
     "law a(x in 0..3, y in 0..3) { x + y == y + x }",

@@ -23,7 +23,7 @@ from dsmc.checker.nested import Check
 from dsmc.checker.plan.attempts import PYTHON_STATES
 from dsmc.checker.plan.requests import Auditing
 from dsmc.checker.plan.variants import with_copies
-from dsmc.checker.plan.variants.approximations import add_replies, list_duplicable, list_exact_calls
+from dsmc.checker.plan.variants.approximations import add_replies, list_exact_calls, may_merge
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.context import Cost, measure_cost
 from dsmc.checker.run.incidents import warn
@@ -37,7 +37,6 @@ from dsmc.engine.stop import GROWS, catch_stop
 from dsmc.frontend.lower import lower
 from dsmc.frontend.variants import make_fair, restate_progress
 from dsmc.ir import system as y
-from dsmc.ir.access import find_counted_channels
 from dsmc.ir.history import ProgressForm
 from dsmc.ir.protocol import Program
 from dsmc.reduce.interface import Reduced, list_switches
@@ -207,16 +206,11 @@ class _Search:
 
     def _merge(self, growing: frozenset[str]) -> bool:
         """Merge identical messages of some kinds from now on. Return whether that changes anything."""
-        merged = list_duplicable(self._program)
-        if growing <= merged or "" in merged:
+        if not may_merge(self._program, self._system, growing):
             return False
-        if find_counted_channels(self._system):
-            return False  # a guard or a property would notice
-        self._program = with_copies(
-            self._program,
-            add_replies(self._system, growing),
-            calls=list_exact_calls(self._program, self._system),
-        )
+        kinds = add_replies(self._system, growing)
+        calls = list_exact_calls(self._program, self._system)
+        self._program = with_copies(self._program, kinds, calls=calls)
         self._system = lower(self._program)
         return True
 

@@ -50,6 +50,7 @@ MIXES = (
     ("safety", "rest", "transition", "temporal", "other"),
     ("safety", "other"),
     ("joint",),
+    ("stuck",),
     ("temporal", "constraint"),
     ("safety", "rest", "constraint"),
 )
@@ -261,6 +262,15 @@ class Properties:
         cover = self._find_cover(self._sample.quiescent, _QUIESCENT_COVER * draft.chance(0.8))
         for one in (text, *cover):
             yield f"quiescent {draft.name('p')} {{ not ({one}) }}"
+
+    def _write_stuck(self):
+        """Conditions that hold at rest, so that only the loops of work decide them."""
+        draft = self._draft
+        resting = self._sample.quiescent
+        literals = self._sample.literals
+        goals = [text for text, states in literals.items() if states & resting == resting]
+        for _ in range(3):
+            yield f"never stuck {draft.name('p')} {{ {draft.choose(goals or list(literals))} }}"
 
     def _write_each(self):
         """Properties of a single condition, which one node alone can often decide."""

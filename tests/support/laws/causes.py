@@ -534,7 +534,9 @@ def confirm_causes(job, trace):
     causes.sort(key=lambda one: isinstance(one, f.Stall))
     sentences = list(filter(_CONCLUSION.search, trace.causes))
     points = [one for one in trace.findings if isinstance(one, f.TurningPoint)]
-    if len(sentences) != len(causes) or bool(points) != bool(trace.turning_point):
+    prop = next(one for one in trace.execution.system.properties if one.name == trace.name)
+    is_stuck = y.is_never_stuck(prop) and trace.loop is not None  # `sentences` checks its point
+    if len(sentences) != len(causes) or bool(points or is_stuck) != bool(trace.turning_point):
         yield differ("a sentence without evidence", trace.name)
         return
     pairs = [*zip(causes, sentences, strict=True), *((p, trace.turning_point) for p in points)]

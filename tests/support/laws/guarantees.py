@@ -15,6 +15,7 @@ from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Family, judges_recoveries, list_implied
 from dsmc.histories.declarations.model import Premise
+from dsmc.ir.system import is_never_stuck
 from tests.support.laws.budgets import list_limits
 from tests.support.laws.extras import ENDLESS_HISTORY
 from tests.support.laws.faults import join_lines, list_lines
@@ -115,6 +116,16 @@ def _judge_line(subject, promise, line):
     """Return the verdict on the guarantee that a line states, or on `promise` with its faults or steps."""
     if faults := re.fullmatch(r"faults \{ (.*) \}", line):
         return list_verdicts(subject.check(faults=faults[1]))[promise.property]
+    if line.endswith(" never stuck"):
+        stated = line.removesuffix(" never stuck")
+        is_own = stated.startswith(f"guarantee {promise.stated_by or promise.guarantee}(")
+        text = (
+            subject.text.replace(promise.span.text, line) if is_own else f"{subject.text}\n{line}\n"
+        )
+        words = {
+            result.word for result in subject.check(text).results if is_never_stuck(result.prop)
+        }
+        return next(word for word in ("violated", "unknown", "holds") if word in words)
     if line.startswith("history"):
         if line.endswith("<Step>"):
             return "unknown"  # the user has to name the steps

@@ -27,6 +27,7 @@ from tests.support.laws.sentences.notation import (
     parse_code,
     squeeze,
 )
+from tests.support.laws.sentences.waits import can_recover
 
 CAUSE, CHANGE, TURNING_POINT = Category("cause"), Category("change"), Category("turning_point")
 #: What a constant makes the code do. Its checker gets the statement, and the value of its condition.
@@ -267,6 +268,11 @@ def takes_value(owner, holds, code, truth="true"):
 @CAUSE("after step {n}, {turning_point}")
 def is_decisive(scene, number, claim):
     return any(one.step == number for one in list_findings(scene, f.TurningPoint)) and claim(scene)
+
+
+@CAUSE("after step {n}, no work can make {code} true[ (perhaps already earlier)]")
+def is_point_of_no_return(scene, number, name):
+    return name == scene.run.prop.name and not can_recover(scene.run, number)
 
 
 @TURNING_POINT("the <violation|deadlock> is inevitable[ if no further fault occurs]")

@@ -9,7 +9,7 @@ from tests.support.laws.sentences.facts import POINT
 from tests.support.laws.sentences.grammar import Category, check_all
 from tests.support.laws.sentences.notation import is_at, is_named, is_written_as
 from tests.support.laws.sentences.scene import REASON
-from tests.support.laws.sentences.waits import OBSTACLE, get_stack, is_quiescent
+from tests.support.laws.sentences.waits import OBSTACLE, can_recover, get_stack, is_quiescent
 
 #: Why a message never arrives. Its checker gets the scenes of the message in each state of the cycle.
 FATE = Category("fate")
@@ -172,6 +172,11 @@ def blocks_queue(scene, receiver, head, sender, rest):
         if len(queue) == len(rest) + 1 and all(map(is_written_as, queue, (head, *rest))):
             return True
     return False
+
+
+@POINT("the system is stuck in a loop")
+def is_stuck_in_loop(scene):
+    return scene.run.loop is not None and not can_recover(scene.run, scene.run.loop)
 
 
 @POINT("no work is left[ ({leftover+})]")

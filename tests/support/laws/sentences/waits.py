@@ -6,6 +6,7 @@ import re
 from itertools import pairwise
 
 from dsmc.frontend.syntax import ast
+from dsmc.ir.faults import THROWING
 from tests.reference import processes, roles
 from tests.reference.dispatch import walk
 from tests.reference.expressions import Context
@@ -33,6 +34,23 @@ def is_stuck(scene):
 @REASON("No further step has to run:")
 def is_quiescent(scene):
     return not any(one.action.origin.kind.is_work for one in scene.run.list_moves(scene.number))
+
+
+def can_recover(run, number):
+    """Return whether work without faults can make the property true after a step."""
+    machine = run.machine
+    is_false = machine.rest_deciders[run.system.properties.index(run.prop)]
+    work = [action for action in run.system.actions if action.origin.kind.is_work]
+    seen = {run.path[number]}
+    queue = list(seen)
+    for state in queue:
+        if not is_false(state):
+            return True
+        for step in machine.steps_from(state, work):
+            if step.target not in seen and not any(event.kind in THROWING for event in step.events):
+                seen.add(step.target)
+                queue.append(step.target)
+    return False
 
 
 # ---------------------------------------------------------------- threads

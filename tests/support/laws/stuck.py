@@ -1,0 +1,109 @@
+"""The law that `never stuck` agrees with a brute-force search, in both engines and with reductions.
+
+It asks for the stuck states of each condition that a spec requires at rest or eventually. The reference
+interpreter decides a finite spec. Under unbounded channels, the two graphs of `backlogs` bracket the answer.
+"""
+
+from __future__ import annotations
+
+import re
+
+from dsmc.base.frozen import replace
+from dsmc.checker.api import check_program, compile_job, program_of
+from dsmc.ir import system as y
+from dsmc.reduce.plan import Reductions
+from tests import reference
+from tests.reference import properties, roles
+from tests.reference.declarations import Spec
+from tests.reference.graph import Graph
+from tests.support import backlogs
+from tests.support.common import TooLarge
+from tests.support.laws.law import Law, confirm, skip
+from tests.support.laws.subject import ORDINARY, strip_model
+
+_GOAL = re.compile(r"(?m)^( *)(?:quiescent|(?:always )?eventually(?: always)?)(?= \w+ \{)")
+_MOST_STATES = 600
+_QUICK = replace(ORDINARY, minimise=False, hunt=False)
+WAYS = {
+    "in Python": replace(_QUICK, engine="python"),
+    "in C, with reductions": replace(_QUICK, engine="c", reductions=Reductions(after=0)),
+}
+
+
+def restate(text):
+    """Turn the goals of a spec into `never stuck` properties."""
+    return _GOAL.sub(r"\1never stuck", text)
+
+
+def decide_by_interpreter(path):
+    """Return the verdicts of a finite spec. Raises the interpreter's `TooLarge` or `Unsupported`."""
+    spec = Spec().load(path, None, None, None).connect()
+    return properties.decide(Graph(roles.prepare(spec), max_states=_MOST_STATES))
+
+
+def decide_by_backlogs(system):
+    """Return the verdicts that the upper and the lower graph agree on. Raises `TooLarge`."""
+
+    def label(action):  # so that exactly the edges of work have a constraint
+        fairness = y.Fairness.WEAK if action.origin.kind.is_work else y.Fairness.NONE
+        return replace(action, fairness=fairness, key=())
+
+    labelled = replace(system, actions=tuple(map(label, system.actions)))
+    upper = backlogs.build_upper(labelled, 5 * _MOST_STATES)
+    lower = backlogs.build_lower(labelled, _MOST_STATES)
+    bags = {n for n, variable in enumerate(system.variables) if variable.name in system.channels}
+
+    def forget_counts(state):
+        return tuple(frozenset(value) if n in bags else value for n, value in enumerate(state))
+
+    work = [edge for edges in upper.edges for edge in edges if edge.constraint]
+    without_copies = [
+        edge
+        for edge in work
+        if not any(message in upper.states[edge.target][bag] for bag, message in edge.falls)
+    ]
+    verdicts = {}
+    for prop in filter(y.is_never_stuck, system.properties):
+        goals = upper.select(prop.expr)
+        hopeful = {forget_counts(upper.states[n]) for n in _find_ancestors(goals, work)}
+        if not hopeful.issuperset(map(forget_counts, lower.states)):
+            verdicts[prop.name] = "violated"
+        elif len(_find_ancestors(goals, without_copies)) == len(upper.states):
+            verdicts[prop.name] = "holds"
+    return verdicts
+
+
+def _find_ancestors(states, edges):
+    found = set(states)
+    while new := {edge.source for edge in edges if edge.target in found} - found:
+        found |= new
+    return found
+
+
+def compare_verdicts(job, expected, ways=WAYS):
+    """Yield an outcome for each `never stuck` property and each way to check it."""
+    for way, options in ways.items():
+        for result in check_program(strip_model(job), program_of(job), options).results:
+            if y.is_never_stuck(result.prop):
+                wanted = expected.get(result.name, "unknown")
+                yield confirm(result.word, wanted, f"{result.name} {way}")
+
+
+def check_stuck_states(subject, _rng):
+    text = restate(subject.text)
+    if "never stuck" not in text or subject.job.name:
+        return
+    job = subject.load(text)
+    system = compile_job(job)
+    try:
+        if system.name == "endless_retries" and backlogs.applies(system) and "fail" not in text:
+            expected = decide_by_backlogs(system)
+        else:
+            expected = decide_by_interpreter(subject.write(text))
+    except (TooLarge, reference.TooLarge, reference.Unsupported):
+        yield skip("too large for brute force")
+    else:
+        yield from compare_verdicts(job, expected)
+
+
+LAWS = (Law("stuck", check_stuck_states, max_skipped=0.5, reads_traces=False),)
