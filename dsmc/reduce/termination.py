@@ -30,6 +30,7 @@ from typing import NamedTuple, TypeAlias
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.base.source import NOWHERE
+from dsmc.base.work import is_out_of_work
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -70,7 +71,7 @@ class _Rank(NamedTuple):
 
 
 class _TooManyQueriesError(Exception):
-    """`MAX_QUERIES` was exceeded."""
+    """`MAX_QUERIES` or the allowance of work was exceeded."""
 
 
 def prove_termination(network: Network) -> bool:
@@ -196,7 +197,7 @@ class _Proof:
         postcondition = implies(conj(*premises), claim)
         query = (block, postcondition)
         if query not in self._answers:
-            if len(self._answers) >= MAX_QUERIES:
+            if len(self._answers) >= MAX_QUERIES or is_out_of_work():
                 raise _TooManyQueriesError
             self._answers[query] = self._prover.proves_after(x.TRUE, [block], postcondition)
         return self._answers[query]

@@ -37,7 +37,10 @@ role C[2] { process { tx.begin
 guarantee read_committed(tx)""")
     text = explain(path)
     assert "declined monitors: a run that satisfies `read_committed` raised the alarm" in text
-    assert "symmetry of C" in [line for line in text.splitlines() if "prepare" in line][-1]
+    prepared = [
+        line for line in text.splitlines() if "prepare" in line and "termination" not in line
+    ]
+    assert "symmetry of C" in prepared[-1]
 
 
 def test_a_quorum_names_its_line(spec):

@@ -98,8 +98,8 @@ class _Review:
         self.notes: list[Caveat] = []
 
         work = sum(entry.work for entry in report.attempts)
-        self._work = max(schedule.LEAST_READINGS_WORK, work)
-        self._search = ReadingSearch(check, self._work)
+        self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, work))
+        self._stuck_work = max(schedule.LEAST_READINGS_WORK, schedule.BUDGET * work)
         #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
         self._answers: dict[tuple[Promise, str, bool], Answer] = {}
         #: By the name of the property.
@@ -162,7 +162,7 @@ class _Review:
                 tuple(name for name in names if name in at_rest),
                 report.statistics,
                 growing=report.shortcut.unbounded if report.shortcut else frozenset(),
-                work=math.inf if is_full else self._work,
+                work=math.inf if is_full else self._stuck_work,
             )
             return check_stuck_readings(self._check, question)
         return dict.fromkeys(names, StuckReading(doubt=caught.reason))
@@ -179,7 +179,7 @@ class _Review:
         restate = partial(restate_progress, ProgressForm.NEVER_STUCK)
         variant = derive(self._job, properties=[result.name], rewrite=restate)
         compiled = ProgramVariant.compile(variant, find_vacuous_guarantees)
-        compiled = compiled._replace(deadline=Deadline(self._work))
+        compiled = compiled._replace(deadline=Deadline(self._stuck_work))
         report = run_nested(self._check, compiled, CheckPurpose.READINGS)
 
         restated = find_named_result(report, result.name)

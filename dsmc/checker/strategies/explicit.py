@@ -22,7 +22,7 @@ from dsmc.checker.ledger import (
     Relation,
 )
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import FAULT_STATES, Policy, Purpose, Traits
+from dsmc.checker.nested.purposes import FAULT_STATES, WARNING_STATES, Policy, Purpose, Traits
 from dsmc.checker.options import Report, Shortcut
 from dsmc.checker.plan import schedule, variants
 from dsmc.checker.plan.requests import Supervisor, follow
@@ -231,7 +231,13 @@ def list_holding(
     check: Check, program: Program, system: y.System, names: tuple[str, ...], work: float
 ) -> list[str]:
     """Check some liveness properties for the search for stuck states, and return those that hold."""
-    deadline = Deadline(work) if work < math.inf else None
+    deadline = None
+    if work < math.inf:
+        deadline = Deadline(work)
+        # A deadline counts only transitions, and not the search for cycles.
+        states = min(check.options.limits.states or WARNING_STATES, WARNING_STATES)
+        limits = replace(check.options.limits, states=states)
+        check = replace(check, options=replace(check.options, limits=limits))
     job = replace(check.job, expectations=())
     variant = ProgramVariant(job, program, system, names, deadline=deadline)
     report = run_nested(check, variant, Purpose.RECURRENCE)

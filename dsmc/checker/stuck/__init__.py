@@ -4,7 +4,7 @@ Example: a shard polls forever for a decision that its coordinator has forgotten
 rest, so no `quiescent` property judges it. But its states are *stuck*: no sequence of work steps leads
 from them to a state in which the property's condition is true.
 
-`graphs` searches one state graph, `proofs` has the arguments that need none, and `search` chooses among
-them. `verdicts` uses the result for `never stuck`, and `excuses.stuck` for the stricter reading.
-docs/design/stuck-states.md gives the reasons.
+`graphs` searches the state graph of an `abstraction`, and `counterexamples` confirms what it finds.
+`proofs` has the static arguments, and `search` chooses among all these. `verdicts` uses the result for
+`never stuck`, and `excuses.stuck` for the stricter reading. docs/design/stuck-states.md has more.
 """

@@ -9,6 +9,7 @@ from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import Probed
 from dsmc.checker.options import Options
+from dsmc.checker.stuck.abstraction import Abstraction
 from dsmc.checker.subject import Subject
 from dsmc.checker.verdicts import Evidence, collect_evidence
 from dsmc.engine.machine import State
@@ -17,12 +18,13 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.runs.steps import ReplayError, steps_of
 from dsmc.traces.runs.stuck import UndecidedError, get_work_explorer
-from dsmc.traces.runs.validate import Artefact, validate
+from dsmc.traces.runs.validate import validate
 
 
 class Counterexample(NamedTuple):
-    """A real run that gets stuck. It belongs to a system of its own, which may merge messages."""
+    """A real run that gets stuck. Its states are those of the abstraction."""
 
+    abstraction: Abstraction
     subject: Subject
     number: int
     run: Run
@@ -53,16 +55,19 @@ def make_subject(job: Job, system: y.System, names: Collection[str]) -> Subject:
 
 
 def confirm_stuck(
-    subject: Subject, prop: y.Quiescent, stem: Sequence[State]
+    abstraction: Abstraction, subject: Subject, prop: y.Quiescent, stem: Sequence[State]
 ) -> Counterexample | None:
     """Continue a run into its loop. Return None unless the validator confirms that it is stuck."""
     if not stem:
         return None
+    explorer = get_work_explorer(subject.machine, prop)
+    if explorer.has_way_out(stem[-1]):
+        return None
     try:
-        run = get_work_explorer(subject.machine, prop).continue_into_loop(stem)
+        run = explorer.continue_into_loop(stem)
     except UndecidedError:
         return None
-    found = Counterexample(subject, subject.system.properties.index(prop), run)
+    found = Counterexample(abstraction, subject, subject.system.properties.index(prop), run)
     return found if _is_real(found) else None
 
 
@@ -74,5 +79,4 @@ def _is_real(found: Counterexample) -> bool:
     except ReplayError:
         return False
     steps = steps_of(machine, machine.system.properties[found.number], found.run)
-    invents_copy = any(step.action.origin.copy_of is not None for step in steps)
-    return artefacts <= {Artefact.IMPLICIT_LOSS} and not invents_copy
+    return found.abstraction.is_real(steps, artefacts)

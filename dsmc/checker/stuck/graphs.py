@@ -47,7 +47,7 @@ class GraphResult(NamedTuple):
     """What one graph has shown. The mappings are by the names of the properties."""
 
     answers: Mapping[str, GraphAnswer]
-    #: The runs of the unreduced system into the states that the graph shows to be stuck.
+    #: The runs of the unreduced system into the states that are stuck, or else most likely to be.
     stems: Mapping[str, Sequence[State]]
     #: The action of each edge label.
     actions: Sequence[y.Action]
@@ -106,8 +106,8 @@ class GraphSearch:
 
     def _limit_states(self, budget: float) -> Limits:
         limits = self._check.runner.restrict(self._check.options.limits)
-        states = min(budget, limits.states or math.inf)
-        return replace(limits, states=None if states == math.inf else max(int(states), 1))
+        states = min(max(budget, _SAMPLED_STATES), limits.states or math.inf)
+        return replace(limits, states=None if states == math.inf else int(states))
 
     def _watch(self, now: Progress) -> None:
         runner = self._check.runner
@@ -180,7 +180,7 @@ class GraphSearch:
                 (condition,) = conditions(prop.formula)
                 answer = analyse_condition(paths, labels, predicates.index(condition))
                 answers[prop.name] = answer
-                path = list(map(graph.get_state, answer.stuck_path))
+                path = list(map(graph.get_state, answer.stuck_path or answer.suspect_path))
                 stems[prop.name] = self._lift(path, machine, part, prop.name)
 
         growing: frozenset[str] = frozenset()

@@ -1,12 +1,10 @@
-"""The static arguments about stuck states: termination, reductions, merged messages and fairness."""
+"""The static arguments about stuck states: termination, reductions and fairness."""
 
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower import lower
 from dsmc.ir import system as y
-from dsmc.ir import types as t
-from dsmc.ir.access import find_observed_channels
 from dsmc.ir.protocol import Program
 from dsmc.reduce.interface import Goal, Reduced, list_names
 from dsmc.reduce.plan import SWITCHES, Reductions
@@ -39,17 +37,6 @@ def reduce_labelled(system: y.System, allowed: Reductions) -> Reduced:
     preserving = allowed.without(name for name in SWITCHES if name not in PRESERVING)
     (part,) = reduce_system(system, Goal(names, traced=names, allowed=preserving, temporal=True))
     return part
-
-
-def can_ignore_copies(system: y.System) -> bool:
-    """Return whether a way out in the graph is also one with further copies of the merged messages.
-
-    They can simply stay in flight, unless they block a queue, or a guard or property notices them.
-    """
-    if not system.enough:
-        return True
-    has_queues = any(not isinstance(system.variable(name).type, t.Bag) for name in system.channels)
-    return not (has_queues or system.watched or find_observed_channels(system))
 
 
 def is_only_work_fair(system: y.System) -> bool:

@@ -5,7 +5,7 @@
 3. The whole graph is searched, with the reductions that preserve stuck states.
 4. `always eventually` implies that nothing is stuck, and has abstractions for FIFO links and delay bounds.
 
-If a channel grows, its messages are merged. If the answer depends on their copies, more are distinguished.
+Either of the second and the third can be far cheaper than the other, so each gets a short turn first.
 """
 
 from __future__ import annotations
@@ -22,18 +22,17 @@ from dsmc.base.work import limit_work
 from dsmc.checker.nested import Check
 from dsmc.checker.plan.attempts import PYTHON_STATES
 from dsmc.checker.plan.requests import Auditing
-from dsmc.checker.plan.variants import with_copies
-from dsmc.checker.plan.variants.approximations import add_replies, list_exact_calls, may_merge
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.context import Cost, measure_cost
 from dsmc.checker.run.incidents import warn
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.checker.stuck import proofs
+from dsmc.checker.stuck.abstraction import Abstraction
 from dsmc.checker.stuck.counterexamples import Counterexample, confirm_stuck, make_subject
 from dsmc.checker.stuck.graphs import TOO_WIDE, GraphResult, GraphSearch, estimate_state_work
 from dsmc.engine.doubts import ReductionError, blame
 from dsmc.engine.outcome import Statistics
-from dsmc.engine.stop import GROWS, catch_stop
+from dsmc.engine.stop import GROWS, Cause, catch_stop, cause_of
 from dsmc.frontend.lower import lower
 from dsmc.frontend.variants import make_fair, restate_progress
 from dsmc.ir import system as y
@@ -43,10 +42,13 @@ from dsmc.reduce.interface import Reduced, list_switches
 
 #: The label of its attempts in the log.
 LABEL = "stuck states"
-#: The most identical messages that are distinguished.
-_MOST_ALIKE = 4
+#: The work for the first try at a proof of termination, and at the whole graph.
+_FIRST_PROOF_WORK = 0.3
+_FIRST_GRAPH_WORK = 1.0
 #: The most work for the solver in one analysis.
-_SOLVER_WORK = 3.0
+_SOLVER_WORK = 10.0
+#: Unless a loop of work has been seen, only this share of a budget is used.
+_SHARE_WITHOUT_LOOP = 0.5
 _BEYOND_BOUND = "a loop has no way out within the `explore while` bound"
 _COPIES = "the answer depends on how many identical messages are in flight"
 _UNCONFIRMED = "a state seems stuck, but that could not be confirmed"
@@ -107,10 +109,10 @@ class _Search:
         self._check = check
         self._question = question
         self._prove = prove
-        self._work_left = question.work
-        #: The program whose graph is searched. It merges the messages that were seen to pile up.
-        self._program = question.program
-        self._system = question.system
+        self._spent = 0.0
+        self._abstraction = Abstraction(question.program, question.system)
+        #: Whether the last graph was complete, so that a longer search would show nothing new.
+        self._has_whole_graph = False
         self.answers = dict.fromkeys(question.names, StuckAnswer(doubt="it was not examined"))
 
     @property
@@ -123,50 +125,72 @@ class _Search:
         for name in names:
             self.answers[name] = replace(self.answers[name], doubt=doubt)
 
+    @property
+    def _has_seen_loop(self) -> bool:
+        return any(answer.is_endless for answer in self.answers.values())
+
+    @property
+    def _is_too_large(self) -> bool:
+        causes = {cause_of(answer.doubt) for answer in self.answers.values()}
+        return not causes.isdisjoint((Cause.STATE_BUDGET, Cause.STATE_LIMIT))
+
+    @property
+    def _work_left(self) -> float:
+        share = 1 if self._has_seen_loop or self._abstraction.merged else _SHARE_WITHOUT_LOOP
+        return share * self._question.work - self._spent
+
     def run(self) -> None:
         """Try the methods in turn, until every property is decided."""
         options = self._check.options
-        statistics = self._question.statistics
+        question = self._question
+        self._abstraction = self._abstraction.merge(question.growing) or self._abstraction
+
+        statistics = question.statistics
         is_large = statistics and (statistics.applied or statistics.states > PYTHON_STATES)
-        begins_with_proof = is_large and not self._question.growing
-        if begins_with_proof and self._prove_termination():
-            return
-
-        self._merge(self._question.growing)
+        begins_with_proof = is_large and not question.growing
+        if begins_with_proof:
+            self._prove_termination(_FIRST_PROOF_WORK)
         reduces_at_once = options.reductions.any and not options.reductions.after
-        insists_on_c = options.engine == "c" or reduces_at_once
-        is_complete = not insists_on_c and self._search_graphs(self._search_nearest)
-        if not self.open:
-            return
+        if options.engine != "c" and not reduces_at_once:
+            self._search_graphs(self._search_nearest)
+        if not begins_with_proof:
+            self._prove_termination(_FIRST_PROOF_WORK)
+        self._search_whole_graph(_FIRST_GRAPH_WORK)
 
-        is_endless = any(answer.is_endless for answer in self.answers.values())
-        if not (begins_with_proof or is_endless) and self._prove_termination():
-            return
-        if not is_complete:
-            if is_too_wide(self._system):
-                self.set_doubt(self.open, TOO_WIDE)
-            else:
-                self._search_graphs(self._search_fully)
-        if self.open and self._work_left > 0:
+        self._prove_termination(_SOLVER_WORK)
+        if self._is_too_large and self._work_left > _FIRST_GRAPH_WORK:
+            self._search_whole_graph(math.inf)
+        if not self._is_too_large:
             self._prove_recurrence()
 
     # ------------------------------------------------------------ graphs
 
-    def _search_graphs(self, search: Callable[[GraphSearch], GraphResult]) -> bool:
-        """Search, and again while merging or refining may help. Return whether the graph is complete."""
-        while True:
-            subject = make_subject(self._check.job, self._system, self.open)
+    def _search_whole_graph(self, work: float) -> None:
+        if self._has_whole_graph or not self.open:
+            return
+        if is_too_wide(self._abstraction.system):
+            self.set_doubt(self.open, TOO_WIDE)
+        else:
+            self._search_graphs(lambda graphs: self._search_fully(graphs, work))
+
+    def _search_graphs(self, search: Callable[[GraphSearch], GraphResult]) -> None:
+        """Search, and again while merging messages or refining the abstraction may help."""
+        while self.open:
+            abstraction = self._abstraction
+            subject = make_subject(self._check.job, abstraction.system, self.open)
             goals = [prop for prop in subject.system.properties if isinstance(prop, y.Quiescent)]
             found = search(GraphSearch(self._check, subject.machine, goals))
+            self._has_whole_graph = found.statistics.complete
             for prop in goals:
-                counterexample = confirm_stuck(subject, prop, found.stems[prop.name])
-                self._record(prop.name, found, counterexample, subject.system)
+                stem = found.stems[prop.name]
+                self._record(prop.name, found, confirm_stuck(abstraction, subject, prop, stem))
 
-            is_complete = found.statistics.complete
-            if not self.open or self._work_left <= 0:
-                return is_complete
-            if not (self._merge(found.growing) or self._refine(found)):
-                return is_complete
+            better = abstraction.merge(found.growing)
+            if not better and not all(found.answers[name].can_always_escape for name in self.open):
+                better = abstraction.refine()
+            if not better or self._work_left <= 0:
+                return
+            self._abstraction = better
 
     def _search_nearest(self, graphs: GraphSearch) -> GraphResult:
         began = measure_cost()
@@ -174,68 +198,48 @@ class _Search:
         self._log_graph(began, Reduced(graphs.labelled), found.statistics)
         return found
 
-    def _search_fully(self, graphs: GraphSearch) -> GraphResult:
+    def _search_fully(self, graphs: GraphSearch, work: float) -> GraphResult:
         """Search with reductions, and without if one of them turns out to be defective."""
+        work = min(work, self._work_left)
         began = measure_cost()
         claims = PendingClaims()
         try:
-            with claims.collect(), limit_work(min(_SOLVER_WORK, self._work_left)):
+            with claims.collect(), limit_work(min(_SOLVER_WORK, work)):
                 part = proofs.reduce_labelled(graphs.labelled, self._check.options.reductions)
-            found = graphs.search_fully(part, self._work_left)
+            found = graphs.search_fully(part, work)
             if found.statistics.complete:
                 self._audit(graphs.labelled, list_switches(part.applied), claims, part)
         except ReductionError as error:
             self._check.runner.add_warning(warn(error.doubt))
             part = Reduced(graphs.labelled)
-            found = graphs.search_fully(part, self._work_left)
+            found = graphs.search_fully(part, work)
         self._log_graph(began, part, found.statistics)
         return found
 
-    def _record(
-        self, name: str, found: GraphResult, counterexample: Counterexample | None, system: y.System
-    ) -> None:
+    def _record(self, name: str, found: GraphResult, counterexample: Counterexample | None) -> None:
         shown = found.answers[name]
         earlier = self.answers[name]
         self.answers[name] = StuckAnswer(
             counterexample,
-            doubt="" if counterexample else _find_doubt(name, found, system),
+            doubt="" if counterexample else _find_doubt(name, found, self._abstraction),
             is_endless=earlier.is_endless or found.has_work_loop,
             failing_loop=_list_titles(found, shown.failing_loop) or earlier.failing_loop,
             unsettled_loop=_list_titles(found, shown.unsettled_loop),
         )
 
-    def _merge(self, growing: frozenset[str]) -> bool:
-        """Merge identical messages of some kinds from now on. Return whether that changes anything."""
-        if not may_merge(self._program, self._system, growing):
-            return False
-        kinds = add_replies(self._system, growing)
-        calls = list_exact_calls(self._program, self._system)
-        self._program = with_copies(self._program, kinds, calls=calls)
-        self._system = lower(self._program)
-        return True
-
-    def _refine(self, found: GraphResult) -> bool:
-        """Distinguish more identical messages, if the answer may depend on that."""
-        if not self._system.enough or self._program.alike >= _MOST_ALIKE:
-            return False
-        if all(found.answers[name].can_always_escape for name in self.open):
-            return False
-        coarser = self._system
-        self._program = replace(self._program, alike=2 * self._program.alike)
-        self._system = lower(self._program)
-        return self._system != coarser
-
     # ------------------------------------------------------------ proofs
 
-    def _prove_termination(self) -> bool:
-        """Decide all open properties if work always comes to rest, and return whether it does."""
-        if not self._check.options.reductions.quiescence:
-            return False
+    def _prove_termination(self, work: float) -> None:
+        """Decide all open properties if work always comes to rest."""
+        work = min(work, self._work_left)
+        is_allowed = self._check.options.reductions.quiescence and work > 0
+        if not (self.open and is_allowed) or self._has_seen_loop:
+            return
         began = measure_cost()
         question = self._question
         claims = PendingClaims()
         try:
-            with claims.collect(), limit_work(_SOLVER_WORK), blame("quiescence"):
+            with claims.collect(), limit_work(work), blame("quiescence"):
                 ends = proofs.prove_work_ends(question.program, question.system)
             if ends:
                 self._audit(question.system, ("quiescence",), claims)
@@ -246,10 +250,11 @@ class _Search:
         self._log("termination of work", measure_cost(began), "proved" if ends else "not proved")
         if ends:
             self.set_doubt(self.open, "")
-        return ends
 
     def _prove_recurrence(self) -> None:
         """Try `always eventually`. Any fairness of work may be assumed, so every message is `fair`."""
+        if not self.open or self._work_left < _FIRST_GRAPH_WORK:
+            return
         selected = self._question.program.select_properties(self.open)
         program = make_fair(restate_progress(ProgressForm.ALWAYS_EVENTUALLY, selected))
         system = lower(program)
@@ -282,20 +287,20 @@ class _Search:
     def _log(
         self, description: str, cost: Cost, outcome: str = "", statistics: Statistics | None = None
     ) -> None:
-        self._work_left -= cost.work
+        self._spent += cost.work
         self._check.runner.log.append(
             LogEntry("stuck", description, LABEL, cost.seconds, statistics, outcome, work=cost.work)
         )
 
 
-def _find_doubt(name: str, found: GraphResult, system: y.System) -> str:
+def _find_doubt(name: str, found: GraphResult, abstraction: Abstraction) -> str:
     """Say why a graph does not prove that a property is never stuck, or return "" if it does."""
     shown = found.answers[name]
     if shown.stuck_path:
         return _UNCONFIRMED
     if found.statistics.stopped:
         return GROWS if found.growing else found.statistics.stopped
-    if not (shown.can_always_escape and proofs.can_ignore_copies(system)):
+    if not (shown.can_always_escape and abstraction.can_ignore_copies()):
         return _COPIES
     return _BEYOND_BOUND if shown.has_hopeless_loop else ""
 

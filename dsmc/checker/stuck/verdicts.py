@@ -42,7 +42,7 @@ def complete_never_stuck(
             entries.update(violation.transfer(Relation.REFINEMENT, evidence, system).entries)
 
             variant = original
-            if any(action.origin.copy_of for action in evidence.system.actions):
+            if found.abstraction.merged:
                 # The fault analysis must not replace the run by one with invented copies.
                 variant = replace(original, relation=Relation.OVER_APPROXIMATION, parent=original)
             no_cache = VariantCache(replace(check, cache=None), found.subject)

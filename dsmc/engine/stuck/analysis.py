@@ -39,6 +39,8 @@ class GraphAnswer(NamedTuple):
     failing_loop: list[int]
     #: Whether there is such a loop from which the graph shows no way to the condition.
     has_hopeless_loop: bool
+    #: A shortest real path to a node that leads there. In a partial graph, it is the likeliest to be stuck.
+    suspect_path: list[int]
     #: A loop of work after which the condition can never stay true.
     unsettled_loop: list[int]
 
@@ -50,7 +52,7 @@ def analyse_condition(paths: Reachability, labels: EdgeLabels, predicate: int) -
 
     stuck = ~paths.find_ancestors(ways_out, labels.work | labels.copies)
     doubtful = ~paths.find_ancestors(ways_out, labels.work)
-    hopeless = ~paths.find_ancestors(~false, labels.work)
+    hopeless = paths.find_endless(~paths.find_ancestors(~false, labels.work), labels.work)
 
     settled = ~paths.find_ancestors(false, labels.work)
     unsettled = ~paths.find_ancestors(settled | paths.unexpanded, labels.work)
@@ -58,7 +60,8 @@ def analyse_condition(paths: Reachability, labels: EdgeLabels, predicate: int) -
         stuck_path=paths.find_path(stuck, labels.real),
         can_always_escape=not doubtful,
         failing_loop=find_loop(paths, false, labels.work),
-        has_hopeless_loop=bool(paths.find_endless(hopeless, labels.work)),
+        has_hopeless_loop=bool(hopeless),
+        suspect_path=paths.find_path(hopeless, labels.real),
         unsettled_loop=find_loop(paths, unsettled, labels.work),
     )
 

@@ -87,6 +87,12 @@ class WorkExplorer:
         self._moves: dict[State, list[_Move]] = {}
         self._stuck: set[State] = set()
 
+    def has_way_out(self, state: State) -> bool:
+        """Return whether a short search finds work that makes the condition true."""
+        with suppress(UndecidedError):
+            return self._can_escape(state, _DETAIL_STATES)
+        return False
+
     def is_stuck_loop(self, cycle: Sequence[State]) -> bool:
         """Return whether work leads along some states, and they are certainly stuck."""
         try:

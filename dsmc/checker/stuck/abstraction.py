@@ -1,0 +1,102 @@
+"""The finite stand-in for a program whose messages pile up.
+
+It merges identical messages, and at first also removes the budgets of losses, which would need the copies
+to be counted. So it has every real state, and the same work apart from the copies.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from dsmc.backends.python.machine import TracedStep
+from dsmc.base.caching import cached_property
+from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.plan.variants.approximations import (
+    add_replies,
+    list_duplicable,
+    list_exact_calls,
+    may_merge,
+    with_copies,
+)
+from dsmc.frontend.lower import lower
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.access import find_counted_channels
+from dsmc.ir.protocol import Fault, Program
+from dsmc.traces.runs.validate import Artefact
+
+#: The most identical messages that are distinguished.
+_MOST_ALIKE = 4
+
+
+class Abstraction(Frozen):
+    """A program with its lowered system, and how they are approximated. By default they are not."""
+
+    original: Program
+    original_system: y.System
+    merged: frozenset[str] = frozenset()
+    alike: int = 1
+    keeps_budgets: bool = False
+
+    @cached_property
+    def program(self) -> Program:
+        """The approximating program."""
+        calls = list_exact_calls(self.original, self.original_system)
+        program = with_copies(self.original, self.merged, calls=calls)
+        removed = self._list_removed_budgets()
+        faults = (replace(f, limit=None) if f in removed else f for f in program.faults)
+        return replace(program, faults=tuple(faults), alike=self.alike)
+
+    @cached_property
+    def system(self) -> y.System:
+        """The system whose graph is searched."""
+        return lower(self.program) if self.merged or self.alike > 1 else self.original_system
+
+    def merge(self, growing: frozenset[str]) -> Abstraction | None:
+        """Also merge some kinds of message and their replies, if that is possible and new."""
+        if not may_merge(self.program, self.system, growing):
+            return None
+        return replace(self, merged=self.merged | add_replies(self.system, growing))
+
+    def refine(self) -> Abstraction | None:
+        """Restore the budgets, or else distinguish more copies. Return None if neither is possible."""
+        if self._list_removed_budgets():
+            return replace(self, keeps_budgets=True)
+        if not self.system.enough or self.alike >= _MOST_ALIKE:
+            return None
+        finer = replace(self, alike=2 * self.alike)
+        return None if finer.system == self.system else finer
+
+    def can_ignore_copies(self) -> bool:
+        """Return whether a way out in the graph is also one with further copies of the merged messages.
+
+        They can simply stay in flight, unless they block a queue, or a guard or property notices them.
+        """
+        system = self.system
+        if not system.enough:
+            return True
+        channels = map(system.variable, system.channels)
+        has_queues = not all(isinstance(channel.type, t.Bag) for channel in channels)
+        # The guards of remote calls see no merged message, unless the spec itself duplicates them.
+        is_watched = bool(system.watched and list_duplicable(self.original))
+        return not (has_queues or is_watched or find_counted_channels(system))
+
+    def is_real(self, steps: Sequence[TracedStep], artefacts: frozenset[Artefact]) -> bool:
+        """Return whether the original program has a run, given what the validator says about it."""
+        if any(step.action.origin.copy_of for step in steps):
+            return False
+        budgets = [fault.limit or 0 for fault in self._list_removed_budgets()]
+        if not budgets:
+            return artefacts <= {Artefact.IMPLICIT_LOSS}
+        return not artefacts and sum(map(_count_losses, steps)) <= min(budgets)
+
+    def _list_removed_budgets(self) -> list[Fault]:
+        if self.keeps_budgets or not self.merged:
+            return []
+        return [fault for fault in self.original.faults if fault.name == "lose" and fault.limit]
+
+
+def _count_losses(step: TracedStep) -> int:
+    if step.action.origin.component_fault == "lose":
+        return 1
+    return sum(event.kind == "lose" for event in step.events)
