@@ -91,6 +91,11 @@ MECHANISMS = (
         Case("checksum", _BENCH / "side_work/checksum.dsm", body="expect below_limit violated"),
     ),
     Mechanism(
+        "one surviving entry",
+        {"dsmc.checker.plan.variants.has_large_tears": lambda _: False},
+        Case("torn_rows", _BENCH / "side_work/torn_rows.dsm", body="expect whole violated"),
+    ),
+    Mechanism(
         "several hunts in one pause",
         _edit_schedule(Kind.BOUNDARIES, hurry=None),
         Case("digest", _BENCH / "side_work/digest.dsm", body="expect below_limit violated"),

@@ -453,6 +453,8 @@ class Program(Frozen):
     events: tuple[EventDecl, ...] = ()
     #: Whether a crash may also fall just before or after an `emit`. This adds logs, but no states.
     cuts_at_emits: bool = False
+    #: Whether a crash with torn writes keeps at most one unsynced page of each variable, as in a hunt.
+    keeps_one_page: bool = False
     instances: tuple[ComponentInstance, ...] = ()
     #: The word and the instance of each `shared on`.
     fault_handlers: tuple[tuple[str, str], ...] = ()

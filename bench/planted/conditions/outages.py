@@ -1,4 +1,4 @@
-"""Faults in the outages of several roles."""
+"""Faults in the outages of several roles, and in the hunt among torn writes."""
 
 from __future__ import annotations
 
@@ -7,6 +7,10 @@ from bench.planted.edits import Edit, Fault
 _TEST = "frontend/test_joint_outages.py::test_"
 
 FAULTS = {
+    "torn writes: the hunt with one survivor proves": Fault(
+        "checker/test_torn_hunt.py::test_the_hunt_changes_no_verdict",
+        Edit("checker.plan.variants.torn", "Relation.UNDER_APPROXIMATION", "Relation.REFINEMENT"),
+    ),
     "joint outage: only one role stops": Fault(
         f"{_TEST}only_together_stops_both_roles",
         Edit("frontend.lower.faults.crash", "placeholders or self._stop_all", "self._stop_all"),

@@ -153,7 +153,10 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
 
     confirm = functools.partial(audit_unordered, check.runner, check.options.audit_length)
     original = replace(
-        original, may_cut_queues=_may_unorder(check, original), keeps_systems=_keeps_systems(check)
+        original,
+        may_cut_queues=_may_unorder(check, original),
+        keeps_systems=_keeps_systems(check),
+        may_hunt=_may_hunt(check),
     )
     plan = plan_variants(original, confirm=confirm)
     decision = follow(plan, run)
@@ -211,6 +214,10 @@ def _keep_announced(ledger: Ledger, announced: Ledger) -> Ledger:
     """Decide open properties by the announced runs, and by the proofs that only a stop has lost."""
     stopped = {number for number, entry in ledger.open.items() if cause_of(entry.note)}
     return ledger.fill(announced.select(stopped | announced.with_run))
+
+
+def _may_hunt(check: Check) -> bool:
+    return check.options.hunt and not (check.options.to_the_end or _keeps_systems(check))
 
 
 def _keeps_systems(check: Check) -> bool:

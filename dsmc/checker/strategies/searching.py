@@ -14,6 +14,7 @@ from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.findings import Findings, Outcome, skip_search
 from dsmc.checker.ledger import (
+    Ledger,
     Relation,
     record_runs,
     record_stop,
@@ -140,7 +141,8 @@ def _check_variant(check: Check, step: PlanStep) -> CheckedVariant:
             pass
 
     with overtime() if has_results else no_overtime():
-        previous = cache.replay_previous() if runner.watch or options.first else {}
+        uses_previous = (runner.watch or options.first) and not variant.shortcut
+        previous = cache.replay_previous() if uses_previous else {}
     query = make_query(target, options, variant, may_prove=step.may_pause)
     side = SideChecks(variant, target.system, query, step.decide_side)
     watcher = announcer if known and known.has_listener else None
@@ -209,6 +211,9 @@ def _search(
     outcome = check.runner.decide(target.machine, query, variant.label, note, announcer, tasks)
     if outcome.statistics.complete:
         refuse_no_start(outcome.statistics.initial, outcome.ledger.runs)
+    if variant.program.keeps_one_page:  # a run in which more entries survive may be shorter
+        not_shortest = record_runs(outcome.ledger.runs)
+        return replace(outcome, ledger=Ledger({**outcome.ledger.entries, **not_shortest.entries}))
     return outcome
 
 

@@ -29,6 +29,7 @@ from dsmc.checker.plan.variants.decisions import (
 from dsmc.checker.plan.variants.ladder import decide_unbounded
 from dsmc.checker.plan.variants.periodic import decide_periodic
 from dsmc.checker.plan.variants.refinement import MOST_ALIKE, check_variant, plan_side_check, refine
+from dsmc.checker.plan.variants.torn import has_large_tears, hunt_small_tears
 from dsmc.engine.stop import Cause, cause_of, states_limit
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import NoError, System, Temporal
@@ -60,6 +61,8 @@ def plan_variants(original: Variant, *, confirm: Confirm | None = None) -> Plan:
 
     The unordered network is tried only if there is a way to `confirm` it.
     """
+    if not original.shortcut and has_large_tears(original):
+        return (yield from hunt_small_tears(original, lambda rest: _decide_fully(rest, confirm)))
     if not original.shortcut:
         return (yield from _decide_fully(original, confirm))
     plain = replace(original, shortcut=None)

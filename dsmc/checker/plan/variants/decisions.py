@@ -67,6 +67,8 @@ class Variant(Frozen):
     keeps_systems: bool = False
     #: The options allow its search on FIFO links to be cut short, to try the unordered network.
     may_cut_queues: bool = False
+    #: The options allow a hunt in another variant before its own search.
+    may_hunt: bool = False
 
     @property
     def is_side_check(self) -> bool:

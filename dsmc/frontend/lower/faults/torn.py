@@ -10,6 +10,7 @@ page that is assigned once between two syncs adds no states until the node crash
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 
 from dsmc.base.frozen import replace
@@ -19,8 +20,10 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, get, read
 from dsmc.ir.faults import TORN
+from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
-from dsmc.ir.system import Variable
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Storage, Variable
 
 
 class TornDisk(Disk):
@@ -29,17 +32,32 @@ class TornDisk(Disk):
     _COPY = own("flushed")
     _OVERWRITTEN = own("page overwritten")
 
+    def __init__(self, role: t.Role, program: Program, fresh: Fresh) -> None:
+        super().__init__(role, program, fresh)
+        self._keeps_one_page = program.keeps_one_page
+
     def _cut_back(self, variable: Variable, synced: Variable, node: x.Expr) -> s.Block:
         """Choose the fate of each unsynced page, and mark it for the trace."""
+        chosen = self._choose_page(read(variable, node).type) if self._keeps_one_page else []
 
         def settle(page: s.Place, latest: x.Expr) -> s.Block:
             keys = _list_keys(page)
             mark = s.Mark(TORN, (*keys, latest, page.value), variable.name)
             is_unsynced = x.negation(x.equal(latest, page.value))
-            return (s.If(is_unsynced, (*self._write_back(page, latest, None), mark)),)
+            write_back = self._write_back(page, latest, None)
+            for pick, key in zip(chosen, keys[1:], strict=False):  # the first key is the node
+                write_back = (s.If(x.equal(key, x.Local(pick.name, pick.type)), write_back),)
+            return (s.If(is_unsynced, (*write_back, mark)),)
 
         pages = self._visit_pages(locate(synced, node), read(variable, node), settle)
-        return (*pages, assign(variable, read(synced, node), node))
+        return (*chosen, *pages, assign(variable, read(synced, node), node))
+
+    def _choose_page(self, of: t.Type) -> list[s.Pick]:
+        """Return a choice for each key of the only page that may survive."""
+        return [
+            s.Pick(own(f"survivor{self._fresh.suffix()}"), key, x.whole(key))
+            for key in _list_key_types(of)
+        ]
 
     def _mark_overwrite(self, statement: s.Assign) -> s.Statement:
         """Mark an assignment with the keys of the pages that it writes, and their old value."""
@@ -91,6 +109,21 @@ class TornDisk(Disk):
             return (s.If(extends(written, page.value), appends, (s.Choose(((), whole)),)),)
         is_unsynced = x.negation(x.equal(written, page.value))
         return (s.If(is_unsynced, (s.Choose((appends, whole)),)),)
+
+
+def count_most_pages(program: Program) -> int:
+    """Return the largest number of pages that one node has in a variable that may tear."""
+    tearing = {fault.role for fault in program.faults if TORN in fault.flags and fault.limit != 0}
+    counts = [0]
+    for variable in program.variables:
+        if variable.storage is Storage.BUFFERED and variable.owner in tearing:
+            _node, *keys = _list_key_types(variable.type)
+            counts.append(math.prod(t.size(key) or 1 for key in keys))
+    return max(counts)
+
+
+def _list_key_types(of: t.Type) -> list[t.Type]:
+    return [of.key, *_list_key_types(of.value)] if isinstance(of, t.Map) else []
 
 
 def _list_keys(place: s.Place) -> list[x.Expr]:

@@ -1,0 +1,56 @@
+"""Hunts among the crashes `with torn writes` that keep only one unsynced entry of each variable.
+
+With 20 unsynced entries, a crash has a million outcomes, and even the replay of a short run lists them
+all. Most bugs need only one entry that survives while another is lost. The variant lacks only outcomes of
+faults, so each of its runs is one of the original program, and it proves nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dsmc.base.frozen import replace
+from dsmc.checker.ledger import Ledger, Relation, Skipped
+from dsmc.checker.options import Shortcut
+from dsmc.checker.plan.variants.decisions import Plan, Variant
+from dsmc.checker.plan.variants.refinement import check_variant
+from dsmc.engine.stop import Cause, Stop
+from dsmc.frontend.lower.faults.torn import count_most_pages
+
+_LABEL = "one surviving entry"
+_REMARK = "runs were first sought among the crashes that keep one unsynced entry"
+#: With no more pages in a variable, the outcomes of a crash are listed quickly.
+_FEW_PAGES = 12
+_MOST_STATES = 2_000
+
+
+def has_large_tears(original: Variant) -> bool:
+    """Is the hunt allowed, and may a crash have very many outcomes?"""
+    return original.may_hunt and count_most_pages(original.program) > _FEW_PAGES
+
+
+def hunt_small_tears(original: Variant, decide: Callable[[Variant], Plan]) -> Plan:
+    """Look for runs with one surviving entry, and then `decide` the other properties."""
+    relation = Relation.UNDER_APPROXIMATION
+    variant = Variant(
+        replace(original.program, keeps_one_page=True),
+        _LABEL,
+        states=_MOST_STATES,
+        analyses_faults=original.analyses_faults,
+        parent=original,
+        relation=relation,
+    )
+    hunted = yield from check_variant(variant)
+    spurious = hunted.list_spurious(variant)
+    if not hunted.has_counterexample or hunted.has_range_error or spurious:
+        return (yield from decide(original))
+
+    skipped = yield from check_variant(replace(original, shortcut=Shortcut(Stop(Cause.ABANDONED))))
+    decision = skipped.adopt(hunted, relation).remark(_REMARK)
+    if decision.list_open() or not decision.evidence.may_skip_errors:
+        last = yield from decide(decision.select_open(original))
+        return decision.adopt(last, Relation.REFINEMENT).report_as(last).remark(*last.remarks)
+
+    # Like any search, it does not go on for the sake of range errors.
+    unsought = Ledger(dict.fromkeys(decision.ledger.open, Skipped()))
+    return replace(decision, ledger=decision.ledger.fill(unsought)).report_as(hunted)
