@@ -428,42 +428,56 @@ class PythonMachine:
         watched = [
             i for i, (name, _) in enumerate(self.layout.boxed, 1) if name in self.system.watched
         ]
-        bags = {i: is_bag for i, is_bag in self._channels if i not in watched}
+        bags = {
+            i: is_bag
+            for i, is_bag in self._channels
+            if i not in watched or i in self._call_channels
+        }
         first, last = run[0], run[-1]
         return (
             first != last
             and all(
                 first[i] == last[i]
                 for i in range(len(first))
-                if i not in bags and i not in self._piling_channels
+                if i not in bags and i not in self._timed_channels
             )
             and all(self._grew(first[i], last[i], is_bag) for i, is_bag in bags.items())
             and (all(bags.values()) or not any(map(self._takes, run, run[1:])))
-            and all(self._piles_up(run, i) for i in self._piling_channels if first[i] != last[i])
+            and all(self._piles_up(run, i) for i in self._timed_channels if first[i] != last[i])
+            and self._adds_only_abandoned(first, last)
         )
 
     @cached_property
-    def _piling_channels(self) -> dict[int, str]:
-        """The watched channels whose growth `piles` can judge, by place.
+    def _call_channels(self) -> dict[int, str]:
+        """The channels, by place, in which guards look only for the messages of pending remote calls."""
+        if piles.has_delays(self.system):
+            return {}  # `_piles_up` judges all watched channels
+        names = set(self.system.watched) - find_counted_channels(self.system)
+        return {i: name for i, (name, _) in enumerate(self.layout.boxed, 1) if name in names}
 
-        With delay bounds, these are all that `explore while` does not read. Otherwise they are those of
-        remote calls.
-        """
+    def _adds_only_abandoned(self, first: State, last: State) -> bool:
+        """Return whether those channels gain only messages with the number 0, which no guard can see."""
+        for name in self._call_channels.values():
+            added = Counter(self.decode(last)[name]) - Counter(self.decode(first)[name])
+            if any(number != 0 for _case, _sender, _receiver, number, _content in added):
+                return False
+        return True
+
+    @cached_property
+    def _timed_channels(self) -> dict[int, str]:
+        """The watched channels of a system with delay bounds, by place, unless `explore while` reads them."""
         system = self.system
-        has_delays = piles.has_delays(system)
-        if has_delays and system.ignores_piles:
+        if system.ignores_piles or not piles.has_delays(system):
             return {}
         bounded = looked_at((system.within,), {f.name: f for f in system.functions})
         names = set(system.watched).intersection(system.channels).difference(bounded)
-        if not has_delays:
-            names -= find_counted_channels(system)
         return {i: name for i, (name, _) in enumerate(self.layout.boxed, 1) if name in names}
 
     def _piles_up(self, run: Sequence[Any], place: int) -> bool:
-        """Does a watched channel gain only messages that let the run repeat?"""
+        """Does a timed channel gain only messages that let the run repeat?"""
         if _in_flight(run[-1][place]) <= _in_flight(run[0][place]):
             return False
-        name = self._piling_channels[place]
+        name = self._timed_channels[place]
         steps = [self.list_steps_between(*pair)[0] for pair in itertools.pairwise(run)]
         loop = piles.Loop(steps, self.system.variable(name).type, self.system.enough)
         return loop.repeats([self.decode(state)[name] for state in run])

@@ -3,8 +3,6 @@
 More such messages can disable a tick, so a run need not repeat just because it ends with more of them.
 It does repeat if the added messages change no guard. Guards ask only whether a bag has a message, which
 message heads a queue, and whether a queue has one that is due.
-
-The same test serves the bags of remote calls, whose retries wait until a message has left the network.
 """
 
 from __future__ import annotations
