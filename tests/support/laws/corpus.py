@@ -15,6 +15,7 @@ from tests.support import generator
 from tests.support.common import MODELS, ROOT
 from tests.support.generator.shapes.amounts import write_spec
 from tests.support.generator.shapes.designs import write_design
+from tests.support.generator.shapes.retries import write_retries_with_goal
 from tests.support.generator.shapes.unmarked_ghosts import write_unmarked_ghost
 from tests.support.laws.extras import add_extras
 from tests.support.laws.subject import Spec, count_states
@@ -146,6 +147,8 @@ def generate(seed):
     rng = Random(f"laws {seed}")
     if seed % 10 == 7:
         return Spec(f"seed {seed}", write_design(rng))
+    if seed % 25 == 23:  # its channels are unbounded, so its states cannot be counted
+        return Spec(f"seed {seed}", write_retries_with_goal(rng))
     while True:
         text = _write_draft(seed, rng)
         if "std/" not in text and rng.random() < _WITH_EXTRAS:  # components are slow to compile
