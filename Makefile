@@ -109,6 +109,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.peers --limit 60
 	$(BIN)/python -m bench.reductions --limit 60
 	$(BIN)/python -m bench.reductions.ablation
+	$(BIN)/python -m bench.reductions.retries
 	$(BIN)/python -m bench.liveness --limit 60 --runs 3
 	$(BIN)/python -m bench.histories
 	$(BIN)/python -m bench.logs

@@ -13,7 +13,7 @@ from bench.ladder.cases import Case as LadderCase
 from bench.peers.processes import run
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import ROOT
-from bench.reductions import ablation
+from bench.reductions import ablation, retries
 from bench.reductions.columns import Found, found_of
 from bench.reductions.systems import CASES, Case
 from bench.reductions.table import OURS, SPINS, Row, complaints, render
@@ -197,3 +197,14 @@ def test_the_ablation_stops_at_the_cheapest_row_that_needs_a_reduction() -> None
 @pytest.mark.parametrize("name", ablation.FINDERS)
 def test_the_ablation_can_disable_each_reduction_without_a_switch(name: str) -> None:
     assert callable(pkgutil.resolve_name(ablation.FINDERS[name][0]))
+
+
+@pytest.mark.parametrize("row", retries.ROWS, ids=lambda row: row.title)
+def test_each_reduction_of_retries_can_be_turned_off(row: retries.Row) -> None:
+    assert callable(pkgutil.resolve_name(row.function))
+
+
+@pytest.mark.slow
+def test_a_reduction_of_retries_saves_states() -> None:
+    reduced, unreduced = retries.measure(retries.ROWS[0])
+    assert 100 * reduced < unreduced

@@ -2,13 +2,13 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Limits, Options, Overrides, check, load
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Fairness, Temporal
 from dsmc.reduce.declined import collect_declined
-from dsmc.reduce.plan import Generation, at_once, only
+from dsmc.reduce.plan import Generation, Reductions, at_once, only
 from dsmc.reduce.subsystems.focus import focus_on_one
-from tests.support.common import system_of, words
+from tests.support.common import ROOT, system_of, words
 
 ALONE = at_once(only("subsystems"))
 COUNTERS = "role C[3] { var n: 0..2; fair action count when n < 2 { n += 1 } }\n"
@@ -49,6 +49,16 @@ def test_an_older_checkpoint_gets_the_product(spec):
 
 def test_a_goal_that_does_not_last_is_proved_without_the_reduction(spec):
     assert words(run(spec(COUNTERS + "eventually p { forall c in C: c.n == 0 }")))["p"] == "holds"
+
+
+@pytest.mark.slow
+def test_an_unselected_guarantee_does_not_tie_retrying_orders_together():
+    job = load(ROOT / "bench/growth/saga.dsm", Overrides(("ORDERS=3",)))[0]
+    reductions = Reductions(after=0, partial_order=False)
+    options = Options(("ends",), limits=Limits(states=20_000), reductions=reductions, hunt=False)
+    report = check(job, replace(options, threads=1), on_smaller=None)
+    assert words(report)["ends"] == "holds"
+    assert "subsystems" in report.statistics.applied
 
 
 VIOLATED = {
