@@ -6,9 +6,11 @@ from random import Random
 
 import pytest
 
+from dsmc import Options, check
 from dsmc.backends.c import RUNTIME
+from dsmc.reports.commands.check import _engine
 from tests.support.fuzz.compare import Comparison, Way
-from tests.support.generator import generate
+from tests.support.generator import generate, load_text
 from tests.support.generator.shapes.hidden_loops import write_hidden_loops
 from tests.support.instruments import SANITIZERS, run_python
 from tests.support.miniature import THRESHOLDS
@@ -49,3 +51,10 @@ def test_the_sanitizers_report_nothing(sanitizer, tmp_path):
     test = "from tests.search.test_machines import test_generated_specs; test_generated_specs()"
     assert run_python(sanitizer, tmp_path, ["-c", test]) == 0
     assert any(tmp_path.glob("*/code.so"))
+
+
+def test_a_report_names_both_compilers(second_worker):
+    second_worker.is_miniature = True
+    job = load_text(write_hidden_loops(Random(0)))
+    engine = check(job, Options(engine="c", threads=2, to_the_end=True)).statistics.engine
+    assert "(C by tcc and cc, 2 threads," in _engine(engine, 1000, "states")

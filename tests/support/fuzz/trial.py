@@ -158,5 +158,5 @@ def _draw_ways(rng, shape, reference):
         yield Way("reduced", ("side",))
     if has_integer_choice(system) or rng.random() < 0.1:
         yield from (Way("symbolic"), Way("handles"))
-    if rng.random() < (0.6 if needs_c else 0.25):
+    if needs_c or rng.random() < 0.25:
         yield Way("threads", (str(rng.randrange(10**6)),))

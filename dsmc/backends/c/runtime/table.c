@@ -93,7 +93,7 @@ int table_open(table *t, u64 expected, u32 bits, int valued, u32 spare)
 /* Small tables grow fast, large ones are kept full. */
 static u64 next_size(u64 lines)
 {
-	return lines < 1 << 11 ? lines * 4 : lines < 1 << 16 ? lines * 2 : lines / 4 * 5;
+	return lines < SMALL_TABLE ? lines * 4 : lines < LARGE_TABLE ? lines * 2 : lines / 4 * 5;
 }
 
 /* The bits that a narrow table of so many lines keeps of a number; 0: there is no such table. */

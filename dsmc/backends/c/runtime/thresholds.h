@@ -53,6 +53,12 @@
 #ifndef EXTRA_LINES
 #define EXTRA_LINES 8 /* cache lines that each part has beyond its expected need */
 #endif
+#ifndef SMALL_TABLE
+#define SMALL_TABLE (1 << 11) /* lines of a part below which it grows fourfold */
+#endif
+#ifndef LARGE_TABLE
+#define LARGE_TABLE (1 << 16) /* lines from which it grows by a quarter, instead of doubling; at least 4 */
+#endif
 #ifndef MANY_NUMBERS
 #define MANY_NUMBERS (1u << 16) /* expected entries from which a table gets its pages at once */
 #endif
