@@ -236,6 +236,8 @@ def _explain_unknown(job: Job, prop: Property, simulated: Simulated) -> Result:
         return Result(prop, Verdict.UNKNOWN, note="not simulated: `dsmc check` decides it")
     runs = f"{simulated.runs:,} run{'s' * (simulated.runs != 1)}"
     note = f"not reached in {runs}" if witness else f"no violation in {runs}"
+    if y.is_never_stuck(prop):
+        note += ", but runs show one only at rest: `dsmc check` finds stuck loops"
     sought = Verdict.HOLDS if witness else Verdict.VIOLATED
     for e in job.expectations:
         if isinstance(e, ExpectProperty) and (e.name, e.outcome) == (prop.name, sought.value):

@@ -46,6 +46,8 @@ retracted if its audit, a random test, does not finish (`plan.auditing`), or if 
 another doubt touches it (`plan.retry`). The searches for required faults and for bug hunts are not
 audited; they decide no property by a proof.
 
+These proofs judge `never stuck` only at rest. `stuck.verdicts` withdraws one unless no other state is stuck.
+
 A run of a smaller instance enters the ledger if it replays (`smaller.confirming`). Their proofs never do.
 
 A report omits `no_range_error` if it is proved, and also if it is `Skipped`. So its absence is no proof:

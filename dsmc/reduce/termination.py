@@ -74,9 +74,9 @@ class _TooManyQueriesError(Exception):
     """`MAX_QUERIES` or the allowance of work was exceeded."""
 
 
-def prove_termination(network: Network) -> bool:
-    """Return whether every run is proved to end. If not, record the reason."""
-    proof = _Proof(network.system)
+def prove_termination(network: Network, *, only_work: bool = False) -> bool:
+    """Return whether every run, or every sequence of work, is proved to end. If not, record the reason."""
+    proof = _Proof(network.system, only_work=only_work)
     try:
         proof = proof.finish()
         failure = "no measure shows"
@@ -100,7 +100,7 @@ def prove_termination(network: Network) -> bool:
 class _Proof:
     """What is known so far about the suffix of every run."""
 
-    def __init__(self, original: y.System) -> None:
+    def __init__(self, original: y.System, *, only_work: bool = False) -> None:
         system = hide_ageing(original)
         self._system = system
         self._network = Network(system)
@@ -112,6 +112,8 @@ class _Proof:
 
         #: The steps that may still be taken.
         self._steps = list(self._network.steps)
+        if only_work:
+            self._steps = [step for step in self._steps if step.action.origin.kind.is_work]
         #: The variables that may still change.
         self.changing = {variable.name for variable in system.variables}
 

@@ -156,7 +156,9 @@ def test_nothing_at_rest(checked: Callable[..., Report]) -> None:
     report = checked(
         "spec s\nvar x: 0..1 = 0\nfair action flip { x := 1 - x }\nquiescent q { x == 0 }"
     )
-    assert _vacuity(report)["q"] == "but vacuously: no quiescent state is reachable"
+    # It is judged by its stuck states instead, and keeps turning false.
+    assert report.result("q").vacuity is None
+    assert [warning.code for warning in report.warnings] == ["D830"]
 
 
 @pytest.mark.parametrize("way", WAYS)

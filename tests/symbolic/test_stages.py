@@ -216,7 +216,7 @@ def test_an_endless_run_is_found(run):
         }
         quiescent small { A.1.cents <= 500 }"""
     )
-    assert "warning[D830]" in run(text)
+    assert "it is stuck after" in run(text)
 
 
 def test_coverage_says_what_runs(run):

@@ -202,7 +202,10 @@ class GraphSearch:
             return frozenset(n for n, a in enumerate(actions) if self._classes[a.name] is wanted)
 
         real = frozenset(n for n, action in enumerate(actions) if action.origin.copy_of is None)
-        return EdgeLabels(work=select(StepClass.WORK), copies=select(StepClass.COPY), real=real)
+        requests = frozenset(n for n, a in enumerate(actions) if a.origin.kind is y.Kind.REQUEST)
+        return EdgeLabels(
+            work=select(StepClass.WORK), copies=select(StepClass.COPY), requests=requests, real=real
+        )
 
     def _explain_stop(self, graph: Graph) -> str:
         """Say why a graph is incomplete. The engines cannot tell a budget from the user's limit."""

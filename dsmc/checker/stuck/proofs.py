@@ -23,9 +23,8 @@ def prove_work_ends(program: Program, system: y.System) -> bool:
     if system.enough:
         # A merged send changes no state, but it keeps the system from being at rest.
         system = lower(replace(program, counts_merges=True))
-    work = tuple(action for action in system.actions if action.origin.kind.is_work)
     with heeded():
-        return prove_termination(Network(replace(system, actions=work)))
+        return prove_termination(Network(system), only_work=True)
 
 
 def reduce_labelled(system: y.System, allowed: Reductions) -> Reduced:

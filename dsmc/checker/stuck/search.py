@@ -79,9 +79,9 @@ class StuckAnswer(Frozen):
     counterexample: Counterexample | None = None
     #: Why the question is undecided.
     doubt: str = ""
-    #: Whether work was seen to go on forever.
+    #: Whether a run was seen to stay busy forever, by work alone or because of faults.
     is_endless: bool = False
-    #: The titles of the steps of a loop on which the condition is false, if one was seen.
+    #: The titles of the steps of a loop on which the condition is or turns false, if one was seen.
     failing_loop: tuple[str, ...] = ()
     #: The same for a loop after which the condition can never stay true.
     unsettled_loop: tuple[str, ...] = ()
@@ -110,6 +110,7 @@ class _Search:
         self._question = question
         self._prove = prove
         self._spent = 0.0
+        self._has_seen_loop = False
         self._abstraction = Abstraction(question.program, question.system)
         #: Whether the last graph was complete, so that a longer search would show nothing new.
         self._has_whole_graph = False
@@ -126,17 +127,21 @@ class _Search:
             self.answers[name] = replace(self.answers[name], doubt=doubt)
 
     @property
-    def _has_seen_loop(self) -> bool:
-        return any(answer.is_endless for answer in self.answers.values())
+    def _seems_endless(self) -> bool:
+        """Messages may also pile up because of a plain action, but usually they are retries."""
+        return self._has_seen_loop or bool(self._abstraction.merged)
+
+    @property
+    def _stops(self) -> set[Cause | None]:
+        return {cause_of(answer.doubt) for answer in self.answers.values()}
 
     @property
     def _is_too_large(self) -> bool:
-        causes = {cause_of(answer.doubt) for answer in self.answers.values()}
-        return not causes.isdisjoint((Cause.STATE_BUDGET, Cause.STATE_LIMIT))
+        return not self._stops.isdisjoint((Cause.STATE_BUDGET, Cause.STATE_LIMIT))
 
     @property
     def _work_left(self) -> float:
-        share = 1 if self._has_seen_loop or self._abstraction.merged else _SHARE_WITHOUT_LOOP
+        share = 1 if self._seems_endless else _SHARE_WITHOUT_LOOP
         return share * self._question.work - self._spent
 
     def run(self) -> None:
@@ -153,12 +158,13 @@ class _Search:
         reduces_at_once = options.reductions.any and not options.reductions.after
         if options.engine != "c" and not reduces_at_once:
             self._search_graphs(self._search_nearest)
-        if not begins_with_proof:
+        if not (begins_with_proof or self._seems_endless):
             self._prove_termination(_FIRST_PROOF_WORK)
-        self._search_whole_graph(_FIRST_GRAPH_WORK)
+        self._search_whole_graph(math.inf if self._seems_endless else _FIRST_GRAPH_WORK)
 
-        self._prove_termination(_SOLVER_WORK)
-        if self._is_too_large and self._work_left > _FIRST_GRAPH_WORK:
+        if not self._is_too_large or self._work_left > _FIRST_GRAPH_WORK:
+            self._prove_termination(_SOLVER_WORK)
+        if Cause.STATE_BUDGET in self._stops and self._work_left > _FIRST_GRAPH_WORK:
             self._search_whole_graph(math.inf)
         if not self._is_too_large:
             self._prove_recurrence()
@@ -181,6 +187,7 @@ class _Search:
             goals = [prop for prop in subject.system.properties if isinstance(prop, y.Quiescent)]
             found = search(GraphSearch(self._check, subject.machine, goals))
             self._has_whole_graph = found.statistics.complete
+            self._has_seen_loop |= found.has_work_loop
             for prop in goals:
                 stem = found.stems[prop.name]
                 self._record(prop.name, found, confirm_stuck(abstraction, subject, prop, stem))
@@ -219,11 +226,12 @@ class _Search:
     def _record(self, name: str, found: GraphResult, counterexample: Counterexample | None) -> None:
         shown = found.answers[name]
         earlier = self.answers[name]
+        failing = _list_titles(found, shown.failing_loop or shown.unsettled_loop)
         self.answers[name] = StuckAnswer(
             counterexample,
             doubt="" if counterexample else _find_doubt(name, found, self._abstraction),
-            is_endless=earlier.is_endless or found.has_work_loop,
-            failing_loop=_list_titles(found, shown.failing_loop) or earlier.failing_loop,
+            is_endless=self._has_seen_loop or shown.can_fail_forever,
+            failing_loop=failing or earlier.failing_loop,
             unsettled_loop=_list_titles(found, shown.unsettled_loop),
         )
 

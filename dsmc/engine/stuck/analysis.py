@@ -24,6 +24,7 @@ class EdgeLabels(NamedTuple):
 
     work: frozenset[int]
     copies: frozenset[int]
+    requests: frozenset[int]
     #: Those of all steps that the spec allows, including faults. An abstraction has added the others.
     real: frozenset[int]
 
@@ -35,6 +36,8 @@ class GraphAnswer(NamedTuple):
     stuck_path: list[int]
     #: Whether work without copies leads from every node to the condition or to an unexpanded node.
     can_always_escape: bool
+    #: Whether work and faults together can keep the condition false forever, as when every retry is lost.
+    can_fail_forever: bool
     #: A loop of work on which the condition is false.
     failing_loop: list[int]
     #: Whether there is such a loop from which the graph shows no way to the condition.
@@ -59,6 +62,7 @@ def analyse_condition(paths: Reachability, labels: EdgeLabels, predicate: int) -
     return GraphAnswer(
         stuck_path=paths.find_path(stuck, labels.real),
         can_always_escape=not doubtful,
+        can_fail_forever=bool(paths.find_endless(false, labels.real - labels.requests)),
         failing_loop=find_loop(paths, false, labels.work),
         has_hopeless_loop=bool(hopeless),
         suspect_path=paths.find_path(hopeless, labels.real),

@@ -1,0 +1,66 @@
+"""The conditions under which a state is, or is not, reported as stuck."""
+
+from bench.planted.edits import Edit, Fault, Skip
+
+_TESTS = "checker/test_never_stuck.py::"
+_DEFINITION = f"{_TESTS}test_the_definition"
+_REDUCED = f"{_TESTS}test_with_reductions"
+_ABSTRACTION = "checker.stuck.abstraction"
+_SEARCH = "checker.stuck.search"
+
+FAULTS = {
+    "stuck: a plain action is no way out": Fault(
+        f"{_DEFINITION}[plain action]",
+        Edit("frontend.lower.work_steps", "if origin.kind.is_work:", "if origin.kind.is_own:"),
+    ),
+    "stuck: a fault inside a step is no way out": Fault(
+        f"{_DEFINITION}[failed call]",
+        Skip("frontend.lower.work_steps", "_has_inner_fault", "False"),
+    ),
+    "stuck: a proof needs a way out without copies": Fault(
+        f"{_DEFINITION}[only a copy helps]",
+        Edit(
+            "checker.stuck.graphs",
+            "work=select(StepClass.WORK)",
+            "work=select(StepClass.WORK) | select(StepClass.COPY)",
+        ),
+    ),
+    "stuck: further copies can stay in flight": Fault(
+        f"{_DEFINITION}[merged in a queue]", Skip(_ABSTRACTION, "Abstraction.can_ignore_copies")
+    ),
+    "stuck: a proof needs the whole graph": Fault(
+        f"{_TESTS}test_a_partial_graph_proves_nothing",
+        Edit(_SEARCH, "if found.statistics.stopped:", "if False:"),
+    ),
+    "stuck: a loop has a way out within the bound": Fault(
+        f"{_DEFINITION}[loop at the bound]", Edit(_SEARCH, "if shown.has_hopeless_loop", "if False")
+    ),
+    "stuck: loops keep their order": Fault(
+        f"{_REDUCED}[fixed order]",
+        Edit(
+            "checker.stuck.proofs",
+            "if name not in PRESERVING",
+            "if name not in (*PRESERVING, 'any_order')",
+        ),
+    ),
+    "stuck: a counterexample is a run without merging": Fault(
+        f"{_DEFINITION}[beyond the budget]", Skip(_ABSTRACTION, "Abstraction.is_real")
+    ),
+    "stuck: the validator looks for a way out": Fault(
+        f"{_TESTS}test_the_validator_rejects_a_loop_with_a_way_out",
+        Skip("traces.runs.stuck", "WorkExplorer.is_stuck_loop"),
+    ),
+    "stuck: C follows only work backwards": Fault(
+        f"{_REDUCED}[plain action]",
+        Edit(
+            "backends.c.runtime.live_reach",
+            "label != NOBODY && labels[label]",
+            "labels && label != NOBODY",
+        ),
+    ),
+}
+
+UNCAUGHT = {
+    "stuck: a merged send is work that does not end": "the same step can also send, which defeats the proof",
+    "stuck: only work is fair": "no construct gives a fault or a plain action a fairness constraint",
+}

@@ -1,0 +1,218 @@
+"""`never stuck` gets the verdict of its definition from each engine, and no false one from other commands."""
+
+import re
+from random import Random
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc import Limits, Options, Overrides, check, load
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.api import compile_job
+from dsmc.cli import main
+from dsmc.engine.outcome import Run
+from dsmc.frontend.syntax.format import format_source
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
+from tests.support.common import ROOT
+from tests.support.generator.shapes.retries import write_retries_with_goal
+from tests.support.laws import stuck
+from tests.support.laws.subject import Spec
+from tests.support.laws.table import LAWS
+from tests.support.laws.trial import run_trial
+
+DESIGNS = {
+    path.stem: stuck.restate(path.read_text()) for path in ROOT.glob("tests/data/stuck/*.dsm")
+}
+PLAIN = Options(threads=1, handler_coverage=False, minimise=False)
+REDUCED = replace(PLAIN, reductions=Reductions(after=0))
+
+SPIN = "role A { var lit: bool; stable done: bool\n timeout spin when not done { lit := not lit }\n"
+GOAL = "\nnever stuck p { A.done }"
+RESEND = """message Put
+message Ack
+role A { var done: bool; timeout resend when not done { send Put to B }; on Ack { done := true } }
+"""
+#: One `Put` is sent to B, and others pile up at C, so they are merged.
+NOISY = "message Put\nrole C { timeout noise { send Put to self }; on Put { skip } }\n"
+COUNTER = "role B { var n: 0..3; on Put { n := min(n + 1, 3) } }\n"
+TWO_PUTS = NOISY + COUNTER + "role A { on start { send Put to B; send Put to B } }\n"
+#: One token circles forever, but the goal needs two at once.
+ONE_TOKEN = """message Put
+role A { var has: bool = true; var done: bool
+  timeout forward when has { has := false; send Put to self }
+  on Put { done := done or has; has := true } }
+faults { duplicate }
+never stuck p { A.done }"""
+#: Specs at the limits of the definition, each with the verdicts that would be true of it.
+LIMITS = {
+    "unfair way out": (SPIN + "timeout leave when lit { done := true } }" + GOAL, "holds"),
+    "plain action": (SPIN + "action leave { done := true } }" + GOAL, "violated"),
+    "crash": (SPIN + "on restart { done := true } }\nfaults { restart A }" + GOAL, "violated"),
+    "failed call": (
+        SPIN
+        + "on start { send Ask to self }\n"
+        + "on Ask { try { ask: reply Ask } catch { done := true } } }\n"
+        + "message Ask\nfaults { fail ask }"
+        + GOAL,
+        "violated",
+    ),
+    "at rest": ("role A { var done: bool }" + GOAL, "violated"),
+    "undefined": ("var x: option<bool>\n" + SPIN + "}\nnever stuck p { x? }", "violated"),
+    "in a role": (SPIN + "never stuck p { done } }", "violated"),
+    "restart": (RESEND + "role B { on Put { reply Ack } }\nfaults { restart B }" + GOAL, "holds"),
+    "lossy queue": (
+        "network fifo\n" + RESEND + "role B { on Put { reply Ack } }\nfaults { lose }" + GOAL,
+        "holds",
+    ),
+    "merged resend": (
+        RESEND
+        + "role B { var ok: bool; on Put when ok { reply Ack } }\nfaults { duplicate }"
+        + GOAL,
+        "violated",
+    ),
+    "two copies arrive": (TWO_PUTS + "never stuck p { B.n >= 2 }", "holds"),
+    "no third copy": (TWO_PUTS + "never stuck p { B.n == 3 }", "violated"),
+    "only a copy helps": (ONE_TOKEN, "violated unknown"),
+    "invented copy": (TWO_PUTS + "never stuck p { B.n < 3 }", "holds unknown"),
+    "within the budget": (
+        TWO_PUTS + "faults { lose at most 2 }\nnever stuck p { B.n > 0 }",
+        "violated",
+    ),
+    "beyond the budget": (
+        TWO_PUTS + "faults { lose at most 1 }\nnever stuck p { B.n > 0 }",
+        "holds",
+    ),
+    "merged in a queue": (DESIGNS["bug_fifo_pair"], "violated unknown"),
+    "fixed order": (DESIGNS["bug_fixed_order"], "violated"),
+    "late copy": (DESIGNS["bug_late_copy"], "violated"),
+    "loop at the bound": (DESIGNS["bug_network_bound"], "unknown"),
+    "cut by the bound": (DESIGNS["ok_explore_while"], "holds"),
+    "side heartbeat": (DESIGNS["ok_side_heartbeat"], "holds"),
+    "two credits": (DESIGNS["ok_two_credits"], "holds"),
+}
+
+
+@pytest.fixture
+def decide(spec):
+    def check_text(text, options=PLAIN, constants=()):
+        (job,) = load(spec(text), Overrides(constants))
+        return check(job, options, on_smaller=None).results[0]
+
+    return check_text
+
+
+@pytest.mark.parametrize("name", LIMITS)
+def test_the_definition(decide, name):
+    text, verdicts = LIMITS[name]
+    assert decide(text).word in verdicts.split()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", LIMITS)
+def test_with_reductions(decide, name):
+    text, verdicts = LIMITS[name]
+    assert decide(text, REDUCED).word in verdicts.split()
+
+
+def test_a_partial_graph_proves_nothing(decide):
+    # The first graph ends long before the stuck states.
+    text = """var lit: bool
+    var n: 0..200
+    role A { action up when n < 200 { n += 1 } }
+    fair action spin when n == 200 { lit := not lit }
+    never stuck p { n < 200 }"""
+    assert decide(text.replace("200", "3500")).word == "violated"
+    limited = decide(text, replace(PLAIN, limits=Limits(states=50), hunt=False))
+    assert (limited.word, limited.verified) in (("unknown", ()), ("violated", ()))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
+@pytest.mark.parametrize("seed", [0, 2])
+def test_threads_agree_with_brute_force(spec, second_worker, seed, reductions):
+    second_worker.is_miniature = True
+    protocol = write_retries_with_goal(Random(seed))
+    goals = "never stuck q { forall c in Client: c.at > 0 }\nnever stuck r { Client.1.at == 0 }"
+    (job,) = load(spec(protocol[: protocol.rindex("final")] + "final { true }\n" + goals))
+    expected = stuck.decide_by_backlogs(compile_job(job))
+    ways = {"threads": replace(PLAIN, engine="c", threads=3, reductions=reductions)}
+    assert [outcome.agrees for outcome in stuck.compare_verdicts(job, expected, ways)] == [
+        True,
+        True,
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("law", ["stuck", "causes"])
+@pytest.mark.parametrize("name", ["orphan_lock", "short_watchdog", "stale_setting"])
+def test_verdicts_and_sentences_agree_with_the_interpreter(law, name):
+    outcomes = run_trial(Spec(name, DESIGNS[name]), [LAWS[law]], 0).outcomes[law]
+    assert not [outcome for outcome in outcomes if outcome.differences]
+    assert any(outcome.agrees for outcome in outcomes)
+
+
+def test_the_picture_marks_the_point_of_no_return_and_draws_the_loop_once(decide):
+    trace = decide(DESIGNS["stale_epoch"]).trace
+    assert trace.steps[trace.decisive].title == "crash"
+    assert len(trace.steps[trace.loop + 1 :]) == 3
+    picture = re.sub(r"<[^>]*>", "", trace.render("svg"))
+    assert "from here on, no work can make `appended` true" in picture
+    assert "`n == epoch` is false" in picture
+
+
+def test_a_guarantee_says_why_its_message_is_never_received(decide):
+    text = DESIGNS["polling_shard"].replace("atomicity(k)", "atomic_commit(k, ac5) never stuck")
+    trace = decide(text).trace
+    assert all("does not accept it" in trace.render(form) for form in ("svg", "text"))
+
+
+def test_the_validator_rejects_a_loop_with_a_way_out(spec):
+    machine = PythonMachine(compile_job(*load(spec(LIMITS["unfair way out"][0]))))
+    (dark,), _ = machine.initial()
+    (spin,) = machine.steps_from(dark)
+    with pytest.raises(ReplayError):
+        validate(machine, 0, Run((dark, spin.target, dark), start=0))
+
+
+def test_a_proof_at_rest_is_not_announced(spec):
+    announced = []
+    check(*load(spec(LIMITS["plain action"][0])), PLAIN, announce=announced.append)
+    assert {result.word for result in announced} == {"violated"}
+
+
+@pytest.mark.parametrize(
+    ("command", "output"),
+    [
+        ("prove", "needs the state graph"),
+        ("simulate --runs 5", "at rest"),
+        ("check --engine z3", "needs the state graph"),
+        ("check --strategy lineage", "D720"),
+        ("check --engine symbolic", "p +violated"),
+        ("check --store fingerprint --search depth", "p +violated"),
+        ("check --counterexamples 2", "p +violated"),
+        ("tolerate", "violated"),
+    ],
+)
+def test_no_command_lets_it_hold(spec, command, output):
+    name, *flags = command.split()
+    ran = CliRunner().invoke(main, [name, str(spec(LIMITS["crash"][0])), *flags])
+    assert re.search(output, ran.output), ran.output
+    assert not re.search(r"\bp +(holds|proved)", ran.output)
+
+
+def test_a_cache_or_a_checkpoint_keeps_the_violation(spec, tmp_path, monkeypatch):
+    monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
+    path = str(spec(LIMITS["plain action"][0]))
+    folder = str(tmp_path / "saved")
+    for flags in ([], [], ["--checkpoint", folder], ["--checkpoint", folder, "--resume"]):
+        ran = CliRunner().invoke(main, ["check", path, *flags])
+        assert ran.exit_code == 1, ran.output
+
+
+def test_its_words_stay_names(decide):
+    text = "var never: bool\nvar stuck: bool\naction a { never := stuck }\nnever stuck to { not never }\n"
+    assert decide(text).word == "holds"
+    assert format_source("s.dsm", text.replace("never stuck to {", "never   stuck  to{")) == text

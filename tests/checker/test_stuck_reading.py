@@ -1,0 +1,169 @@
+"""A property that holds at rest says so if a run gets stuck, and a correct retry gets only a note.
+
+The designs in `tests/data/stuck/` are model-labelled.
+"""
+
+import pytest
+
+from dsmc import Options, Overrides, check, load
+from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.plan import schedule
+from dsmc.checker.results import Vacuous
+from dsmc.checker.review.warnings import find_warnings
+from tests.support.common import ROOT
+
+DESIGNS = {path.stem: path.read_text() for path in ROOT.glob("tests/data/stuck/*.dsm")}
+#: The point of no return of each bug, and a step of its loop.
+BUGS = {
+    "deaf_server": ("S: crash", "C: retry"),
+    "forgotten_outcome": ("Home: crash", "Away: inquire"),
+    "frozen_cursor": ("Feed: compact", "Feed: on Fetch"),
+    "orphan_lock": ("Worker.1: crash", "Worker.2: while not held"),
+    "poison_message": ("Api: on start", "Worker: jobs: requeue malformed"),
+    "polling_shard": ("Coord: crash", "Shard.1: ask"),
+    "short_watchdog": ("Pod: on start", "Pod: kill"),
+    "silent_duplicate": ("Packed from Depot to Shop is lost", "Shop: resend"),
+    "stale_epoch": ("Broker: crash", "Producer: on Fenced"),
+    "stale_setting": ("Update(v: true) from Console to Agent is lost", "Agent: on Beat"),
+    "stuck_saga": ("Depot: crash", "Shop: retry"),
+    "stuck_undo": ("Bank: on Pay", "Bank: on Refund"),
+}
+NOTE = "retries are assumed to succeed in the end"
+CALL = """import "std/rpc.dsm"
+use rpc: RemoteCall<Shop, Bank, bool, bool>
+role Shop {
+  var paid: bool
+  process { paid := rpc.call_until_answered(Bank.1, true) }
+}
+role Bank { on rpc.serve(shop, order) { return true } }
+quiescent settled { Shop.1.paid }
+"""
+#: Its work ends after 4,096 steps, but no simple measure shows that.
+LONG = """var n: 0..4095 = 1
+fair action next_number when n != 0 { n := (5 * n + 1) mod 4096 }
+quiescent back { n == 0 }
+"""
+
+
+@pytest.fixture
+def run(spec):
+    def check_text(text, *constants, cache=None, **options):
+        (job,) = load(spec(text), Overrides(constants))
+        options = Options(**{"threads": 1, "handler_coverage": False, "minimise": False} | options)
+        return check(job, options, cache=cache)
+
+    return check_text
+
+
+def list_excuses(report):
+    return [excuse for result in report.results for excuse in result.excuses]
+
+
+def has_note(report):
+    return any(NOTE in note for note in report.notes)
+
+
+@pytest.mark.parametrize("name", BUGS)
+def test_a_bug_holds_with_an_excuse_that_names_its_steps(run, name):
+    report = run(DESIGNS[name])
+    assert {result.word for result in report.results} == {"holds"}
+    since, repeated = list_excuses(report)[0].run.split(", and repeats ")
+    assert f"stuck after `{BUGS[name][0]}" in since
+    assert BUGS[name][1] in repeated
+    assert not has_note(report)
+
+
+@pytest.mark.parametrize("name", [name for name in BUGS if "const FIXED" in DESIGNS[name]])
+def test_a_fix_gets_at_most_a_note(run, name):
+    report = run(DESIGNS[name], "FIXED=true")
+    assert {(r.word, r.vacuous, r.excuse_doubt) for r in report.results} == {
+        ("holds", Vacuous.NO, "")
+    }
+    assert not list_excuses(report)
+    assert has_note(report) == (name != "short_watchdog")  # that fix leaves no loop
+
+
+@pytest.mark.parametrize("name", ["forgotten_outcome", "polling_shard", "stuck_undo"])
+def test_the_named_line_gives_a_violation(run, name):
+    line = list_excuses(run(DESIGNS[name]))[0].statement
+    report = run(DESIGNS[name].split("\nguarantee")[0] + f"\n{line}")
+    assert "violated" in {result.word for result in report.results}
+
+
+def test_a_plain_action_that_could_help_is_named(run):
+    assert "plain action `edit` could help" in list_excuses(run(DESIGNS["stale_setting"]))[0].run
+    assert "plain action" not in list_excuses(run(DESIGNS["bug_fixed_order"]))[0].run
+
+
+@pytest.mark.parametrize(("faults", "is_stuck"), [("lose", False), ("crash Bank at most 1", True)])
+def test_a_call_is_stuck_only_if_its_server_is_gone(run, faults, is_stuck):
+    report = run(f"{CALL}faults {{ {faults} }}")
+    assert bool(list_excuses(report)) == is_stuck
+    assert has_note(report) != is_stuck
+
+
+def test_a_condition_that_keeps_turning_false_gets_advice_that_works(run):
+    text = DESIGNS["ok_sweeper_lock"]
+    (warning,) = run(text).warnings
+    assert warning.code == "D830"
+    assert "`never stuck released { … }`" in warning.help
+
+    advised = run(text.replace("quiescent", "never stuck"))
+    assert advised.result("released").word == "holds"
+    assert not advised.warnings
+    assert not advised.result("released").is_qualified
+
+
+def test_an_undecided_loop_gets_the_warning(run):
+    (warning,) = run(DESIGNS["bug_network_bound"]).warnings
+    assert "may be stuck: a loop has no way out within the `explore while` bound" in warning.label
+
+
+def test_a_design_that_never_rests_is_still_vacuous_for_other_reasons(run):
+    text = "var lit: bool\nvar n: 0..2\nfair action blink { lit := not lit; n := 1 }\n"
+    assert not run(text + "quiescent q { n == 1 }").result("q").vacuity
+    assert "n == 2" in run(text + "quiescent q { n == 2 implies lit }").result("q").vacuity.text
+
+
+def test_the_end_of_the_budget_is_reported(run, monkeypatch):
+    assert not run(LONG, engine="python").result("back").is_qualified
+    monkeypatch.setattr(schedule, "LEAST_READINGS_WORK", 0)
+    doubt = run(LONG, engine="python").result("back").excuse_doubt
+    assert doubt == "the search for stuck states was cut short: it needs a longer search"
+
+
+def test_no_graph_is_built_if_work_is_proved_to_end(run):
+    report = run(LONG.replace("(5 * n + 1) mod 4096", "n - 1").replace("= 1", "= 4095"))
+    outcomes = [entry.outcome for entry in report.attempts if entry.variant == "stuck states"]
+    assert outcomes == ["proved"]
+
+
+@pytest.mark.parametrize("fixed", ["false", "true"])
+def test_the_cache_gives_the_same_report(run, tmp_path, fixed):
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    first, second = (run(DESIGNS["stale_epoch"], f"FIXED={fixed}", cache=cache) for _ in range(2))
+    assert list_excuses(first) == list_excuses(second)
+    assert has_note(first) == has_note(second) == (fixed == "true")
+
+
+def test_a_strict_check_keeps_the_counterexample(run):
+    (excuse,) = list_excuses(run(DESIGNS["stale_epoch"], fail_on_caveats=True))
+    assert excuse.name == "stuck"
+    assert excuse.counterexample.trace.loop is not None
+
+
+def test_an_analysis_warns_instead(run):
+    report = run(DESIGNS["poison_message"])
+    (warning,) = find_warnings(report.job, report.results)
+    assert warning.code == "D830"
+    assert list_excuses(report)[0].run in warning.label
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("ticks", "name"), [(30, "stuck"), (30_000_000, "D830")])
+def test_a_timed_retry_is_reported_in_any_unit(run, ticks, name):
+    text = f"""role Shop {{ timer rest: 0..{ticks}; var paid: bool; var blocked: bool
+      action block_card {{ blocked := true }}
+      deadline retry when rest == 0 and not paid {{ rest := {ticks}; paid := not blocked }} }}
+    quiescent settled {{ Shop.paid }}"""
+    assert [excuse.name for excuse in list_excuses(run(text))] == [name]
