@@ -30,6 +30,7 @@ OUTERMOST = {
     "run/runner.py": "defines it",
     "smaller/trial.py": "makes the parent of a smaller instance",
     "strategies/lineage/checking.py": "makes the parent of its fault analysis",
+    "strict/dead_code.py": "makes the parent of a search that follows the checks of several models",
 }
 #: The message is never sent, which a short sample cannot show.
 NEVER_SENT = """spec s

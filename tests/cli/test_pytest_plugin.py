@@ -110,7 +110,8 @@ def test_answers_are_used_only_if_asked_for(
     run(models, model).assert_outcomes(passed=1)
     assert not (models.path / "cache" / "answers").exists()
     run(models, model, "--dsmc-cache").assert_outcomes(passed=1)
-    assert len(list((models.path / "cache" / "answers").iterdir())) == 1
+    # The verdicts, the finished case and the search for dead code.
+    assert len(list((models.path / "cache" / "answers").iterdir())) == 3
     monkeypatch.setattr("dsmc.checker.run.runner.Runner.decide", None)
     run(models, model, "--dsmc-cache").assert_outcomes(passed=1)
 

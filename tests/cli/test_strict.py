@@ -11,6 +11,7 @@ import pytest
 from click.testing import CliRunner
 
 import dsmc
+from dsmc.base.frozen import replace
 from dsmc.cli import main
 from tests.support.common import ROOT
 
@@ -236,6 +237,24 @@ def test_all_kinds_of_code_are_dead_unless_one_model_runs_them():
 
     write(ALL_KINDS_OF_CODE + "model lively { const ON = true }")
     assert run("test spec.dsm --strict").exit_code == 0
+
+
+@pytest.mark.parametrize(("stock", "code"), [(0, 0), (1, 1)])
+def test_a_search_settles_the_vacuity_that_a_proof_left_open(stock, code, monkeypatch):
+    def leave_open(results, _):
+        return tuple(
+            replace(result, vacuity=None, vacuity_doubt="open")
+            if result.name == "fair_refusal"
+            else result
+            for result in results
+        )
+
+    monkeypatch.setattr("dsmc.checker.strategies.explicit.add_vacuity_doubts", leave_open)
+    unused = "SoldOut" if stock else "Reserved"
+    add_to_last_model("vacuous_2.dsm", [f"const STOCK = {stock}", f"expect Order.{unused} unused"])
+    result = run("test vacuous_2.dsm --strict")
+    assert result.exit_code == code
+    assert "unknown" not in result.output
 
 
 def test_code_beyond_the_random_walks_is_found_by_a_search():

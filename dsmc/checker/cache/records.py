@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import base64
 import enum
+import importlib
 import io
 import os
 import pickle
-import sys
 import zlib
 from pathlib import PurePath
 from typing import Any
@@ -50,7 +50,7 @@ def load_record(store: Store, key: str) -> object:
         return None
     try:
         return _RecordUnpickler(io.BytesIO(zlib.decompress(base64.b64decode(text)))).load()
-    except (pickle.UnpicklingError, zlib.error, ValueError, TypeError, EOFError):
+    except (pickle.UnpicklingError, zlib.error, ValueError, TypeError, EOFError, ImportError):
         return None
 
 
@@ -62,11 +62,11 @@ class _RecordPickler(pickle.Pickler):
 
 
 class _RecordUnpickler(pickle.Unpickler):
-    """Loads only data and imports nothing, because the cache directory may be shared."""
+    """Loads only data, because the cache directory may be shared."""
 
     def find_class(self, module: str, name: str) -> Any:
-        if module.partition(".")[0] in ("dsmc", "pathlib"):
-            found = getattr(sys.modules.get(module), name, None)
+        if module.partition(".")[0] in ("dsmc", "pathlib") and not module.endswith("__main__"):
+            found = getattr(importlib.import_module(module), name, None)
             is_data = isinstance(found, type) and issubclass(found, _DATA_TYPES)
             if is_data or found is NOWHERE or found is NOWHERE.source:
                 return found

@@ -1,4 +1,4 @@
-"""Confirms that the properties which hold are not vacuous, for `dsmc test --vacuity error`.
+"""Confirms that the properties which hold are not vacuous, for `--strict` and `--vacuity error`.
 
 The main search does not replay the runs to its vacuity probes, so a reduction or an abstraction may have
 invented them. Here the probes are ordinary properties of the original system, whose runs must lift.
@@ -15,10 +15,10 @@ from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Report
-from dsmc.checker.results import Surprise
+from dsmc.checker.results import Result, Surprise, Vacuous
 from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.checker.subject import subject
-from dsmc.checker.verdicts import add_vacuity
+from dsmc.checker.verdicts import add_details, add_vacuity, add_vacuity_doubts
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower import lower
 from dsmc.frontend.variants import derive
@@ -28,6 +28,27 @@ from dsmc.ir.system import Property
 
 def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
     """Yield each property that the report does not call vacuous, but that is or may be."""
+    for result in _search_antecedents(check, report):
+        if result.vacuous is Vacuous.UNKNOWN:
+            expected = f"{result.name} holds non-vacuously"
+            yield Surprise(expected, result.vacuity_doubt, unknown=True)
+        else:
+            yield from vacuous((result,))
+
+
+def revise_vacuity(check: Check, report: Report) -> Report:
+    """Return a report in which only a real run makes a property non-vacuous."""
+    is_exact = not (report.statistics.applied or report.shortcut)
+    if is_exact and not any(result.vacuity_doubt for result in report.results):
+        return report
+    revised = {result.name: result for result in _search_antecedents(check, report)}
+    outdated = {c for old in report.results if old.name in revised for c in old.caveats}
+    report = replace(report, notes=tuple(note for note in report.notes if note not in outdated))
+    return add_details(report, tuple(revised.get(old.name, old) for old in report.results))
+
+
+def _search_antecedents(check: Check, report: Report) -> Iterator[Result]:
+    """Yield the results whose vacuity a search of the original system shows, doubts or refutes."""
     target = subject(check.job, report.system)
     probed = target.probed
     names = [prop.name for prop in report.system.properties]
@@ -50,15 +71,18 @@ def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
     sought = Probes(target.machine, numbers, program, _instrument, lifts_runs=True)
     outcome = run_nested(check, sought, CheckPurpose.ANTECEDENTS)
 
-    unreached = probes - outcome.ledger.with_run
+    reached = outcome.ledger.with_run
+    unreached = probes - reached
     for number, result in held.items():
         vacuity = probed.vacuity(number, outcome.ledger.without_run.__contains__)
         doubt = probed.vacuity(number, unreached.__contains__)
         if vacuity and vacuity.whole:
-            yield from vacuous(add_vacuity([result], {result.name: vacuity}))
+            yield from add_vacuity([result], {result.name: vacuity})
         elif doubt and doubt.whole:
             reason = f"no run showed that before the search stopped: {outcome.statistics.stopped}"
-            yield Surprise(f"{result.name} holds non-vacuously", reason, unknown=True)
+            yield from add_vacuity_doubts([result], {result.name: reason})
+        elif probed.may_be_vacuous(number, ()) and not probed.may_be_vacuous(number, reached):
+            yield from add_vacuity_doubts([result], {result.name: ""})
 
 
 def _instrument(program: Program) -> Instrumentation:
