@@ -175,12 +175,12 @@ def test_a_run_of_merged_sends_does_not_end(spec):
 def test_a_throw_still_counts_as_a_step(spec):
     text = """message Ping
     role A {
-      var quit: bool
+      var n: 0..1
       start { send Ping to A }
-      timeout t when not quit { try { call: quit := true } catch { skip } }
+      timeout t when n == 0 { try { call: n += 1 } catch { skip } }
     }
     faults { fail call }
-    eventually p { A.quit }
+    eventually p { A.n == 1 }
     """
     merged = derive(*load(spec(text)), rewrite=merge_all)
     assert check_variant(merged, Options(engine="python")).result("p").word == "violated"
