@@ -9,7 +9,8 @@ that changes the contents of messages. A missing drain only costs precision, but
 a real cycle. Therefore:
 
 1. a send feeds its message even if it merges with a copy in flight (`_mark_feeds`);
-2. a write that may add a message in any other way feeds every backlog (`_only_removes`).
+2. a write that may add a message in any other way feeds every backlog (`_only_removes`);
+3. in a queue, where only the head is drained, a step that may remove the head feeds it (`_mark_dequeue`).
 """
 
 from __future__ import annotations
@@ -20,8 +21,8 @@ from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import read
-from dsmc.ir.channels import Clear, Send, Sweep, Take, Write, classify_write, is_merge
+from dsmc.ir.build import apply, conj, read
+from dsmc.ir.channels import Clear, Send, Sweep, Take, Write, classify_write, is_merge, is_queued
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Action, Supply, System
 from dsmc.ir.traversal import list_assignments, map_blocks
@@ -75,19 +76,44 @@ def _mark_feeds(block: s.Block, channels: Container[str]) -> s.Block:
         write = classify_write(statement, channels)
         is_write = isinstance(statement, s.Assign) and statement.place.base.name in channels
         if isinstance(write, Send):
-            marked += (_mark_send(statement, write), statement)
+            (assignment,) = list_assignments((statement,))
+            marked += (_mark_send(assignment.place, write.message), statement)
         elif is_merge(statement) or (is_write and not _only_removes(write)):
             marked += (s.Mark(FEEDS_ALL, ()), statement)
+        elif isinstance(statement, s.Assign) and write and is_queued(write):
+            marked += (_mark_dequeue(statement.place, write), statement)
         else:
             marked.append(map_blocks(statement, lambda inner: _mark_feeds(inner, channels)))
     return tuple(marked)
 
 
-def _mark_send(statement: s.Statement, send: Send) -> s.Mark:
-    """Return the mark of a send. The sender and receiver select a queue, and are in a bag's message."""
-    (assignment,) = list_assignments((statement,))
-    ends = (step.key for step in assignment.place.path if isinstance(step, s.Key))
-    return s.Mark(FEEDS, (*ends, send.message), send.channel.name)
+def _mark_send(place: s.Place, message: x.Expr) -> s.Statement:
+    if isinstance(place.type, t.Bag):
+        return _feed(place, message)
+    # Copies that wait behind another entry do not prolong the head. The mark without a message feeds
+    # nothing that is drained, but keeps the step in the graph.
+    may_join_head = apply(Op.LE, _measure(place), x.number(1))
+    return s.If(may_join_head, (_feed(place, message),), (_feed(place),))
+
+
+def _mark_dequeue(queue: s.Place, write: Write) -> s.Statement:
+    """Once the head of a queue is gone, the next entry with its content is a new backlog."""
+    assert isinstance(queue.type, t.Seq)
+    may_remove_head = apply(Op.GT, _measure(queue), x.number(0))
+    if isinstance(write, Take):
+        may_remove_head = conj(may_remove_head, x.equal(write.chosen, x.number(0)))
+    head = x.Apply(Op.FIRST, (queue.value,), queue.type.of)
+    return s.If(may_remove_head, (_feed(queue, head),))
+
+
+def _feed(place: s.Place, *message: x.Expr) -> s.Mark:
+    """Return a mark for a message. The sender and receiver select a queue, and are in a bag's message."""
+    ends = (step.key for step in place.path if isinstance(step, s.Key))
+    return s.Mark(FEEDS, (*ends, *message), place.base.name)
+
+
+def _measure(queue: s.Place) -> x.Expr:
+    return x.Apply(Op.LEN, (queue.value,), t.Int(0, (1 << 31) - 1))
 
 
 def _only_removes(write: Write | None) -> bool:

@@ -68,6 +68,10 @@ CORRECT = {
     .replace("Chunk(acked + 1)", "Chunk([acked + 1])")
     .replace("reply Ack(n)", "reply Ack(n[0])"),
     "queue": KEEPS_GOING.replace("CODE", ""),
+    "head of a queue": "network fifo\n"
+    + NOISE.format(code="timeout t { send Noise(true) to B.1 }").replace(
+        "send Stop to B.1; send Noise(true) to B.1", "send Noise(true) to B.1; send Stop to B.1"
+    ),
 }
 #: Each `Job` of a pair goes to another thread, and the first is never the last copy.
 PAIRS = """message Job(n: seq<bool>)
@@ -92,7 +96,21 @@ role A { var quit: bool; timeout t { either { send Ping to B } or { quit := true
 role B {}
 eventually p { A.quit }
 """
+#: Each pair of `Job` is sent behind two other messages, and the next round needs both copies.
+ROUNDS = """network fifo
+message Job
+message Mark(n: bool)
+var left: 0..3 = 0
+role A {
+  timeout t when left == 0 {
+    send Mark(false) to B; send Mark(true) to B; send Job to B; send Job to B; left := 3
+  }
+}
+role B { on Mark(n) { if n { left := 2 } }; on Job when left in {1, 2} { left -= 1 } }
+eventually always p { left > 0 }
+"""
 BROKEN = {
+    "later entries": ROUNDS,
     "endless noise": NOISE.format(code="timeout t { broadcast Noise(true) to B }"),
     "declared duplicates": UPLOAD + "faults { duplicate Chunk }",
     "unlimited losses": UPLOAD + "faults { lose Chunk at most 1; lose Ack }",

@@ -34,6 +34,9 @@ FAULTS = {
         f"{_RULE}a_write_of_unknown_form_feeds_every_backlog[c]",
         Edit("backends.c.runtime.live_fair", " && f->fed[SUPPLY_ALL_BACKLOGS] != own", ""),
     ),
+    "backlogs: a new head of a queue has new copies": Fault(
+        f"{_STAYS}[later entries-python]", Edit(_FLOWS, "write and is_queued(write)", "False")
+    ),
     "backlogs: each send of a step feeds": Fault(
         f"{_STAYS}[last of several sends-python]",
         Edit("search.temporal.labels", "in fed or", "in fed[:1] or"),

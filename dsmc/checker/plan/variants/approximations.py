@@ -12,6 +12,7 @@ from collections.abc import Iterable
 
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
+from dsmc.checker.plan.unordered import has_queues
 from dsmc.checker.plan.variants.decisions import Variant
 from dsmc.engine.liveness.properties import list_temporal
 from dsmc.frontend.lower.faults.copies import ABANDONED, BACKLOG, FINITE, JOINED
@@ -59,12 +60,14 @@ class Approximations:
         self._calls = list_exact_calls(original.program, system, if_needed=original.keeps_systems)
 
     def build(self, rung: Rung, growing: frozenset[str], copies: int = 1) -> Variant | None:
-        """Return the variant of a rung, or None if it would not differ from that of the next."""
+        """Return the variant of a rung, or None if it would add nothing to the next."""
         kinds = add_replies(self._system, growing)
         match rung:
             case Rung.ALL_RETRIES:
                 retried = add_replies(self._system, growing | _list_retried(self._system))
-                return None if retried == kinds else self._remove_budgets(self._merge(retried))
+                if retried == kinds or has_queues(self._program):
+                    return None  # in a queue, the replies to further duplicates would pile up
+                return self._remove_budgets(self._merge(retried))
             case Rung.ANY_LOSSES:
                 variant = self._remove_budgets(self._merge(kinds))
                 return variant if variant.loses_more else None
