@@ -30,10 +30,6 @@ role Standby { var leading: bool; punctual process { sleep 20 * SECOND; leading 
 invariant one_leader { not (Holder.leading and Standby.leading) }
 """
 WARNINGS = {
-    "D830": """role Shop { timer rest: 0..30 * SECOND; var paid: bool; var blocked: bool
-        action block_card { blocked := true }
-        deadline retry when rest == 0 { rest := 30 * SECOND; paid := not (paid and blocked) } }
-        quiescent settled { Shop.paid }""",
     "D804": """message Vote
         role Voter[3] { timer wait: 0..3 * SECOND = 3 * SECOND; var voted: bool
           deadline cast when wait == 0 and not voted { voted := true; send Vote to Leader } }

@@ -54,8 +54,8 @@ LIMITS = {
     "failed call": (
         SPIN
         + "on start { send Ask to self }\n"
-        + "on Ask { try { ask: reply Ask } catch { done := true } } }\n"
-        + "message Ask\nfaults { fail ask }"
+        + "on Ask { try { ask: reply Again } catch { done := true } }; on Again { reply Ask } }\n"
+        + "message Ask\nmessage Again\nfaults { fail ask }"
         + GOAL,
         "violated",
     ),

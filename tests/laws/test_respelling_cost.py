@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from dsmc.checker.stuck import graphs
+from dsmc.checker.review.hazards import sample
 from tests.support.laws.law import AGREES, differ
 from tests.support.laws.respelling.outline import Outline
 from tests.support.laws.respelling.units import SCALE_DURATIONS, WIDEN_TYPE
@@ -63,12 +63,11 @@ def test_a_lease_keeps_its_cost(group):
 @pytest.mark.slow
 @pytest.mark.parametrize("has_leaps", [True, False])
 def test_longer_durations_must_keep_a_warning(monkeypatch, has_leaps):
-    text = """role Shop { timer rest: 0..300; var paid: bool; var blocked: bool
-      action block_card { blocked := true }
-      deadline retry when rest == 0 { rest := 300; paid := not (paid and blocked) } }
-    quiescent settled { Shop.paid }"""
+    text = """role Holder { timer lease: 0..300 = 300; var busy: bool
+      deadline renew when not busy and lease <= 100 { busy := true }
+      deadline give_up when busy { busy := false } }"""
     if not has_leaps:
-        monkeypatch.setattr(graphs, "add_leaps", lambda system: system)
-    with open_subject(Spec("retry", text)) as subject:
+        monkeypatch.setattr(sample, "add_leaps", lambda system: system)
+    with open_subject(Spec("renewal", text)) as subject:
         ((_, outcome),) = respell(subject, GROUPS["durations"], Random(1))
-    assert outcome == (AGREES if has_leaps else differ("other warnings", "() instead of ('D830',)"))
+    assert outcome == (AGREES if has_leaps else differ("other warnings", "() instead of ('D813',)"))

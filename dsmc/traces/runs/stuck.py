@@ -32,8 +32,6 @@ _DETAIL_STATES = 10_000
 _SAMPLED_STATES = 300
 #: With more messages in flight, a channel is taken to be unbounded.
 _MOST_MESSAGES = 500
-#: The events of a send that changes nothing, because its message is in flight already.
-_MERGES = ("merge", "join")
 
 _explorers: WeakKeyDictionary[PythonMachine, dict[str, WorkExplorer]] = WeakKeyDictionary()
 
@@ -201,11 +199,11 @@ class WorkExplorer:
         missing = set()
         for state in component:
             missing |= {move.activity for move in self._list_work(state) if move.target != state}
-        # A resend changes nothing if nobody receives its message, but it is what the reader looks for.
+        # A resend changes no state if its message is merged, but it is what the reader looks for.
         resends = {
             move.activity: move
             for move in self._list_work(entry)
-            if move.activity not in missing and self._merges(move)
+            if move.activity not in missing and self._sends(move)
         }
 
         def is_missing(source: State, move: _Move) -> bool:
@@ -243,8 +241,8 @@ class WorkExplorer:
                     queue.append(move.target)
         raise AssertionError("the goal was found from this state before")
 
-    def _merges(self, move: _Move) -> bool:
-        return any(event.kind in _MERGES for event in self._machine.decode_step(move.raw).events)
+    def _sends(self, move: _Move) -> bool:
+        return any(event.kind == "send" for event in self._machine.decode_step(move.raw).events)
 
     def _find_constraint(self, move: _Move) -> Owed | None:
         """Return the fairness constraint of a step, which tells it from others with the same result."""

@@ -226,6 +226,8 @@ def list_captioned(trace: TraceData) -> list[str]:
 def _describe_decisive(trace: TraceData) -> list[str]:
     if not trace.turning_point:
         return []
+    if trace.decisive == 0:
+        return [Phrase("from the start, ", trace.turning_point)]
     return [fill("after {}, {}", StepRef(trace.decisive or 0), trace.turning_point)]
 
 

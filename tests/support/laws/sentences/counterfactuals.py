@@ -275,6 +275,11 @@ def is_point_of_no_return(scene, number, name):
     return name == scene.run.prop.name and not can_recover(scene.run, number)
 
 
+@CAUSE("from the start, no work can make {code} true")
+def is_stuck_at_first(scene, name):
+    return is_point_of_no_return(scene, 0, name)
+
+
 @TURNING_POINT("the <violation|deadlock> is inevitable[ if no further fault occurs]")
 def is_inevitable(scene, what):
     return isinstance(scene.run.prop, y.NoDeadlock) == (what == "deadlock")
