@@ -254,7 +254,7 @@ def _would_smaller_types_help(observer: Observer) -> bool:
 def has_restarting_client(system: y.System) -> bool:
     """Return whether a node that begins operations can recover from a crash."""
     client_roles = set()
-    restarting_roles = set()
+    restarting_roles: set[str] = set()
     for action in system.actions:
         marks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Mark))
         if any(mark.kind == "begin" for mark in marks):

@@ -56,9 +56,9 @@ def add_fault(draft, name=None):
         # Properties that are added later can change which of several roles are servers.
         # The shape `stores` covers such specs.
         words.remove(SERVERS)
-    if TOGETHER in words:
+    if TOGETHER in words and "," in target:
         words.remove(TOGETHER)
-        if "," in target and "synchronous" not in draft.text and draft.chance(0.8):
+        if "synchronous" not in draft.text and draft.chance(0.8):
             clause.append(TOGETHER)
     clause += [word for word in words if draft.chance(0.35)]
     if name != "drift" and not is_unlimited:

@@ -569,7 +569,7 @@ def _find_fault_targets(clause: ast.FaultClause) -> dict[int, ast.Word]:
     """Return the words of a fault line that name something in the spec, by their positions."""
     if clause.parts[0] in [ast.Word(name) for name in SEPARATING]:
         return {}
-    targets = {}
+    targets: dict[int, ast.Word] = {}
     for position, part in enumerate(clause.parts):
         if part == ast.Word("with"):
             break  # only modifiers follow
