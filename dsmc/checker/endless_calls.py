@@ -11,34 +11,28 @@ check starts again (`CallsExceeded`).
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterable
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.stalling import Walker
 from dsmc.backends.python.wide import build_machine
-from dsmc.base.limits import poll
 from dsmc.checker.configuration import read_configuration
 from dsmc.checker.results import Result
 from dsmc.engine.growing import some_of
-from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.sampling import sample_successors
-from dsmc.engine.splitmix import SplitMix
 from dsmc.frontend.compile import compile_job, program_of
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.prelude.components import REMOTE_CALL
 from dsmc.frontend.project import Job, Overrides, apply_overrides
 from dsmc.frontend.typecheck.remote_calls import is_number_visible
 from dsmc.ir.protocol import CallInstance
-from dsmc.ir.system import Property, Purpose, System
+from dsmc.ir.system import Property, System
 
 #: A walk ends after this many steps without a further call.
 _STEPS_PER_CALL = 60
 #: How many walks in a row may fail to make more calls than all before them.
 _PATIENCE = 20
-#: How many successors a walk tries in order to stall.
-_DRAWS = 8
 
 
 class CallsExceeded(BaseException):
@@ -100,21 +94,14 @@ def _is_limit_of(prop: Property, instance: CallInstance) -> bool:
 class _Walks:
     """Random walks that look for a run with too many calls of one instance.
 
-    A plain walk would soon leave a loop of retries, because an attempt succeeds or the server gets ready.
-    So these go on from where a client has made the most calls, and most of them *stall*: they change the
-    spec's own variables only if there is no other step.
+    They go on from where a client has made the most calls, and most of them stall (see `stalling`).
     """
 
     def __init__(self, machine: PythonMachine, instance: CallInstance) -> None:
         system = machine.system
-        self._machine = machine
+        self._walker = Walker(machine)
         self._limits = {n for n, p in enumerate(system.properties) if _is_limit_of(p, instance)}
         self._counters = [variable.name for variable in instance.select("calls", system.variables)]
-        declared = Purpose.DECLARED.select(system.variables).values()
-        self._visible = [v.name for v in declared if not (v.is_hidden or v.live_at)]
-        self._random = SplitMix(0)
-        self._decode = functools.cache(machine.decode)
-        self._violated: list[int] = []
         #: For each number of calls, states in which the busiest client has made that many.
         self._reached: dict[int, list[State]] = {0: some_of(machine.initial)}
 
@@ -123,21 +110,20 @@ class _Walks:
         if not (self._limits and self._counters and self._reached[0]):
             return False
         failures = 0
-        while failures < _PATIENCE and self._limits.isdisjoint(self._violated):
+        while failures < _PATIENCE and self._limits.isdisjoint(self._walker.violated):
             most = max(self._reached)
             # Every other walk starts further back, since the furthest states may all be past the loop.
-            calls = self._random.choice(list(self._reached)) if failures % 2 else most
-            self._walk(self._random.choice(self._reached[calls]), stalls=failures % 3 != 2)
+            calls = self._walker.random.choice(list(self._reached)) if failures % 2 else most
+            self._walk(self._walker.random.choice(self._reached[calls]), stalls=failures % 3 != 2)
             failures = 0 if max(self._reached) > most else failures + 1
-        return not self._limits.isdisjoint(self._violated)
+        return not self._limits.isdisjoint(self._walker.violated)
 
     def _walk(self, state: State, *, stalls: bool) -> None:
         """Take steps as long as they keep leading to further calls."""
         calls = self._count_calls(state)
         steps_left = _STEPS_PER_CALL
         while steps_left:
-            poll()
-            state = self._take_step(state, stalls=stalls)
+            state = self._walker.take_step(state, stalls=stalls)
             if state is None:
                 return
             steps_left -= 1
@@ -147,22 +133,6 @@ class _Walks:
                 self._reached.setdefault(calls, []).append(state)
         self._reached[calls].append(state)
 
-    def _take_step(self, state: State, *, stalls: bool) -> State | None:
-        """Return a random successor, or None if the run ends."""
-        if not is_within(self._machine, state):
-            return None
-        untried = sample_successors(self._machine, state, self._violated)
-        successor = None
-        for _ in range(min(len(untried), _DRAWS)):
-            successor = untried.pop(self._random.below(len(untried)))
-            if not stalls or self._read_visible(successor) == self._read_visible(state):
-                break
-        return successor
-
-    def _read_visible(self, state: State) -> list[object]:
-        values = self._decode(state)
-        return [values[name] for name in self._visible]
-
     def _count_calls(self, state: State) -> int:
-        values = self._decode(state)
+        values = self._walker.decode(state)
         return max(int(calls) for name in self._counters for calls in values[name])

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import Any, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
+
+if TYPE_CHECKING:
+    from dsmc.engine.outcome import Pump
 
 #: A state as a back end keeps it: it can be compared and hashed, and is never looked into.
 State: TypeAlias = Hashable
@@ -61,3 +64,7 @@ class Machine(Protocol):
         """Could what led from the first state of a run to its last be repeated for ever, with ever
         more messages in flight?
         """
+
+    @property
+    def guessed_pump(self) -> Pump | None:
+        """A run that `pumps`, if one can be found without a search."""

@@ -54,6 +54,7 @@ class Pumps:
         fullest = sorted(full, key=lambda s: (-load(s), s))[:_SUSPECTS]
         paths = paths_to(fullest) if self.needs_runs(level, states) else ()
         pump = next(filter(None, (find_pump(self._machine, tuple(path)) for path in paths)), None)
+        pump = pump or self._machine.guessed_pump
         if pump is not None and not self.since:
             self.since, self.first = level, pump
         self.limit = load(fullest[0]) if self.since else 2 * self.limit

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from dsmc.ir.faults import FAULTS
-from tests.support.generator.shapes.remote import write_timed_calls
+from tests.support.generator.shapes.remote import write_call_loops, write_timed_calls
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -69,3 +69,11 @@ def test_the_interpreter_agrees(fault):
     with open_text(write_spec(fault, 0)) as sample:
         outcome = compare(sample, 10_000)
     assert outcome.agrees, str(outcome)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(3))
+def test_a_budget_of_timeouts_only_removes_runs(seed):
+    text = write_call_loops(Random(seed)) + "invariant open { Holder.1.got != some(2) }"
+    trial = run_trial(Spec("loop", text), [LAWS["slow-timeouts"]])
+    assert [outcome.agrees for outcome in trial.outcomes["slow-timeouts"]] == [True]

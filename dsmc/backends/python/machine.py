@@ -34,15 +34,17 @@ from dsmc.backends.python.iterations import IterationCounter
 from dsmc.backends.python.layout import Layout
 from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.nesting import compile_source
+from dsmc.backends.python.stalling import Walker
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.limits import poll
 from dsmc.engine.machine import State
+from dsmc.engine.outcome import Pump
 from dsmc.engine.simulate import Choice
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.access import find_counted_channels, looked_at
+from dsmc.ir.access import find_counted_channels, find_renumbered_channels, looked_at
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Fairness, NoError, Observer, System
 from dsmc.ir.types import Type, Value
@@ -446,6 +448,14 @@ class PythonMachine:
             and all(self._piles_up(run, i) for i in self._timed_channels if first[i] != last[i])
             and self._adds_only_abandoned(first, last)
         )
+
+    @cached_property
+    def guessed_pump(self) -> Pump | None:
+        """See `Machine`. A round of remote calls takes many steps, so a search notices their growth late."""
+        renumbered = find_renumbered_channels(self.system) if self.system.private_calls else ()
+        if not any(calls.requests in renumbered for calls in self.system.private_calls):
+            return None
+        return None if self.is_sampled else Walker(self).find_pump()
 
     @cached_property
     def _call_channels(self) -> dict[int, str]:

@@ -112,11 +112,14 @@ def _build_late_test(system: y.System, calls: y.PrivateCalls, reply: x.Local) ->
     _server, client, number, _response = fields_of(reply)
     assert isinstance(number.type, t.Int)
 
+    has_number = apply(Op.GT, number, x.number(0))
     awaited = []
     for pending in map(system.variable, calls.pending):
         assert pending.owner is not None
         numbers = read(pending, narrowed(client, pending.owner))
-        awaited.append(conj(is_node_of(client, pending.owner), apply(Op.IN, number, numbers)))
+        assert isinstance(numbers.type, t.Set)
+        is_pending = apply(Op.IN, narrowed(number, numbers.type.of), numbers)
+        awaited.append(conj(has_number, is_node_of(client, pending.owner), is_pending))
 
     is_unique = apply(Op.LT, number, x.number(number.type.high))
     return simplify(conj(is_unique, x.negation(any_of(awaited))))

@@ -1,7 +1,7 @@
-"""The laws of `RemoteCall`: what `ENDLESS`, `TIMEOUT` and `DELAY` mean.
+"""The laws of `RemoteCall`: what `ENDLESS`, `TIMEOUT`, `DELAY` and `SLOW_TIMEOUTS` mean.
 
 Reused numbers give the runs of fresh ones. A timed call means hand-written messages with a counter, a
-`timer` and deadlines. Both laws need a bounded number of calls.
+`timer` and deadlines. Both laws need a bounded number of calls. A budget of timeouts only removes runs.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections import Counter
 from dsmc import Mistakes
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir.system import Invariant, Reachable, Transition
 from tests.support.common import TooLarge
 from tests.support.laws.law import Law, compare_verdicts, skip
 from tests.support.laws.subject import MAX_STATES, list_verdicts
@@ -238,7 +239,29 @@ def compare_with_expansion(subject, _):
         yield from compare_with_machine(subject, text)
 
 
+def compare_budgets(subject, _):
+    """A state that is reached within `SLOW_TIMEOUTS` is reached without it.
+
+    A loop of calls is finite with the budget, so this tests the abstractions that decide it without one.
+    """
+    for use in list_instances(subject):
+        name = f"{use.name.text}.SLOW_TIMEOUTS"
+        try:
+            limited, unlimited = (subject.check(constants=[f"{name}={n}"]) for n in (2, -1))
+        except Mistakes as mistakes:
+            yield skip(describe_rejection(mistakes))
+            continue
+        with_runs = {
+            result.name: result.verdict.value
+            for result in limited.results
+            if isinstance(result.prop, Invariant | Transition | Reachable)
+            and result.word in ("violated", "reachable")
+        }
+        yield from compare_verdicts(with_runs, list_verdicts(unlimited))
+
+
 LAWS = (
+    Law("slow-timeouts", compare_budgets, rate=4.0),
     Law("reused-numbers", compare_numberings, rate=4.0),
     Law("expanded-calls", compare_with_expansion, rate=4.0),
 )

@@ -15,7 +15,7 @@ from dsmc.checker.ledger import Relation
 from dsmc.checker.plan.unordered import has_queues
 from dsmc.checker.plan.variants.decisions import Variant
 from dsmc.engine.liveness.properties import list_temporal
-from dsmc.frontend.lower.faults.copies import ABANDONED, BACKLOG, FINITE, JOINED
+from dsmc.frontend.lower.faults.copies import ABANDONED, BACKLOG, FINITE, JOINED, RESENT
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
 from dsmc.ir.access import find_counted_channels
@@ -27,6 +27,8 @@ from dsmc.reduce import late
 class Rung(enum.Enum):
     """The approximations, from the coarsest to the finest. All but the last have every real run."""
 
+    #: For safety only: each request of an endless remote call may be resent at any later time.
+    RESENT_CALLS = enum.auto()
     #: Like the next, but it also merges whatever a timeout sends, so the number of tries hardly matters.
     ALL_RETRIES = enum.auto()
     #: Like the next, with any finite number of losses in place of a budget. Copies need no count then.
@@ -62,7 +64,12 @@ class Approximations:
     def build(self, rung: Rung, growing: frozenset[str], copies: int = 1) -> Variant | None:
         """Return the variant of a rung, or None if it would add nothing to the next."""
         kinds = add_replies(self._system, growing)
+        if kinds & self._calls:
+            # Calls in progress stay exact, so it costs little to merge those of all instances at once.
+            kinds = add_replies(self._system, kinds | self._calls)
         match rung:
+            case Rung.RESENT_CALLS:
+                return self._resend_calls(kinds)
             case Rung.ALL_RETRIES:
                 retried = add_replies(self._system, growing | _list_retried(self._system))
                 if retried == kinds or has_queues(self._program):
@@ -91,6 +98,21 @@ class Approximations:
             return merged
         under = self._drop_copies(add_replies(self._system, kinds), copies=1)
         return replace(merged, hunted=(self._original, under))
+
+    def _resend_calls(self, kinds: frozenset[str]) -> Variant | None:
+        """Return the over-approximation of `lower.faults.resent`, if the requests of some calls grow."""
+        endless = {
+            instance.request for instance in self._program.call_instances if instance.is_endless
+        }
+        requests = (kinds & self._calls & endless) - list_duplicable(self._program)
+        if not requests:
+            return None
+        program = with_copies(
+            self._program, requests, frozenset({BACKLOG, RESENT}), calls=self._calls
+        )
+        program = with_copies(program, kinds, calls=self._calls)
+        variant = self._derive(program, "requests resent at any time", Relation.OVER_APPROXIMATION)
+        return replace(self._remove_budgets(variant), only_proves=True)
 
     def _drop_copies(self, kinds: frozenset[str], copies: int) -> Variant:
         """Return the under-approximation that keeps only some copies of a message in flight."""

@@ -25,12 +25,13 @@ from dsmc.checker.plan.variants.refinement import MOST_ALIKE, check_variant, ref
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import FIRST_FOUND, GROWS, RESUMABLE, Cause
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Temporal
+from dsmc.ir.system import AT_REST, Assertion, Invariant, NoError, Temporal, Transition
 from dsmc.ir.temporal import has_next
 from dsmc.reduce.plan import AFTER
 
 #: The budget of a variant that is only worth a try: the coarsest one, and those with more copies.
 STATES_OF_TRIAL = 500_000
+_SAFETY = (Invariant, Transition, Assertion, *AT_REST)
 
 
 def decide_unbounded(original: Variant, decision: Decision) -> Plan:
@@ -63,6 +64,8 @@ class _Ladder:
     def climb(self) -> Plan:
         """Try to prove the open properties, and then look for real runs for the rest."""
         stop = None
+        if not self._original.keeps_systems:
+            yield from self._prove_with_resent_calls()
         if self._list_open_formulas() and not self._original.keeps_systems:
             yield from self._check(Rung.ALL_RETRIES)
         for rung in (Rung.ANY_LOSSES, Rung.MERGED, Rung.EXACT_REPLIES):
@@ -77,6 +80,26 @@ class _Ladder:
         if is_worth_refuting and not self._original.only_proves:
             yield from self._refute()
         return self._decision.remark(*self._explain_next())
+
+    def _prove_with_resent_calls(self) -> Generator[Variant, Checked, None]:
+        """Try to prove the open safety properties. No run of this rung counts, and the first one ends it."""
+        variant = self._approximations.build(Rung.RESENT_CALLS, self._growing)
+        undecided = self._decision.list_open()
+        safety = [prop.name for prop in undecided if isinstance(prop, _SAFETY)]
+        if variant is None or not safety or self._is_finished():
+            return
+
+        variant = self._apply_lessons(variant, is_trial=False)
+        provable: tuple[type, ...] = (*_SAFETY, NoError)
+        if len(safety) < len(undecided):
+            variant = variant.select(safety)
+            provable = _SAFETY  # one of the other properties could have a range error
+        other = yield from check_variant(variant)
+
+        properties = enumerate(other.evidence.system.properties)
+        numbers = {number for number, prop in properties if isinstance(prop, provable)}
+        if not other.has_counterexample:
+            self._adopt(variant, other.select(numbers), is_trial=False)
 
     def _refute(self) -> Generator[Variant, Checked, None]:
         """Search under-approximations. A spurious run may stand for a real one with more copies."""

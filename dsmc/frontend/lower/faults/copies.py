@@ -10,11 +10,12 @@ from typing import NamedTuple, TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
+from dsmc.frontend.lower.faults.resent import add_abandoned_copies, is_abandoned, spare_abandoned
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, conj, fields_of
+from dsmc.ir.build import apply, conj
 from dsmc.ir.channels import Take, classify_write
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -28,6 +29,8 @@ BACKLOG = "backlog"
 #: A flag of the fault: it concerns only the messages of remote calls that have given up their number. One
 #: stands for further copies only if `Program.alike` of them are in flight.
 ABANDONED = "abandoned"
+#: A flag that goes with the last: every request leaves an abandoned copy for good (see `resent`).
+RESENT = "resent"
 #: A flag of `lose`: an abstraction has removed its budget, so a run still has only finitely many losses.
 FINITE = "finite"
 
@@ -47,12 +50,19 @@ def any_number(program: Program, fault: Fault) -> Program:
     holding = {variable for variable, _ in enough}
     taken = names_of(program.actions)
     actions: list[Action] = []
+    is_resent = RESENT in fault.flags
     for action in program.actions:
-        joined = replace(action, body=_joining(action.body, enough))
+        sending = add_abandoned_copies(action, holding) if is_resent else action
+        joined = replace(sending, body=_joining(sending.body, enough))
+        again = (
+            None
+            if JOINED in fault.flags
+            else leave_in_flight(joined, fault, holding, program.alike)
+        )
+        if is_resent:
+            joined = spare_abandoned(joined, holding, has_duplicate=again is not None)
         actions.append(joined)
-        if JOINED not in fault.flags and (
-            again := leave_in_flight(joined, fault, holding, program.alike)
-        ):
+        if again:
             actions.append(replace(again, name=unique(again.name, taken)))
     return replace(
         program, actions=tuple(actions), init=_joining(program.init, enough),
@@ -113,7 +123,7 @@ def _joins(statement: s.Statement, enough: _Joins) -> tuple[str, x.Expr] | None:
             for (variable, _), (many, how, only_abandoned) in enough.items():
                 if variable == place.base.name:
                     is_full = x.negation(has_fewer_copies(message, bag, many))
-                    return how, conj(_is_abandoned(message), is_full) if only_abandoned else is_full
+                    return how, conj(is_abandoned(message), is_full) if only_abandoned else is_full
         case s.Assign(place, x.Apply(Op.CONCAT, (queue, x.Make(_, (x.Make() as message,))))):
             if isinstance(message.type, t.Message):
                 kind = message.type.kinds[message.case].name
@@ -167,16 +177,9 @@ def leave_in_flight(action: Action, fault: Fault, holding: set[str], alike: int)
 def _may_have_more(taken: Take, alike: int) -> x.Expr:
     """Return the condition that copies of a remote call's message may have merged with it."""
     if alike == 1:
-        return _is_abandoned(taken.chosen)
+        return is_abandoned(taken.chosen)
     is_full = x.negation(has_fewer_copies(taken.chosen, taken.channel, alike))
-    return conj(_is_abandoned(taken.chosen), is_full)
-
-
-def _is_abandoned(message: x.Expr) -> x.Expr:
-    _sender, _receiver, number, *_ = (
-        message.args if isinstance(message, x.Make) else fields_of(message)
-    )
-    return x.equal(number, x.number(0))
+    return conj(is_abandoned(taken.chosen), is_full)
 
 
 def _receives(mark: s.Mark, kind: str) -> bool:

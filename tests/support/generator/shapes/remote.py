@@ -73,6 +73,38 @@ on Release {{ last := 0 }}
 """
 
 
+def write_call_loops(rng):
+    """A client that calls until it gets the answer that it wants, so abandoned requests pile up."""
+    options = ("", "", "; const WORKERS = 1", "; const RETRIES = 1", "; const SLOW_TIMEOUTS = 1")
+    call = rng.choice(("rpc.call(Store.1, {})", "some(rpc.call_until_answered(Store.1, {}))"))
+    first, second = (f"got := {call.format(request)}" for request in "12")
+    client = rng.choice(
+        (
+            f"process {{ while got != some(2) {{ {second} }} }}",
+            f"process {{ {first}; while got != some(2) {{ {second} }} }}",
+            f"process {{ while got == none {{ {first} }}; {second} }}",
+            f"timeout poll when got != some(2) {{ {second} }}",
+        )
+    )
+    serve = rng.choice(
+        ("last := request", "last := max(last, request)", "last := min(2, last + 1)")
+    )
+    return f"""spec call_loops
+import "std/rpc.dsm"
+use rpc: RemoteCall<Holder, Store, 1..2, 0..2> {{ const ENDLESS = true; const CALLS = 3{rng.choice(options)} }}
+role Holder {{
+var got: option<0..2> = none
+{client}
+}}
+role Store {{
+var last: 0..2 = 0
+var ready: bool = false
+{rng.choice(("timeout", "timeout", "action"))} warm_up {{ ready := true }}
+on rpc.serve(client, request) {{ if ready {{ {serve} }}; return last }}
+}}
+"""
+
+
 def write_abandoned_calls(rng):
     """Calls that time out, by `RemoteCall` or by hand. Rare variations let a late number matter."""
     return (_write_library_calls if rng.random() < 0.4 else _write_own_calls)(rng)

@@ -1,0 +1,108 @@
+"""Random walks that stay in a loop of retries.
+
+A plain walk soon leaves such a loop, because an attempt succeeds or the server gets ready. A walk that
+*stalls* avoids the steps that change the spec's own variables, and those that deliver an abandoned request.
+This is a heuristic, but every run that it finds is real.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections import defaultdict
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from dsmc.base.limits import poll
+from dsmc.engine.growing import some_of
+from dsmc.engine.judge import is_within
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Pump, Run
+from dsmc.engine.sampling import sample_successors
+from dsmc.engine.splitmix import SplitMix
+from dsmc.ir.system import Purpose
+
+if TYPE_CHECKING:
+    from dsmc.backends.python.machine import PythonMachine
+
+#: How many successors a walk tries in order to stall.
+_DRAWS = 8
+#: The number and the length of the walks that look for growth.
+_WALKS = 8
+_STEPS = 200
+
+
+class Walker:
+    """Takes seeded random steps, and collects the assertions that they have `violated`."""
+
+    def __init__(self, machine: PythonMachine) -> None:
+        self._machine = machine
+        system = machine.system
+        declared = Purpose.DECLARED.select(system.variables).values()
+        self._visible = [v.name for v in declared if not (v.is_hidden or v.live_at)]
+        self._requests = [c.requests for c in system.private_calls if c.requests in system.channels]
+        self.random = SplitMix(0)
+        self.decode = functools.cache(machine.decode)
+        self.violated: list[int] = []
+
+    def take_step(self, state: State, *, stalls: bool) -> State | None:
+        """Return a random successor, or None if the run ends."""
+        poll()
+        if not is_within(self._machine, state):
+            return None
+        untried = sample_successors(self._machine, state, self.violated)
+        successor = None
+        for _ in range(min(len(untried), _DRAWS)):
+            successor = untried.pop(self.random.below(len(untried)))
+            if not (stalls and self._makes_progress(state, successor)):
+                break
+        return successor
+
+    def find_pump(self) -> Pump | None:
+        """Look for a run whose last steps can repeat forever, and add messages each time."""
+        initial = some_of(self._machine.initial)
+        for _ in range(_WALKS if initial else 0):
+            if pump := self._walk_to_pump(self.random.choice(initial)):
+                return pump
+        return None
+
+    def _walk_to_pump(self, state: State | None) -> Pump | None:
+        path: list[State] = []
+        visits = defaultdict[object, list[int]](list)
+        while state is not None and len(path) < _STEPS:
+            path.append(state)
+            fixed_variables, *_collections = state
+            for start in reversed(visits[fixed_variables]):
+                if self._machine.pumps(path[start:]):
+                    return self._repeat(path, start)
+            visits[fixed_variables].append(len(path) - 1)
+            state = self.take_step(state, stalls=True)
+        return None
+
+    def _repeat(self, path: list[State], start: int) -> Pump:
+        """Return a pump with a second round, if the same steps give one.
+
+        If the system is reduced, the original may need the first round to settle its late replies.
+        """
+        machine = self._machine
+        second = [path[-1]]
+        for source, target in pairwise(path[start:]):
+            key = machine.list_steps_between(source, target)[0].key
+            targets = (step.target for step in machine.follow_key(second[-1], key))
+            alike = [state for state in targets if state and state[0] == target[0]]
+            if not alike:
+                break
+            second.append(alike[0])
+        if machine.pumps(second):
+            return Pump(Run((*path, *second[1:])), len(path) - 1)
+        return Pump(Run(tuple(path)), start)
+
+    def _makes_progress(self, state: State, successor: State) -> bool:
+        before = self.decode(state)
+        after = self.decode(successor)
+        if any(before[name] != after[name] for name in self._visible):
+            return True
+        return self._count_abandoned(successor) < self._count_abandoned(state)
+
+    def _count_abandoned(self, state: State) -> int:
+        requests = (request for name in self._requests for request in self.decode(state)[name])
+        return sum(number == 0 for _case, _client, _server, number, _content in requests)

@@ -1,0 +1,184 @@
+"""Designs that make remote calls without end are decided, and finite ones stay as they are."""
+
+from pathlib import Path
+
+import pytest
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker import api
+from dsmc.checker.api import Options, check, compile_job, load, program_of
+from dsmc.checker.endless_calls import infer_endless_calls
+from dsmc.checker.plan.variants import Variant
+from dsmc.checker.plan.variants.approximations import Approximations, Rung
+from dsmc.engine.outcome import Limits
+from dsmc.engine.sampling import list_nearest, sample_successors
+from dsmc.frontend.lower import lower
+from dsmc.frontend.project import Overrides
+from dsmc.reports.commands.check import report_text
+
+DESIGNS = Path(__file__).parents[1] / "data" / "calls"
+OPTIONS = Options(limits=Limits(states=1_000_000), hunt=False, threads=1, handler_coverage=False)
+WAIT = "rpc.call_and_wait(Server, true)"
+
+
+def write(client, constants="", rest=""):
+    return f"""import "std/rpc.dsm"
+use rpc: RemoteCall<Client, Server, bool, bool> {{ {constants} }}
+role Client {{ var done: bool = false; {client} }}
+role Server {{
+  var ready: bool = false
+  timeout warm_up {{ ready := true }}
+  on rpc.serve(_, _) {{ return ready }}
+}}
+{rest}
+"""
+
+
+LOOP = f"process {{ while not done {{ done := {WAIT} }} }}"
+RETRY = "process { while not done { done := rpc.call_until_answered(Server, true) } }"
+
+
+def is_endless(job):
+    (instance,) = program_of(job).call_instances
+    return instance.is_endless
+
+
+def list_failing(report):
+    return {r.name: r.word for r in report.results if r.word not in ("holds", "reachable")}
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        (write(LOOP), True),
+        (write(f"timeout poll when not done {{ done := {WAIT} }}"), True),
+        (write(f"process {{ for n in 1..16 {{ {WAIT} }} }}"), True),
+        (write(f"process {{ for n in 1..15 {{ {WAIT} }} }}"), False),
+        (write(f"timeout once when not done {{ {WAIT}; done := true }}"), False),
+        (write(LOOP, "const CALLS = 15"), False),
+        (write(LOOP, "const ENDLESS = false"), False),
+        (write(LOOP, rest="reachable second { rpc.Call(2, _) in network }"), False),
+        (write(LOOP, rest="reachable asks { rpc.Call(_, true) in network }"), True),
+        (write(LOOP, rest="faults { lose rpc.Call at most 1 }"), True),
+    ],
+    ids=range(10),
+)
+def test_numbers_are_reused_only_if_the_default_is_exceeded(spec, text, expected):
+    (job,) = load(spec(text))
+    assert is_endless(infer_endless_calls(job)) == expected
+
+
+def test_an_instance_in_a_named_import_is_inferred(spec):
+    spec(write(LOOP), "part.dsm")
+    (job,) = load(spec('import "part.dsm" as part'))
+    assert is_endless(infer_endless_calls(job))
+
+
+def test_the_check_starts_again_if_only_the_search_exceeds_the_default(spec, monkeypatch):
+    monkeypatch.setattr(api, "infer_endless_calls", lambda job, _: job)
+    announced = []
+    report = check(*load(spec(write(LOOP))), OPTIONS, announce=announced.append)
+    assert is_endless(report.job)
+    assert {result.word for result in (*report.results, *announced)} == {"holds"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("was_inferred", [False, True])
+def test_a_checkpoint_keeps_its_numbering(spec, tmp_path, monkeypatch, was_inferred):
+    (job,) = load(spec(write(LOOP)))
+    options = replace(OPTIONS, checkpoint=str(tmp_path / "saved"))
+    with monkeypatch.context() as patch:
+        if not was_inferred:
+            patch.setattr(api, "infer_endless_calls", lambda job, _: job)
+        check(job, replace(options, limits=Limits(states=5)))
+    assert is_endless(check(job, replace(options, resume=True)).job) == was_inferred
+
+
+def test_a_capacity_that_is_set_is_reported_once(spec):
+    text = write(f"process {{ loop {{ {WAIT}\n{WAIT} }} }}", "const CALLS = 2")
+    report = check(*load(spec(text)), OPTIONS)
+    assert list(list_failing(report).values()) == ["violated"] * 2
+    printed = report_text(report)
+    assert (printed.count("too many calls"), printed.count("violated")) == (1, 1)
+
+
+@pytest.mark.parametrize(("client", "grows"), [(RETRY, True), (LOOP, False)], ids=["retry", "wait"])
+def test_walks_find_the_growth_of_abandoned_requests(lowered, client, grows):
+    machine = PythonMachine(lowered(write(client, "const ENDLESS = true")))
+    assert bool(machine.guessed_pump) == grows
+
+
+def test_a_guard_sees_every_copy_of_a_call_in_progress(spec):
+    """If a retry merged with the first attempt, one loss would let the client retry again."""
+    (job,) = load(spec(write(RETRY, "const ENDLESS = true")))
+    approximations = Approximations(Variant(program_of(job)), compile_job(job))
+    variant = approximations.build(Rung.NO_DUPLICATES, frozenset({"rpc.Call"}))
+    machine = PythonMachine(lower(variant.program))
+    (calls,) = machine.system.private_calls
+    states = list_nearest(
+        machine.initial()[0], lambda state: sample_successors(machine, state), 5_000
+    )
+    bags = [[request[3] for request in machine.decode(state)[calls.requests]] for state in states]
+    assert [max(numbers.count(number) for numbers in bags) for number in (0, 1)] == [1, 2]
+
+
+#: The violation comes after the exact search has given up, and needs two abandoned requests.
+LATE = """import "std/rpc.dsm"
+use rpc: RemoteCall<Client, Server, bool, bool>
+role Client {
+  var delay: 0..40 = 0
+  process {
+    loop { if rpc.call(Server, true) != none { break } }
+    while delay < 40 { delay += 1 }
+    rpc.call_and_wait(Server, false)
+  }
+}
+role Server {
+  var closed: bool = false
+  var late: 0..2 = 0
+  on rpc.serve(_, works) {
+    if not works { closed := true } else if closed { late := min(late + 1, 2) }
+    return true
+  }
+}
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "claim",
+    ["invariant p { Server.late < 2 }", "quiescent p { Server.late != 1 }"],
+    ids=["invariant", "at rest"],
+)
+def test_resending_at_any_time_hides_no_violation(spec, claim):
+    assert list_failing(check(*load(spec(LATE + claim)), OPTIONS)) == {"p": "violated"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["poller", "busy_server", "checkout", "status_poll", "job_poll"])
+def test_a_correct_design_holds(name):
+    assert list_failing(check(*load(DESIGNS / f"{name}.dsm"), OPTIONS)) == {}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "bug", "violated"),
+    [("status_poll", "FENCES=false", "agreed"), ("job_poll", "DURABLE=false", "all_done")],
+)
+def test_a_broken_design_is_violated(name, bug, violated):
+    (job,) = load(DESIGNS / f"{name}.dsm", Overrides((bug,)))
+    assert list_failing(check(job, OPTIONS)) == {violated: "violated"}
+
+
+@pytest.mark.slow
+def test_an_abandoned_request_arrives_before_the_run_is_at_rest(spec):
+    text = """import "std/rpc.dsm"
+use rpc: RemoteCall<Client, Server, bool, bool>
+role Client {
+  process { rpc.call(Server, true); loop { if rpc.call(Server, false) != none { break } } }
+}
+role Server { var got: bool = false; on rpc.serve(_, is_first) { got := got or is_first; return true } }
+quiescent p { Server.got }
+"""
+    assert list_failing(check(*load(spec(text)), OPTIONS)) == {}
