@@ -75,5 +75,6 @@ def test_the_interpreter_agrees(fault):
 @pytest.mark.parametrize("seed", range(3))
 def test_a_budget_of_timeouts_only_removes_runs(seed):
     text = write_call_loops(Random(seed)) + "invariant open { Holder.1.got != some(2) }"
+    text += "\nmodel finite { const rpc.SLOW_TIMEOUTS = 1 }"
     trial = run_trial(Spec("loop", text), [LAWS["slow-timeouts"]])
     assert [outcome.agrees for outcome in trial.outcomes["slow-timeouts"]] == [True]

@@ -11,9 +11,10 @@ from dsmc.ir.expr import TRUE
 from dsmc.reduce.protocol.late_replies import discard_late_replies, find_discardable
 
 ASK = "got := rpc.call_until_answered(Server, {})"
+TWICE = f"process {{ {ASK.format(1)}; {ASK.format(2)} }}"
 
 
-def write(constants="", client=f"process {{ {ASK.format(1)}; {ASK.format(2)} }}", rest=""):
+def write(constants="", client=TWICE, rest=""):
     return f"""import "std/rpc.dsm"
 use rpc: RemoteCall<Client, Server, 1..2, 1..2> {{ {constants} }}
 role Client {{ var got: 0..2 = 0; {client} }}

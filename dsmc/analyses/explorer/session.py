@@ -16,6 +16,7 @@ from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.checker.results import refuse_no_start
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
@@ -54,6 +55,7 @@ class Session:
     """One compiled model. Raises `Mistakes`."""
 
     def __init__(self, job: Job) -> None:
+        job = infer_endless_calls(job)
         self._job = job
         self._system = compile_job(job)
         self._is_sampled = is_too_wide(self._system)

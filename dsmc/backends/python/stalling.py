@@ -1,8 +1,8 @@
 """Random walks that stay in a loop of retries.
 
 A plain walk soon leaves such a loop, because an attempt succeeds or the server gets ready. A walk that
-*stalls* avoids the steps that change the spec's own variables, and those that deliver an abandoned request.
-This is a heuristic, but every run that it finds is real.
+*stalls* avoids the steps that change the spec's own variables, spend a fault budget or deliver an
+abandoned request. This is a heuristic, but every run that it finds is real.
 """
 
 from __future__ import annotations
@@ -39,6 +39,7 @@ class Walker:
         system = machine.system
         declared = Purpose.DECLARED.select(system.variables).values()
         self._visible = [v.name for v in declared if not (v.is_hidden or v.live_at)]
+        self._visible += Purpose.BUDGET.select(system.variables)
         self._requests = [c.requests for c in system.private_calls if c.requests in system.channels]
         self.random = SplitMix(0)
         self.decode = functools.cache(machine.decode)

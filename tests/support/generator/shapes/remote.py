@@ -76,6 +76,7 @@ on Release {{ last := 0 }}
 def write_call_loops(rng):
     """A client that calls until it gets the answer that it wants, so abandoned requests pile up."""
     options = ("", "", "; const WORKERS = 1", "; const RETRIES = 1", "; const SLOW_TIMEOUTS = 1")
+    constants = "const ENDLESS = true; const CALLS = 3" + rng.choice(options)
     call = rng.choice(("rpc.call(Store.1, {})", "some(rpc.call_until_answered(Store.1, {}))"))
     first, second = (f"got := {call.format(request)}" for request in "12")
     client = rng.choice(
@@ -91,7 +92,7 @@ def write_call_loops(rng):
     )
     return f"""spec call_loops
 import "std/rpc.dsm"
-use rpc: RemoteCall<Holder, Store, 1..2, 0..2> {{ const ENDLESS = true; const CALLS = 3{rng.choice(options)} }}
+use rpc: RemoteCall<Holder, Store, 1..2, 0..2> {{ {constants} }}
 role Holder {{
 var got: option<0..2> = none
 {client}
