@@ -24,10 +24,18 @@ from dsmc.histories.model import Name, Value
 from dsmc.histories.objects import SPECIFICATIONS, Specification
 from dsmc.histories.observing.attribution import respects_real_time
 from dsmc.histories.observing.commitment import AtomicCommit
+from dsmc.histories.observing.completeness import (
+    HalfTransactions,
+    KnownShapes,
+    Readiness,
+    WithReadiness,
+)
 from dsmc.histories.observing.database.observer import Connection, DatabaseEvent, DatabaseObserver
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.effects import EffectObserver
+from dsmc.histories.observing.endings import Endings
 from dsmc.histories.observing.linearizability import Linearizable
+from dsmc.histories.observing.mirrors import Mirrors
 from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
 from dsmc.histories.observing.observers import (
     VIOLATED,
@@ -64,12 +72,15 @@ from dsmc.ir.history import (
     MOST,
     PER_KEY,
     PROMPT,
+    READY,
     REAL_TIME,
     RECOVER,
     RECOVERED,
     SINGLE_STORE,
     UNCHECKED,
     UNDECIDED,
+    UNKNOWN,
+    WHOLE,
     History,
     Occasion,
     list_required_steps,
@@ -321,22 +332,8 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return StrongConvergence()
         case "saga" | "replicas", other:
             raise UnknownGuaranteeError(other)
-        case "transactions", "atomicity":
-            return _observe_recoveries(observer, Atomicity)
-        case "transactions", "durability":
-            return _observe_recoveries(observer, Durability)
-        case "transactions", ("serializable_effects" | "no_lost_effect") as other:
-            history = observer.history
-            return EffectObserver(
-                other, find_initial_value(history), is_delegated=history.delegated
-            )
-        case "transactions", "no_uncommitted_read":
-            return UncommittedReads(find_initial_value(observer.history))
-        case "transactions", other:
-            # The names `strong_session_…` need no times, but released state counts include them.
-            is_timed = respects_real_time(other) or other.startswith("strong_session")
-            recorder = _recorder(observer.history, timed=is_timed)
-            return TransactionObserver(recorder, other)
+        case "transactions", _:
+            return _observe_transactions(observer)
         case _, other if all(known.name != other for known in GUARANTEES):
             raise UnknownGuaranteeError(other)
         case _, "linearizable":
@@ -350,6 +347,47 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
                 survives_crashes=RECOVERED in observer.promise.words,
                 is_timed=REAL_TIME in observer.promise.words,
             )
+
+
+def _observe_transactions(observer: Observer) -> Remembers:
+    history = observer.history
+    inner = _choose_transaction_observer(observer)
+    has_unknown = history.method(UNKNOWN) is not None
+    if history.has_late_events or has_unknown:
+        return Endings(inner, is_delegated=history.delegated, has_unknown=has_unknown)
+    return inner
+
+
+def _choose_transaction_observer(observer: Observer) -> Remembers:
+    history = observer.history
+    match observer.promise.guarantee:
+        case "atomicity":
+            return _observe_atomicity(observer)
+        case "durability":
+            return _observe_recoveries(observer, Durability)
+        case ("serializable_effects" | "no_lost_effect") as name:
+            return EffectObserver(name, find_initial_value(history), is_delegated=history.delegated)
+        case "no_uncommitted_read":
+            return UncommittedReads(find_initial_value(history))
+        case other:
+            # The names `strong_session_…` need no times, but released state counts include them.
+            is_timed = respects_real_time(other) or other.startswith("strong_session")
+            return TransactionObserver(_recorder(history, timed=is_timed), other)
+
+
+def _observe_atomicity(observer: Observer) -> Remembers:
+    history = observer.history
+    initial = find_initial_value(history)
+    methods = {occasion.method for occasion in observer.occasions}
+    if observer.promise.compares_shapes():
+        word, *shapes = observer.promise.words
+        search = HalfTransactions if word == WHOLE else KnownShapes
+        return search(initial, methods, shapes, is_delegated=history.delegated)
+
+    atomicity = _observe_recoveries(observer, Atomicity)
+    if history.method(READY) is None or UNCHECKED in observer.promise.words:
+        return atomicity
+    return WithReadiness(atomicity, Readiness(initial, methods, is_delegated=history.delegated))
 
 
 def _observe_recoveries(observer: Observer, guarantee: type[Atomicity | Durability]) -> Remembers:
@@ -370,9 +408,11 @@ def _observe_recoveries(observer: Observer, guarantee: type[Atomicity | Durabili
     if UNCHECKED in words:
         return SeparateRecoveries(WellFormedness(initial), is_delegated=is_delegated)
     has_shards = len(observer.members) > 1
-    return OutcomeObserver(
+    outcomes = OutcomeObserver(
         guarantee(initial), methods, has_shards=has_shards, is_delegated=is_delegated
     )
+    mirrors = [Name(mirror) for mirror in observer.history.mirrors]
+    return Mirrors(outcomes, mirrors) if mirrors else outcomes
 
 
 @functools.lru_cache(64)

@@ -1,4 +1,4 @@
-"""Gives a program the states that it had in release 0.8.0, to compare the counts in `expect` lines."""
+"""Gives a program the states that it had in an earlier release, to compare the counts in `expect` lines."""
 
 from __future__ import annotations
 
@@ -9,8 +9,17 @@ from dsmc.ir.history import ALONE
 from dsmc.ir.protocol import Program
 
 
-def revert_to_0_8(program: Program) -> Program:
+def revert_to_0_9(program: Program) -> Program:
     """A `Rewrite` that undoes the later corrections. No verdict may come from its result."""
+    histories = [
+        replace(history, has_late_events=False, mirrors=()) for history in program.histories
+    ]
+    return replace(program, histories=tuple(histories))
+
+
+def revert_to_0_8(program: Program) -> Program:
+    """Like `revert_to_0_9`, for the release before."""
+    program = revert_to_0_9(program)
     if program.server_split:
         topology = find_cap_topology(program, as_in_0_8=True)
         program = replace(program, server_split=choose_split(program, topology))

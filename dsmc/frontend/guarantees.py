@@ -22,10 +22,12 @@ from dsmc.ir.history import (
     DATABASE,
     GLOBAL,
     PER_KEY,
+    READY,
     RECOVER,
     RECOVERED,
     REFUSE,
     REQUEST,
+    UNKNOWN,
     History,
     Method,
     ProgressForm,
@@ -39,8 +41,11 @@ from dsmc.ir.stmt import Event, walk
 _SUBJECTS = {subject.value: subject for subject in Subject}
 #: The operations of built-in objects that change nothing.
 _READS = ("read", "get", "contains")
-#: The events that a history's declaration does not add to its methods. Observers see only `recover`.
-_FURTHER_EVENTS = {Subject.REPLICAS: (REQUEST,), Subject.TRANSACTIONS: (CANCEL, REFUSE, RECOVER)}
+#: The events that a history's declaration does not add to its methods.
+_FURTHER_EVENTS = {
+    Subject.REPLICAS: (REQUEST,),
+    Subject.TRANSACTIONS: (CANCEL, REFUSE, RECOVER, READY, UNKNOWN),
+}
 _REQUEST = Need("no update is requested", "does", (REQUEST,))
 
 

@@ -39,6 +39,12 @@ REQUEST, CANCEL, REFUSE = "request", "cancel", "refuse"
 #: The event with which a store lists its rows after recovery. It is among the methods of a history only
 #: if the spec records it, and the type of its argument differs from event to event.
 RECOVER = "recover"
+#: The events that say that a transaction has issued all its writes, and that its client does not know the
+#: outcome. They too are among the methods only if the spec records them.
+READY, UNKNOWN = "ready", "unknown"
+#: The words of `atomicity` for the two searches of `checker/excuses/half_transactions.py`. The further
+#: words are the shapes of transactions, and each `begin` has its place in the spec as an argument.
+WHOLE, KNOWN_SHAPES = "whole", "known shapes"
 #: The word with which atomicity and durability judge each recovery alone, as release 0.8.0 did. No spec
 #: can write it: it serves only to compare the counts in `expect` lines.
 ALONE = "alone"
@@ -102,6 +108,10 @@ class History(Node):
     delegated: bool = False
     #: Whether it is a `broadcast<K, M>`, whose messages are pairs that begin with a key.
     has_keys: bool = False
+    #: Whether a server may record an event of a transaction after its abort.
+    has_late_events: bool = False
+    #: The stores whose recovery may lack a transaction that is still being copied to them.
+    mirrors: tuple[str, ...] = ()
 
     @property
     def is_database(self) -> bool:
@@ -150,6 +160,11 @@ class Promise(Node):
     taken: frozenset[str] = frozenset()
     #: The guarantee in the spec that stands for this one and others, such as `acid`.
     stated_by: str = ""
+
+    def compares_shapes(self) -> bool:
+        """Return whether it is one of the searches for a half transaction."""
+        return WHOLE in self.words or KNOWN_SHAPES in self.words
+
     progress: ProgressForm = ProgressForm.QUIESCENT
 
     def name_quiescent_part(self) -> str:

@@ -23,7 +23,8 @@ X, Y = 10, 11
 
 def make_event(client, method, *arguments):
     kind = "crash" if method in ("crash", "interrupt") else "does"
-    value = frozenset(arguments[0]) if method == "recover" else arguments
+    has_set = arguments and method in ("recover", "ready")
+    value = frozenset(arguments[0]) if has_set else arguments or None
     return HistoryEvent(kind, client, None, method, value)
 
 

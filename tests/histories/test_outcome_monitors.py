@@ -92,6 +92,8 @@ SHAPES = {
     "two clients": {"client": UPDATE, "clients": 2},
     "the store's own": {"store": UPDATE},
     "reads": {"client": UPDATE.replace("tx.begin", "tx.begin; tx.read(1, rows[1])")},
+    "timeouts": {"client": UPDATE.replace("tx.commit", "either { tx.commit } or { tx.unknown }")},
+    "ready": {"client": UPDATE.replace("0..2", "0..1").replace("rows :=", "tx.ready; rows :=")},
     "one key": {
         "client": "action put(k in 1..2, v in 0..2) { tx.begin; tx.write(k, v); rows[k] := v; tx.commit }"
     },

@@ -135,6 +135,8 @@ CLIENTS = {
     "anomalies": EMPTY_AT_FIRST + "".join(f"no {name}(h)\n" for name in ANOMALIES),
     "snapshots": EMPTY_AT_FIRST + guarantees(*SNAPSHOT),
     "snapshots of a value": TRANSACTIONS + guarantees("strong_snapshot_isolation"),
+    "unknown outcomes": TRANSACTIONS.replace("h.abort", "h.ready; h.unknown")
+    + guarantees("serializable"),
     "committed": TRANSACTIONS + guarantees("read_committed", "read_uncommitted"),
 }
 

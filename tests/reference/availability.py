@@ -65,10 +65,10 @@ def record_event(run, recorder, client, name):
         if client in requests.waiting:
             guarantees.report_overlap(recorder, record)
         return requests._replace(waiting=requests.waiting | {client})
-    if name in aborts.ABORTS and is_refusal(run, recorder, name):
+    if name == "unknown" or (name in aborts.ABORTS and is_refusal(run, recorder, name)):
         entitled = {one for one in _VARIANTS if is_entitled(recorder, run.state, client[0], one)}
         requests = requests._replace(refused=requests.refused | entitled)
-    return requests.answer([client]) if name in ("commit", *aborts.ABORTS) else requests
+    return requests.answer([client]) if name in ("commit", "unknown", *aborts.ABORTS) else requests
 
 
 def is_refusal(run, recorder, name):

@@ -15,7 +15,7 @@ from tests.reference.dispatch import PROPERTIES, Table, Unsupported
 from tests.reference.expressions import Context, evaluate
 from tests.reference.liveness import always, eventually, make_test
 from tests.reference.values import Some, export
-from tests.support.definitions import outcomes, recovery
+from tests.support.definitions import outcomes, readiness, recovery
 from tests.support.definitions.operations import OF_REGISTERS, Call, list_executions
 
 #: For each kind of history and guarantee: a function from the recorder, a record and the variants
@@ -554,7 +554,9 @@ def is_settled_saga(recorder, record, correct):
 
 
 def omit_recoveries(log):
-    return tuple(event for event in log if event[1] not in ("recover", "interrupt"))
+    return tuple(
+        event for event in log if event[1] not in ("recover", "interrupt", "abandon", "ready")
+    )
 
 
 def has_isolated_effects(log, initial, word):
@@ -583,7 +585,15 @@ def check_transactions(recorder, record, word):
     log, initial = dict(record.logs).get(None, ()), recorder.find_initial(recorder.has_options)
     if word in recovery.DEFINITIONS:
         has_shards = len(recorder.list_nodes("recover")) > 1
+        if (
+            word == "atomicity"
+            and recorder.list_nodes("ready")
+            and not readiness.holds(log, initial)
+        ):
+            return False
+        log = outcomes.omit_lagging(log, initial, recorder.list_mirrors())
         return outcomes.holds(word, log, initial, has_shards=has_shards)
+    log = tuple((session, name.removeprefix("late "), *values) for session, name, *values in log)
     if word in OF_EFFECTS:
         return has_isolated_effects(log, initial, word)
     log = omit_recoveries(log)

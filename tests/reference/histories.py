@@ -1,5 +1,6 @@
 """What a `history` records (guarantees.md). The record is part of the state, and no code reads it."""
 
+import re
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
@@ -359,6 +360,8 @@ EVENTS = {
         "cancel",
         "refuse",
         "recover",
+        "ready",
+        "unknown",
     ),
 }
 
@@ -379,6 +382,8 @@ class EventRecord(NamedTuple):
     has_fault: bool = False
     #: Whether a node has committed while the votes were not unanimous.
     has_early_commit: bool = False
+    #: The sessions whose open transaction has an unknown outcome.
+    unknown: frozenset = frozenset()
     #: For `available` of transactions and replicas; see `OperationRecord` for `contacts`.
     requests: Any = None
     contacts: frozenset = frozenset()
@@ -444,6 +449,34 @@ class Events(Recorder):
         is_repeated = dict(record.logs).get(None, ())[-1:] == (event,)
         return record if is_repeated else record.add(None, event)
 
+    def list_mirrors(self):
+        """Return the stores that recover a whole map, which one of their handlers or processes assigns."""
+        stores = self.list_nodes("recover")
+        return [store for store in stores if len(stores) > 1 and can_catch_up(store.group)]
+
+    def add_to_transaction(self, record, owner, name, values):
+        if name == "ready":
+            values = [frozenset(map(self.types[0].fit, keys)) for keys in values]
+        elif values:
+            values[:2] = self.types[0].fit(values[0]), self.wrap(values[1])
+        last, is_open = map_last_events(record).get(owner), owner in list_open_sessions(record)
+
+        if self.has_indices and last == "abort" and name not in ("begin", "commit"):
+            return record.add(None, (owner, "late write", *values)) if name == "write" else record
+        if self.has_indices and (last, name) == ("commit", "unknown"):
+            return record
+        if owner in record.unknown and name in ("begin", "commit", "abort"):
+            record = record._replace(unknown=record.unknown - {owner})
+            if name == "begin" and is_open:
+                return record.add(None, (owner, "abandon")).add(None, (owner, name))
+        if name in ("commit", "abort") and (decided := find_interrupted(record, owner)):
+            return record.add(None, (decided, name))
+        if (name == "begin") == is_open or (owner in record.unknown and not self.has_indices):
+            return guarantees.report_misuse(self, record, "the event is out of turn")
+        if name == "unknown":
+            return record._replace(unknown=record.unknown | {owner})
+        return record.add(None, (owner, name, *values))
+
     def add(self, run, index, name, values, to=None):
         record, owner = self.get(run.state), (run.node, run.thread or 0)
         if name == "recover":
@@ -456,13 +489,7 @@ class Events(Recorder):
             return record
         if self.kind == "transactions":
             name = "abort" if name in ("cancel", "refuse") else name
-            if name in ("commit", "abort") and (decided := find_interrupted(record, owner)):
-                return record.add(None, (decided, name))
-            if (name == "begin") == (owner in list_open_sessions(record)):
-                return guarantees.report_misuse(self, record, "the event is out of turn")
-            if values:
-                values[:2] = self.types[0].fit(values[0]), self.wrap(values[1])
-            return record.add(None, (owner, name, *values))
+            return self.add_to_transaction(record, owner, name, values)
         if self.kind == "broadcast" and len(self.types) == 2:
             values = [
                 tuple(type.fit(value) for type, value in zip(self.types, values, strict=True))
@@ -496,9 +523,22 @@ class Events(Recorder):
         return record if is_stale else record.add(owner, event)
 
 
+def can_catch_up(role):
+    recovered, assigned = set(), set()
+    for routine in role.routines:
+        receives = isinstance(routine.node, ast.Handler | ast.Process)
+        for part in routine.parts:
+            if isinstance(part, ast.Assign) and receives:
+                assigned.add(re.match(r"\w*", part.span.text)[0])
+            elif isinstance(part, ast.CallStatement) and (event := split_event(part.call)):
+                _, _, name, arguments = event
+                recovered |= {scopes.spell(rows) for rows in arguments if name == "recover"}
+    return bool(recovered & assigned)
+
+
 def map_last_events(record):
     log = dict(record.logs).get(None, ())
-    return {session: name for session, name, *_ in log if name != "recover"}
+    return {session: name for session, name, *_ in log if name not in ("recover", "late write")}
 
 
 def find_interrupted(record, session):

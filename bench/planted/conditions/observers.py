@@ -306,3 +306,37 @@ FAULTS["observers, rows: a doubt at rest proves nothing"] = Fault(
     "checker/test_acid_outcomes.py::test_rows_that_the_observer_cannot_judge_are_unknown",
     Edit("histories.observing.effects", "return UNDECIDED", "return state"),
 )
+
+_COMPLETENESS = "histories.observing.completeness"
+_READINESS = "histories/test_recording.py::test_readiness_follows_its_definition"
+_LAG = "histories/test_recording.py::test_a_mirror_may_only_lag"
+FAULTS |= {
+    "observers, ready: a commit needs it": Fault(
+        _READINESS, Skip(_COMPLETENESS, "Readiness._may_commit", "True")
+    ),
+    "observers, ready: the named keys are written": Fault(
+        _READINESS, Edit(_COMPLETENESS, "promised=promised", "promised=frozenset()")
+    ),
+    "observers, ready: a write that is read counts": Fault(
+        "histories/test_recording.py::test_an_overwritten_half_counts_if_it_was_read",
+        Skip(_COMPLETENESS, "_read", "state"),
+    ),
+    "observers, late events: a late write is aborted": Fault(
+        "histories/test_recording.py::test_a_late_write_never_counts",
+        Skip("histories.observing.transacting", "TransactionRecorder._write_late", "log"),
+    ),
+    "observers, mirrors: each keeps what it has shown": Fault(
+        _LAG, Edit("histories.observing.mirrors", "views.get(node) is not None", "True")
+    ),
+    "observers, mirrors: the owner decides": Fault(
+        _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")
+    ),
+    "observers, mirrors: a rollback is final": Fault(
+        _LAG,
+        Edit(
+            _OUTCOMES,
+            "self._fits_other_stores(state._replace(recovered=frozenset()), recovery)",
+            "True",
+        ),
+    ),
+}

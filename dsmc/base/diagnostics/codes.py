@@ -1524,7 +1524,8 @@ CODES: dict[str, Page] = {
         "`atomicity` knows only the writes that were recorded before a recovery. If each write is"
         " recorded and stored in one `atomic`, a crash between two of them leaves exactly the"
         " recorded writes on disk, and the guarantee holds. Record each write before it is stored."
-        " If the writes travel in separate messages, record them all before sending the first.",
+        " If the writes travel in separate messages, let the client record `tx.ready(keys)` after"
+        " the last. With rows, a check searches for such a run, and then drops this warning.",
         _STORE + "for k in 1..2 { atomic { tx.write(k, 1); rows[k] := 1 } }; tx.commit }\n}",
         _STORE + "for k in 1..2 { tx.write(k, 1); rows[k] := 1 }; tx.commit }\n}",
     ),

@@ -12,6 +12,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.excuses.half_transactions import find_half_transaction
 from dsmc.checker.excuses.saga_steps import require_all_steps, write_declaration
 from dsmc.checker.excuses.search import Answer, ReadingSearch
 from dsmc.checker.excuses.stuck import (
@@ -39,6 +40,7 @@ from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import (
     has_quiescent_part,
+    list_events,
     list_properties,
     write_guarantee,
 )
@@ -62,7 +64,12 @@ _WARNED_RUNS = {
 #: The name of the reading that forbids stuck states.
 _STUCK = "stuck"
 #: The names of the readings that change the model instead of the guarantee.
-_CHANGED_MODELS = {Premise.HEALING: "lasting_partition", Premise.UNDECLARED_STEPS: "skipped_steps"}
+_CHANGED_MODELS = {
+    Premise.HEALING: "lasting_partition",
+    Premise.UNDECLARED_STEPS: "skipped_steps",
+    Premise.UNNAMED_KEYS: "half_transaction",
+    Premise.MIRRORS: "stale_mirror",
+}
 
 
 def add_excuses(
@@ -226,7 +233,9 @@ class _Review:
         is_full = self._needs_full_search(result, name)
         variant, statement = self._derive_variant(stated)
         key = (stated.promise, statement, is_full)
-        if key not in self._answers:
+        if stated.reading.premise is Premise.UNNAMED_KEYS:
+            self._answers[key] = self._find_half_transaction(stated.promise, is_full=is_full)
+        elif key not in self._answers:
             self._answers[key] = self._search.decide(variant, is_full=is_full)
         answer = self._answers[key]
         warning = self._find_warning(promise, stated.reading)
@@ -254,6 +263,18 @@ class _Review:
         elif warning:
             self.warnings.remove(warning)  # the search has refuted it
         return None
+
+    def _find_half_transaction(self, promise: Promise, *, is_full: bool) -> Answer:
+        """Check that reading. Either answer replaces the warnings that only suspect the same."""
+        answer = find_half_transaction(self._job, promise, self._search, is_full=is_full)
+        if not answer.doubt:
+            refuted = {
+                ("D865", event.span) for event in list_events(self._program, promise.history)
+            }
+            self.warnings = [
+                kept for kept in self.warnings if (kept.code, kept.span) not in refuted
+            ]
+        return answer
 
     def _is_strict(self, result: Result) -> bool:
         """Would an excuse of this property fail the check?"""
@@ -298,7 +319,7 @@ class _Review:
             return variant, write_declaration(complete)
         if stated.reading.premise is not Premise.HEALING:
             variant = derive(self._job, properties=names, guarantees=[promise])
-            return variant, write_guarantee(promise)
+            return variant, stated.reading.edit or write_guarantee(promise)
         from dsmc.checker.cap.partitions import find_partitions
 
         # As in `dsmc cap`, each client keeps a server. Otherwise no design would be available.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.caveats import Caveat, CaveatKind
-from dsmc.frontend.pitfalls.rows import lists_all_keys
+from dsmc.frontend.listed_keys import lists_all_keys
 from dsmc.ir.access import looked_at
 from dsmc.ir.history import RECOVER, RowsPromise
 from dsmc.ir.stmt import assigned

@@ -100,7 +100,7 @@ def is_invocation(event: s.Event) -> bool:
 def is_completion(event: s.Event) -> bool:
     """Return whether an event ends an operation or a transaction, successfully or not."""
     if event.kind == "does":
-        return event.method in ("commit", "abort")
+        return event.method in ("commit", "abort", "unknown")
     return event.kind in ("end", "refused", "unknown")
 
 

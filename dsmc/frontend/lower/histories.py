@@ -202,6 +202,9 @@ class _Histories:
         node, thread = event.client.args
         if isinstance(node.type, t.Role):
             node = as_node(self._program, node)
+        promises = (promise for promise, _ in self._observing.get(event.history, ()))
+        if event.method == "begin" and any(promise.compares_shapes() for promise in promises):
+            event = replace(event, args=(x.number(event.span.start),))
         about = (node, thread, *event.args)
         concerned = [event.history] if event.history else list(self._histories)
         concerned = [] if is_update_request(event) else concerned
@@ -238,6 +241,6 @@ def _types(event: s.Event, of: History) -> tuple[t.Type, ...]:
     if method is None:
         return ()
     if event.kind in ("begin", "does"):
-        further = event.args[len(method.asks) :]  # destinations, or recovered rows
+        further = event.args[len(method.asks) :]  # such as destinations or recovered rows
         return (*method.asks, *(one.type for one in further))
     return (method.answers,) if event.kind == "end" and method.answers is not None else ()

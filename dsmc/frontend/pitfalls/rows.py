@@ -4,7 +4,7 @@ With `tx.recover(rows)` for a partial map, a row that a crash has erased appears
 And if each shard lists only its own keys, one that never restarts is never examined.
 
 A key that is listed is always judged. So one recovery that is certain to list every key is enough, and
-`_decide_keys` claims that certainty only where the keys do not depend on the state.
+`decide_keys` claims that certainty only where the keys do not depend on the state.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Span
-from dsmc.frontend.conditions import decide
 from dsmc.frontend.guarantees import compares_recoveries, find_history, is_recovery
+from dsmc.frontend.listed_keys import decide_keys, lists_all_keys
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -88,54 +88,9 @@ def _describe_absent_keys(span: Span, example: str) -> Diagnostic:
 
 def _find_unlisted_key(rows: x.Expr, key_type: t.Type) -> str:
     """Return a key of a history that a map never has, or an empty string."""
-    presence = _decide_keys(rows)
+    presence = decide_keys(rows)
     unlisted = (key for key in t.values(key_type) if presence.get(key, False) is False)
     return next((show(key_type, key) for key in unlisted), "")
-
-
-def lists_all_keys(rows: x.Expr, key_type: t.Type) -> bool:
-    """Return whether a map is certain to have every key of a history."""
-    presence = _decide_keys(rows)
-    return len(presence) == t.size(key_type) and all(presence.values())
-
-
-def _decide_keys(rows: x.Expr) -> dict[t.Value, bool | None]:
-    """Return for each key whether a map has it, or None if that may depend on the state."""
-    key_type, _ = t.parts(rows.type)
-    keys = list(t.values(key_type))
-    match rows:
-        case _ if not _is_partial_map(rows):
-            return dict.fromkeys(keys, True)
-        case x.Lit(slots):
-            return {key: bool(case) for key, (case, *_) in zip(keys, slots, strict=True)}
-        case x.Fold(x.Quantifier.MAP, (binder,), slot):
-            slots = {key: x.substitute(slot, {binder.name: x.Lit(key, key_type)}) for key in keys}
-            return {key: _decide_slot(slots[key]) for key in keys}
-        case x.Apply(Op.PUT, (other_rows, x.Lit(key), slot)):
-            return _decide_keys(other_rows) | {key: _decide_slot(slot)}
-        case x.Apply(Op.PUT, (_, _, slot)) if len(keys) == 1:
-            return dict.fromkeys(keys, _decide_slot(slot))
-        case x.Cond(_, yes, no):
-            first = _decide_keys(yes)
-            second = _decide_keys(no)
-            return {key: first[key] if first[key] == second[key] else None for key in keys}
-        case x.Let(_, _, body):
-            return _decide_keys(body)
-    return dict.fromkeys(keys)
-
-
-def _decide_slot(slot: x.Expr) -> bool | None:
-    """Return whether a slot of a partial map is filled, or None if that is not known.
-
-    A slot is an option: case 0 is empty, and case 1 has a value.
-    """
-    match slot:
-        case x.Make(case=1) | x.Lit((1, _)):
-            return True
-        case x.Cond(is_listed, entry, x.Lit((0,))) if _decide_slot(entry):
-            has_calls = any(isinstance(part, x.Call) for part in x.walk(is_listed))
-            return None if has_calls else decide(is_listed, {}, {})
-    return None
 
 
 def _omits_absent_keys(rows: x.Expr) -> bool:

@@ -16,7 +16,7 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import CANCEL, RECOVER, REFUSE, REQUEST, History, Method
+from dsmc.ir.history import CANCEL, READY, RECOVER, REFUSE, REQUEST, UNKNOWN, History, Method
 from dsmc.ir.types import Type
 
 
@@ -29,6 +29,9 @@ def event(
     first, *rest = written.path.items
     assert isinstance(first, ast.Ident)
     name = rest[0].text if len(rest) == 1 and isinstance(rest[0], ast.Ident) else ""
+    history = scope.histories.get(first.text)
+    if written.kind == UNKNOWN and history is not None and _is_of_transactions(history):
+        name = UNKNOWN  # the error below then suggests `tx.unknown`
     found = _asked(scope, first, name, written.path.span)
     if found is None:
         return ()
@@ -90,13 +93,15 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
             help=f"write `begin {of.name}.{method.name}({asks})`, and `end {of.name}.{method.name}`",
         )  # fmt: skip
         return ()
-    is_observed = method.name == RECOVER or of.object == "saga"
+    is_observed = method.name in (RECOVER, READY, UNKNOWN) or of.object == "saga"
     if is_observed and method not in of.methods:
         scope.histories[of.name] = replace(of, methods=(*of.methods, method))
     if method.name == RECOVER:
         rows = recovery.check_rows(scope, of, call, replace(env, ghost=True))
         return (_event(scope, of, "does", method, env, thread, (rows,)),)
     asked = tuple(t.parts(method.asks[0])) if of.has_keys else method.asks
+    if method.name == READY and given:
+        asked = (recovery.make_key_set(of),)
     plain = [a for a in given if not isinstance(a, ast.NamedArgument)]
     named_last = [a for a in given[-1:] if isinstance(a, ast.NamedArgument)]
     destinations = [a.value for a in named_last if (method.name, a.name.text) == ("send", "to")]
@@ -118,6 +123,8 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     if method.name in (CANCEL, REFUSE) and _is_of_transactions(of):
         is_voluntary = method.name == CANCEL
         made = replace(made, method="abort", is_voluntary=is_voluntary, is_refusal=not is_voluntary)
+    if method.name == UNKNOWN:
+        made = replace(made, is_refusal=True)  # it is no response
     if isinstance(member.of, ast.Index):
         return _delegate(scope, made, member.of, ghost)
     return (made,)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.guarantees import list_events
+from dsmc.frontend.mirrors import find_mirrors
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     constants,
@@ -31,6 +33,8 @@ from dsmc.ir.history import (
     Promise,
     RowsPromise,
 )
+from dsmc.ir.protocol import Program
+from dsmc.ir.show import node_name
 from dsmc.ir.types import Type
 
 _ASSUMED_OF_DATABASES = {
@@ -148,6 +152,20 @@ def begun(scope: Scope, of: History) -> History:
     if is_said or of.definition is not None or not isinstance(of.type, t.Option):
         return of
     return replace(of, start=(1, defaults.constant(scope, of.type.of)))
+
+
+def note_servers(program: Program) -> Program:
+    """Note in each history of transactions whether it has late events, and which stores are mirrors."""
+
+    def complete(of: History) -> History:
+        if of.object != "transactions" or of.definition is not None:
+            return of
+        has_aborts = any(event.method == "abort" for event in list_events(program, of.name))
+        roles = find_mirrors(program, of)
+        mirrors = tuple(node_name(role, number) for role in roles for number in range(role.size))
+        return replace(of, has_late_events=of.delegated and has_aborts, mirrors=mirrors)
+
+    return replace(program, histories=tuple(map(complete, program.histories)))
 
 
 # ---------------------------------------------------------------- guarantees

@@ -24,8 +24,8 @@ def check_modifiers(scope: Scope, program: Program) -> None:
 def _suggest(program: Program, promise: Promise) -> str:
     from dsmc.frontend.readings import find_readings  # it imports the type checker
 
-    for _, stricter in find_readings(program, promise):
-        if has_quiescent_part(program, stricter):
+    for reading, stricter in find_readings(program, promise):
+        if has_quiescent_part(program, stricter) and not reading.edit:
             line = write_guarantee(replace(stricter, progress=ProgressForm.NEVER_STUCK))
             return f"remove `never stuck` here, and add `{line}`"
     return "remove `never stuck`, or state the goal with `never stuck name { condition }`"

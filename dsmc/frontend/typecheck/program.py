@@ -199,7 +199,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         declared=declared, label_tests=frozenset(scope.label_tests),
     )  # fmt: skip
     check_modifiers(scope, program)
-    return program
+    return program if scope.problems else histories.note_servers(program)
 
 
 def _name(items: Items) -> str:

@@ -34,6 +34,12 @@ def check_rows(scope: Scope, history: History, call: ast.Expr, env: Env) -> x.Ex
             return POISON
 
 
+def make_key_set(history: History) -> t.Type:
+    """Return the type of the argument of `tx.ready(keys)`."""
+    key_type, _ = history.get_row_types()
+    return t.set_of(key_type)
+
+
 def find_written_rows(node: ast.Guarantee | ast.NoAnomaly, history: History) -> ast.Expr | None:
     """Return the second argument of a guarantee, if that stands for rows."""
     if history.object != "transactions" or history.definition is not None:

@@ -87,6 +87,9 @@ class Premise(Enum):
     DESTINATIONS = "a `send` that names its destinations"
     NO_ATOMICITY = "no `atomicity` whose recoveries or rows decide an unfinished transaction"
     UNANSWERED_READS = "reads, and recoveries or rows that `atomicity` judges"
+    UNNAMED_KEYS = "rows, and transactions that need not name their keys in `ready`"
+    #: Such a reading is checked with the rows of each mirror.
+    MIRRORS = "a mirror that restarts"
     NO_SAGA_OUTCOME = "no form of `all_or_compensated`"
     PREDICATE_READS = "a `read_where`"
     #: Such a reading is checked under a partition that may last forever.
@@ -104,6 +107,8 @@ class Reading(Frozen):
     premise: Premise = Premise.NONE
     #: The code of a warning that suspects the same without a search.
     warning: str = ""
+    #: What a spec must change to the same effect, if it cannot just add the guarantee.
+    edit: str = ""
 
     def describe_run(self, clause: str = "") -> str:
         """Describe an excused run, with the `clause` of its diagnosis if it has one."""

@@ -9,12 +9,14 @@ Example: T writes x and y. One shard recovers with its x, and another without it
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from dsmc.histories import words
 from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, SERIALIZABLE_EFFECTS
 from dsmc.histories.model import Status, Value
 from dsmc.histories.naming import Breach
+from dsmc.histories.naming.recording_order import is_recovered_in_another_order
 from dsmc.histories.naming.recovery import (
     RecordedWrite,
     Recovery,
@@ -34,7 +36,7 @@ class RecordedEvent(NamedTuple):
     #: The node of the client or of the store. Empty for the rows at rest.
     node: str
     transaction: str = ""
-    #: The row that is read or written, or all recovered rows.
+    #: The row that is read or written, all recovered rows, or the keys that `ready` names.
     rows: Mapping[Value, Value] = {}
 
 
@@ -52,7 +54,13 @@ class _Sighting(NamedTuple):
         return self.write.position, self.recovery.position
 
 
-def name_breach(guarantee: str, events: Sequence[RecordedEvent], initial_value: Value) -> Breach:
+def name_breach(
+    guarantee: str,
+    events: Sequence[RecordedEvent],
+    initial_value: Value,
+    *,
+    needs_ready: bool = False,
+) -> Breach:
     """Return how the last event of a history violates a guarantee. The breach cites positions of events."""
     evidence = _Evidence(events, initial_value)
     if guarantee == SERIALIZABLE_EFFECTS:
@@ -61,11 +69,27 @@ def name_breach(guarantee: str, events: Sequence[RecordedEvent], initial_value: 
         return evidence.name_unfinished_effect("lost update")
     if guarantee == "atomicity":
         breaches = evidence.list_atomicity_breaches()
+        if needs_ready:
+            breaches = chain(breaches, evidence.list_incomplete())
     else:
         breaches = evidence.list_durability_breaches()
     # If values recur, no single transaction need be to blame.
     clause = "no choice of one outcome for each transaction explains the whole run"
     return next(breaches, Breach("conflicting outcomes", clause, is_specific=False))
+
+
+def depends_on_order(events: Sequence[RecordedEvent], initial_value: Value) -> bool:
+    """Return whether the last event is a recovery that only the recorded order of the writes rules out."""
+    *before, last = events
+    if last.method != "recover":
+        return False
+    recovery = Recovery(last.node, last.rows, _list_writes(before), initial_value, len(before))
+    if recovery.is_explained() and not recovery.lacks_commit():
+        return False
+    commits = {
+        event.transaction: place for place, event in enumerate(before) if event.method == "commit"
+    }
+    return is_recovered_in_another_order(recovery, commits)
 
 
 class _Evidence:
@@ -106,6 +130,41 @@ class _Evidence:
                 yield _describe_conflict("split outcome", shown, lacked)
             elif shown.recovery is self._culprit:
                 yield _describe_conflict("revived transaction", shown, lacked)
+
+    def list_incomplete(self) -> Iterator[Breach]:
+        """Yield the transactions that take effect without `ready`, or without a write that it names."""
+        if self._culprit is None:
+            name = self._last.transaction
+            if self._last.method == "commit" and (gap := self._describe_gap(name)):
+                yield Breach("half transaction", f"{name} committed, but {gap}")
+            return
+
+        for shown in self._shown:
+            gap = self._describe_gap(shown.write.transaction)
+            if gap and shown.recovery is self._culprit:
+                clause = f"{_introduce(shown.write)}, and {shown.describe()}, but {gap}"
+                yield Breach("half transaction", clause, shown.cited)
+        unfinished = [write for write in self._culprit.writes if write.status is Status.INFO]
+        for name in dict.fromkeys(write.transaction for write in unfinished):
+            if gap := self._describe_gap(name):
+                for place, source in self._list_reads(name):
+                    reader = self._events[place].transaction
+                    clause = f"{_introduce(source)}, which {reader} read, but {gap}"
+                    yield Breach("half transaction", clause, (source.position, place))
+
+    def _describe_gap(self, name: str) -> str:
+        """Say why a transaction is incomplete, or return an empty string."""
+        own = [event for event in self._events if event.transaction == name]
+        written = {key for event in own if event.method == "write" for key in event.rows}
+        ready = [event for event in own if event.method == "ready"]
+        if not ready:
+            return f"{name} had not recorded `ready`"
+        missing = [key for event in ready for key in event.rows if key not in written]
+        return (
+            f"{name} had not written {words.key(missing[0])}, which its `ready` names"
+            if missing
+            else ""
+        )
 
     def list_durability_breaches(self) -> Iterator[Breach]:
         """Yield the transactions that had to count and are missing, the plainest first."""
@@ -185,12 +244,13 @@ class _Evidence:
 
 
 def _list_writes(events: Sequence[RecordedEvent]) -> list[RecordedWrite]:
-    last_methods = {event.transaction: event.method for event in events}
+    ends = (event for event in events if event.method in _STATUSES)
+    statuses = {event.transaction: _STATUSES[event.method] for event in ends}
     writes = []
     for position, event in enumerate(events):
         if event.method == "write":
             ((key, value),) = event.rows.items()
-            status = _STATUSES.get(last_methods[event.transaction], Status.INFO)
+            status = statuses.get(event.transaction, Status.INFO)
             writes.append(RecordedWrite(position, event.transaction, status, key, value))
     return writes
 

@@ -65,6 +65,23 @@ class Observer(Protocol):
         ...
 
 
+class Wrapper:
+    """The base of an observer that passes events on to an `inner` one."""
+
+    def __init__(self, inner: Observer, initial: ObserverState) -> None:
+        self.inner = inner
+        self.initial = initial
+
+    @property
+    def undecided_reason(self) -> str:
+        """That of the inner observer."""
+        return self.inner.undecided_reason
+
+    @undecided_reason.setter
+    def undecided_reason(self, reason: str) -> None:
+        self.inner.undecided_reason = reason
+
+
 #: The names in earlier releases.
 Happening, Memory, BROKEN = HistoryEvent, ObserverState, VIOLATED
 __getattr__ = forward(

@@ -31,7 +31,7 @@ from dsmc.histories.observing.explanations import (
 )
 from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent, ObserverState
 from dsmc.histories.observing.recovery import Atomicity, RecoveryObserver, Rows
-from dsmc.histories.observing.transacting import find_decided
+from dsmc.histories.observing.transacting import ABANDONING, find_decided
 
 _READS = ("read", "read_where")
 _TOO_LATE = (
@@ -106,7 +106,9 @@ class OutcomeObserver:
             interrupted = state.interrupted | stopped
             return state._replace(running=state.running - stopped, interrupted=interrupted)
 
-        if event.method != "recover" and event.client not in state.running:
+        if event.kind == ABANDONING:
+            state = self._abandon(state, event.client)
+        elif event.method != "recover" and event.client not in state.running:
             state, event = self._continue_after_crash(state, event)
         alone = self._alone.step(state.alone, event)
         if alone is UNDECIDED:
@@ -120,6 +122,13 @@ class OutcomeObserver:
         if not state.is_exact:
             return self._give_up(_TOO_LATE)
         return VIOLATED if self._is_violated(state, event) else after
+
+    def may_lag(self, state: OutcomeState, event: HistoryEvent) -> bool:
+        """Return whether a recovery decides no transaction of its store, and shows no rolled-back one."""
+        recovery = _get_recovery(event)
+        if any(node == recovery.store for node, _ in state.interrupted):
+            return False
+        return self._fits_other_stores(state._replace(recovered=frozenset()), recovery)
 
     def _is_violated(self, state: OutcomeState, event: HistoryEvent) -> bool:
         """Return whether an event that has no explanation violates this guarantee, and not the other."""
@@ -167,7 +176,7 @@ class OutcomeObserver:
         return state, event
 
     def _abandon(self, state: OutcomeState, client: Client) -> OutcomeState:
-        """Leave a client's interrupted transaction unfinished for good."""
+        """Leave a client's transaction unfinished for good."""
         may_count = not state.is_rolled_back(client)
         return self._explain_abandoned(state, client)._replace(
             alone=self._alone.close(state.alone, client, may_count=may_count),

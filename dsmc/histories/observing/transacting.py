@@ -44,6 +44,9 @@ _Client: TypeAlias = tuple[Value, Value]
 #: The identity of a write, or None for the initial value.
 _Source: TypeAlias = Value
 
+#: The kinds that `endings` gives to a `begin` after `unknown`, and to a write after an abort.
+ABANDONING, LATE = "abandoning", "late"
+
 
 class Lookup(Frozen):
     """A read. A predicate read also has the values that it matches."""
@@ -155,6 +158,10 @@ class TransactionRecorder:
                 if tx.client[0] == event.client[0] and tx.status is None:
                     log = self._update(log, tx, status=Status.INFO)
             return log
+        if event.kind == LATE:
+            return self._write_late(log, event)
+        if event.kind == ABANDONING:
+            log = self._update(log, log.find_latest(event.client), status=Status.INFO)
         own = [tx for tx in log.transactions if tx.client == event.client]
         current = next((tx for tx in own if tx.status is None), None)
         if current is None and (client := find_decided(event, log.list_interrupted())):
@@ -162,6 +169,8 @@ class TransactionRecorder:
         reject_out_of_turn(event, is_open=current is not None)
         if current is None:
             return self._begin(log, event.client, len(own))
+        if event.method == "ready":
+            return log
         if event.method == "commit":
             return self._update(log, current, status=Status.OK)
         if event.method == "abort":
@@ -200,6 +209,16 @@ class TransactionRecorder:
         log = self._withdraw(log, tuple(earlier for earlier in tx.writes if earlier.key == key))
         versions = dict(log.versions) | {key: (*log.get_versions(key), write.write)}
         return TransactionLog(log.transactions, frozenset(versions.items()))
+
+    def _write_late(self, log: TransactionLog, event: HistoryEvent) -> TransactionLog:
+        """Add a write to an aborted transaction. It becomes no version."""
+        assert isinstance(event.value, tuple)
+        key, value = event.value
+        tx = log.find_latest(event.client)
+        if any((write.key, write.value) == (key, value) for write in tx.writes):
+            return log
+        write = Write(key, value, (tx.name, len(tx.accesses)))
+        return self._update(log, tx, accesses=(*tx.accesses, write))
 
     def _withdraw(self, log: TransactionLog, writes: tuple[Write, ...]) -> TransactionLog:
         """Remove writes from the version orders. Their readers fall back on older, equal versions."""
@@ -343,9 +362,21 @@ def list_decidable(decider: _Client, unfinished: Collection[_Client]) -> list[_C
 def reject_out_of_turn(event: HistoryEvent, *, is_open: bool) -> None:
     """Raise `MisuseError` for a `begin` inside a transaction, and for any other event outside one."""
     if event.method == "begin" and is_open:
-        raise MisuseError("a client begins a transaction before its last one has ended")
+        raise MisuseError(
+            "a client begins a transaction before its last one has ended (record `tx.unknown` if it does"
+            " not know the outcome, or give each transaction a session, as in `tx[(self, n)].begin`)"
+        )
     if event.method != "begin" and not is_open:
-        raise MisuseError(f"a client invokes `{event.method}` outside of a transaction")
+        remedy = _suggest_place(event.method)
+        raise MisuseError(f"a client invokes `{event.method}` outside of a transaction ({remedy})")
+
+
+def _suggest_place(method: str) -> str:
+    if method in ("commit", "abort", "unknown"):
+        place = "record one outcome for each `tx.begin`"
+    else:
+        place = "record it after `tx.begin` and before the outcome"
+    return f"{place}; another node or thread must name the client, as in `tx[c].{method}`"
 
 
 def _number_times(log: TransactionLog, tx: Tx) -> tuple[int, int | None]:

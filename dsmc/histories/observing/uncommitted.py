@@ -16,7 +16,7 @@ from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
-from dsmc.histories.observing.transacting import find_decided, reject_out_of_turn
+from dsmc.histories.observing.transacting import ABANDONING, find_decided, reject_out_of_turn
 
 _Client: TypeAlias = tuple[Value, Value]
 
@@ -68,6 +68,8 @@ class UncommittedReads:
             return _interrupt(state, node)
 
         client = event.client
+        if event.kind == ABANDONING:
+            state = state._replace(running=state.running - {client})
         if client not in state.running and (decided := find_decided(event, state.interrupted)):
             client = decided
         else:

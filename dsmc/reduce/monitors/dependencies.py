@@ -139,13 +139,16 @@ class DependencyMonitor(Monitor):
                     return self._write(slot, *event.args)
                 case "commit":
                     return add(self._committed, singleton(slot)), self._keep_slot(client)
-                case _:  # abort
+                case "abort":
                     return self._free_slot(slot)
+            return ()
 
         is_open = read(self._open, *client)
         code = [self.reject_if(x.negation(is_open)), self._run_in_slot(client, record)]
         if event.method in ("commit", "abort"):
             code.append(clear(self._open, *client))
+        elif event.method == "unknown":
+            code += self._crash(client)
         return tuple(code)
 
     def _begin(self, client: Client) -> s.Block:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.history import ALL_KEYS, LATEST, PROMPT, RECOVER, SINGLE_STORE
+from dsmc.ir.history import ALL_KEYS, LATEST, PROMPT, RECOVER, SINGLE_STORE, UNKNOWN
 from dsmc.ir.system import Observer, System, map_property
 from dsmc.ir.traversal import rewrite_block
 from dsmc.reduce.symmetry.observed import find_events
@@ -72,11 +72,13 @@ def install_monitor(system: System, observer: Observer, words: tuple[str, ...]) 
 
 def _may_abandon(system: System, observer: Observer) -> bool:
     """Return whether a client may begin a transaction although its last one has no outcome."""
+    if observer.history.method(UNKNOWN):
+        return True
     if observer.history.delegated:
         return False  # a crash ends no transaction
 
     client_roles = set()
-    restarting_roles = set()
+    restarting_roles: set[str] = set()
     for action in system.actions:
         events = [
             event for event in find_events(action.body) if event.observer == observer.variable
@@ -85,5 +87,5 @@ def _may_abandon(system: System, observer: Observer) -> bool:
         if "begin" in methods:
             client_roles.add(action.origin.role)
         if action.origin.fault in ("restart", "outage"):
-            restarting_roles.add(action.origin.role)
+            restarting_roles.update(action.origin.struck_roles)
     return not client_roles.isdisjoint(restarting_roles)

@@ -135,6 +135,8 @@ class TransactionMonitor(Monitor):
             code.append(assign(self._open, x.TRUE, *client))
         elif event.method in ("commit", "abort"):
             code += self._close(client)
+        elif event.method == "unknown":
+            code += self._crash(client)
         return tuple(code)
 
     def _record(self, event: Event) -> s.Block:
@@ -164,7 +166,7 @@ class TransactionMonitor(Monitor):
         return assign(self._doomed, x.TRUE, *client)
 
     def _crash(self, client: Client) -> s.Block:
-        """Return code that ends the transaction of a crashed client.
+        """Return code that ends the transaction of a client that crashes or gives up.
 
         Its writes remain versions of unknown outcome. This monitor cannot keep those, so it gives up.
         """

@@ -224,6 +224,8 @@ class _Asked:
         if history.object == "transactions" and judges_reads and not _forbids_dirty_reads(observer):
             text = f"`{observer.promise.guarantee}` may depend on whose aborted write is read"
             self._blame(observed, text, history.span)
+        if observer.promise.compares_shapes():
+            self._blame(observed, "the shapes of transactions name clients and keys", history.span)
         if history.definition is not None:
             self._functions |= {f.name: f for f in history.definition.functions}
             for rule in history.definition.rules:

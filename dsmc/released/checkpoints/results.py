@@ -67,6 +67,8 @@ def _select_fields_as(record: Frozen, release: Generation) -> dict[str, Any]:
     for name, value in select_fields(record).items():
         if name in known or name in DESCRIPTIVE:
             continue
+        if name == "has_late_events":
+            continue  # such an event was a range error, so no proof has one
         if not _has_default(record, name, value):
             fields[name] = value
     if release is Generation.CURRENT:

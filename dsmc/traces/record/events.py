@@ -44,6 +44,8 @@ _WORDS = {
     "write": ("writes {} := {}", "write {} := {}"),
     "commit": ("commits", "commit"),
     "abort": ("aborts", "abort"),
+    "ready": ("has issued all writes", "ready"),
+    "unknown": ("does not know the outcome", "unknown"),
     RECOVER: ("ends its recovery with {}", "recover {}"),
     REFUSE: ("refuses the transaction", "refuse"),
     ("vote", True): ("votes yes", "vote yes"),
@@ -52,6 +54,7 @@ _WORDS = {
     ("decide", False): ("decides to abort", "ABORT"),
 }
 _MULTICAST = ("multicasts {} to {}", "send {} to {}")
+_READY_WITH_KEYS = ("has issued the writes of {}", "ready {}")
 #: The events whose first argument is a key.
 _KEYED = ("read", "read_where", "write")
 
@@ -114,6 +117,8 @@ class Entry(Frozen):
         texts = list(self.texts)
         if self.method == "send" and len(texts) > 1:
             phrase, label = _MULTICAST
+        elif self.method == "ready" and texts:
+            phrase, label = _READY_WITH_KEYS
         else:
             phrase, label = _WORDS.get(self.method) or _WORDS[self.method, bool(self.value)]
 

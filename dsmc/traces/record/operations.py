@@ -128,9 +128,9 @@ class Transaction(Frozen):
     @property
     def bar(self) -> Bar:
         """From its beginning to its outcome."""
-        first, last = self.entries[0], self.entries[-1]
+        first = self.entries[0]
         text = fill("{}: {}", self.name, join(", ", [entry.label for entry in self.entries[1:]]))
-        ended = last.step if last.method in ("commit", "abort") else None
+        ended = next((e.step for e in self.entries if e.method in ("commit", "abort")), None)
         return Bar(first.lane, text, first.step, ended)
 
     def label_entry(self, entry: Entry) -> str:
@@ -139,7 +139,9 @@ class Transaction(Frozen):
         return f"begin {self.name}" if is_named else entry.label
 
 
-def list_transactions(entries: Iterable[Entry]) -> list[Transaction]:
+def list_transactions(
+    entries: Iterable[Entry], *, has_late_events: bool = False
+) -> list[Transaction]:
     """The transactions among the events of one history, in the order in which they began."""
     transactions: list[tuple[str, list[Entry]]] = []
     begun: Counter[object] = Counter()
@@ -152,6 +154,8 @@ def list_transactions(entries: Iterable[Entry]) -> list[Transaction]:
             unfinished[client] = [entry]
             transactions.append((Tx(client, begun[client]).name, unfinished[client]))
             begun[client] += 1
+        elif entry.method == "abort" and has_late_events and client in unfinished:
+            unfinished[client].append(entry)  # further events may follow
         elif entry.method in ("commit", "abort"):
             if owners := list_decidable(client, unfinished):
                 unfinished.pop(owners[0]).append(entry)

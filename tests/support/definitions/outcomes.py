@@ -2,6 +2,7 @@
 
 Events are as in `recovery`, where a client is a node and a thread. Further events are (client, "read", key,
 value), (client, "crash"), and (client, "interrupt") for a crash that other nodes' events may follow.
+(client, "abandon") precedes the `begin` that follows an unknown outcome.
 """
 
 from functools import cache
@@ -21,7 +22,7 @@ def find_owners(events):
     return owners
 
 
-def _list_doubtful_reads(events, initial):
+def list_doubtful_reads(events, initial):
     """Yield each reader with its possible sources, if only unfinished transactions had written the value."""
     owners = find_owners(events)
     for position, (_, method, *row) in enumerate(events):
@@ -51,7 +52,7 @@ class World(NamedTuple):
 @cache
 def list_worlds(events, initial, exempt=None):
     """Return each choice of outcomes that explains all events. The commit of `exempt` need not count."""
-    choices = product(*_list_doubtful_reads(events, initial))
+    choices = product(*list_doubtful_reads(events, initial))
     return {world for choice in choices for world in _explain(events, initial, choice, exempt)}
 
 
@@ -62,7 +63,7 @@ def _explain(events, initial, reads_from, exempt):
         tx = owners[position]
         past = recovery.Past(events[: position + 1], initial)
         reads = [(reader, source) for time, reader, source in reads_from if time <= position]
-        if method in ("crash", "interrupt"):
+        if method in ("crash", "interrupt", "abandon"):
             stopped[tx] = method
         elif stopped.pop(tx, None) == "interrupt":
             worlds = {world._replace(never=world.never - {tx}) for world in worlds}
@@ -136,6 +137,24 @@ def _is_atomic(events, initial, has_shards):
     rolled_back = frozenset.intersection(*(world.never for world in before)) if before else set()
     explanations = recovery.Past(events, initial).list_explanations(dict(rows))
     return any(chosen.isdisjoint(rolled_back) for chosen in explanations)
+
+
+def omit_lagging(events, initial, mirrors):
+    """Return the events without the recoveries in which a mirror merely lags behind another store."""
+    kept = ()
+    for position, event in enumerate(events):
+        (node, _), method, *_ = event
+        if method == "recover" and node in mirrors and not list_worlds((*kept, event), initial):
+            own = tuple(e for e in events[: position + 1] if e[1] != "recover" or e[0][0] == node)
+            last = {
+                client: name for client, name, *_ in own if name != "recover" and client[0] == node
+            }
+            decides = {"crash", "interrupt"} & {*last.values()}
+            is_whole = _is_atomic((*kept, event), initial, has_shards=False)
+            if list_worlds(own, initial) and is_whole and not decides:
+                continue
+        kept += (event,)
+    return kept
 
 
 def holds(guarantee, events, initial, *, has_shards=True):

@@ -102,12 +102,18 @@ def check_excuses(subject, _):
     program = program_of(subject.job)
     for promise in program.promises:
         results = [r for r in subject.ordinary_report.results if r.name in promise.list_names()]
-        lines = [excuse.statement for r in results for excuse in r.excuses if excuse.statement]
+        excuses = [excuse for r in results for excuse in r.excuses]
+        # These two ask for an edit of the code or of the guarantee, and not for a further line.
+        edits = ("half_transaction", "stale_mirror")
+        lines = [e.statement for e in excuses if e.statement and e.name not in edits]
         for line in lines:
             yield confirm("violated", _judge_line(subject, promise, line), line)
         if all(result.word == "holds" and not result.is_qualified for result in results):
             for reading, stricter in find_readings(program, promise):
-                if reading.premise not in (Premise.HEALING, Premise.UNDECLARED_STEPS):
+                if not reading.edit and reading.premise not in (
+                    Premise.HEALING,
+                    Premise.UNDECLARED_STEPS,
+                ):
                     line = write_guarantee(stricter)
                     yield confirm("holds", _judge_line(subject, promise, line), line)
 

@@ -118,7 +118,8 @@ def _add_histories(
     bars = [bar for recording in recordings for bar in recording.bars]
     for history in histories:
         own = [entry for entry in entries if entry.history == history.name]
-        bars += [transaction.bar for transaction in list_transactions(own)]
+        transactions = list_transactions(own, has_late_events=history.has_late_events)
+        bars += [transaction.bar for transaction in transactions]
 
     tags = [tag for recording in recordings for tag in recording.list_tags()]
     tags += [Tag(e.step, e.find_lane(trace), e.label) for e in entries if e.kind == DOES]

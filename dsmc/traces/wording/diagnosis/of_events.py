@@ -9,6 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.delivery import Broadcast, PerKey
+from dsmc.histories.observing.endings import unwrap_endings
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated, Saga
@@ -79,8 +80,7 @@ def _find_breach(
     observer: Observer, observation: Observation, entries: Sequence[Entry]
 ) -> Breach | None:
     """Ask an observer what is wrong with the violating event, or else what is lacking at the end."""
-    checker = numbered(observer).remembers
-    memory = observation.memory
+    checker, memory = unwrap_endings(numbered(observer).remembers, observation.memory)
     violating = observation.violating
     if violating is None:
         return checker.find_omission(memory) if isinstance(checker, _NAMING_OMISSIONS) else None

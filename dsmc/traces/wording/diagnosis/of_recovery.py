@@ -5,14 +5,18 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.backends.observing import build_event, find_initial_value
+from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
-from dsmc.histories.naming.outcomes import RecordedEvent, name_breach
-from dsmc.histories.observing.observers import HistoryEvent
+from dsmc.histories.naming.outcomes import RecordedEvent, depends_on_order, name_breach
+from dsmc.histories.naming.recording_order import advise_on_order
+from dsmc.histories.observing.completeness import HalfTransactions
+from dsmc.histories.observing.endings import unwrap_endings
+from dsmc.histories.observing.observers import HistoryEvent, ObserverState
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.history import RECOVER, History
+from dsmc.ir.history import READY, RECOVER, History
 from dsmc.ir.names import split_qualified
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Observer, Property, Quiescent, System
@@ -38,9 +42,9 @@ def diagnose_recovery(
     entries: Sequence[Entry],
 ) -> AnyTrace:
     """Return the trace with its transactions, and with the events that contradict each other."""
-    _, violating, events_seen = observe(observer, story)
+    memory, violating, events_seen = observe(observer, story)
     entries = entries[:events_seen]
-    transactions = list_transactions(entries)
+    transactions = list_transactions(entries, has_late_events=observer.history.has_late_events)
     owners = _find_owners(entries, transactions)
     events = _list_recorded(observer.history, story, entries, owners)
 
@@ -49,14 +53,14 @@ def diagnose_recovery(
             return replace(trace, reasons=list_events(entries))
         world = make_world(system, trace.states[-1])
         try:
-            at_rest = _build_rest_event(observer.history, prop, world)
+            violating = _build_rest_event(observer.history, prop, world)
         except RangeError:
             diagnosis = Diagnosis(_UNDEFINED.name, _UNDEFINED.sentence)
             return replace(
                 trace, reasons=(Phrase(Prose(_UNDEFINED.sentence)),), diagnosis=diagnosis
             )
-        events.append(RecordedEvent(RECOVER, "", rows=_get_rows(at_rest)))
-    breach = name_breach(observer.promise.guarantee, events, find_initial_value(observer.history))
+        events.append(RecordedEvent(RECOVER, "", rows=_get_rows(violating)))
+    breach, diagnosis = _name_violation(observer, memory, violating, events)
 
     involved = [owner for position, owner in owners.items() if position in breach.cited]
     tags = []
@@ -72,10 +76,30 @@ def diagnose_recovery(
     return replace(
         trace,
         reasons=(*list_events(entries), Phrase(Prose(breach.sentence))),
-        diagnosis=Diagnosis(breach.name, breach.sentence),
+        diagnosis=diagnosis,
         operations=tuple(bars),
         tags=tuple(tags),
     )
+
+
+def _name_violation(
+    observer: Observer,
+    memory: ObserverState,
+    violating: HistoryEvent,
+    events: Sequence[RecordedEvent],
+) -> tuple[Breach, Diagnosis]:
+    """Return what is wrong with the last event. `memory` is the observer's state before it."""
+    checker, memory = unwrap_endings(numbered(observer).remembers, memory)
+    if isinstance(checker, HalfTransactions):
+        breach = checker.find_breach(memory, violating)
+        return breach, Diagnosis(breach.name, breach.sentence, clause=breach.clause)
+
+    history = observer.history
+    initial = find_initial_value(history)
+    needs_ready = history.method(READY) is not None
+    breach = name_breach(observer.promise.guarantee, events, initial, needs_ready=needs_ready)
+    details = (advise_on_order(history.name),) if depends_on_order(events, initial) else ()
+    return breach, Diagnosis(breach.name, breach.sentence, details)
 
 
 def _find_owners(
@@ -113,6 +137,8 @@ def _build_rest_event(history: History, prop: Quiescent, world: World) -> Histor
 
 def _get_rows(event: HistoryEvent) -> dict[Value, Value]:
     match event.value:
+        case frozenset() as keys if event.method == READY:
+            return dict.fromkeys(sorted(keys, key=repr))
         case frozenset() as rows:
             return dict(sorted(rows, key=repr))
         case (key, value, *_):

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import permutations
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
 from dsmc.histories.model import Value
+from dsmc.histories.naming.recording_order import advise_on_order, is_isolated_in_another_order
 from dsmc.histories.naming.transactions import name_anomaly
+from dsmc.histories.observing.endings import unwrap_endings
 from dsmc.histories.observing.transacting import TransactionObserver
 from dsmc.histories.verdict import Violated
 from dsmc.ir.system import Observer, Purpose
@@ -54,15 +57,16 @@ def diagnose_transactions(
     trace: AnyTrace, observer: Observer, story: Story, entries: Sequence[Entry]
 ) -> AnyTrace:
     """Return the trace with its transactions, their anomaly and its dependency cycle."""
-    checker = numbered(observer).remembers
-    assert isinstance(checker, TransactionObserver)
     memory, violating, events_seen = observe(observer, story)
+    checker, memory = unwrap_endings(numbered(observer).remembers, memory)
+    assert isinstance(checker, TransactionObserver)
     entries = entries[:events_seen]
     history, verdict = (None, None) if violating is None else checker.check(memory, violating)
     if history is None or not isinstance(verdict, Violated):
         return replace(trace, reasons=list_events(entries))
 
-    transactions = {tx.name: tx for tx in list_transactions(entries)}
+    listed = list_transactions(entries, has_late_events=observer.history.has_late_events)
+    transactions = {tx.name: tx for tx in listed}
     shown = include_reader(verdict)
     involved = [transactions[name] for name in map(str, shown.involved) if name in transactions]
     if cycle := find_anomaly(history, shown):
@@ -82,14 +86,29 @@ def diagnose_transactions(
             tags.append(Tag(reply.step, reply.lane, f"serves {read.node}'s read", CULPRIT))
 
     breach = replace(name_anomaly(shown), name=name_anomaly(verdict).name)
+    details: tuple[str, ...] = ()
+    guarantee = observer.promise.guarantee
+    if _have_concurrent_writes(involved) and is_isolated_in_another_order(history, guarantee):
+        details = (advise_on_order(observer.history.name),)
     return replace(
         trace,
         reasons=(*list_events(entries), *verdict.sentences),
-        diagnosis=Diagnosis(breach.name, breach.sentence),
+        diagnosis=Diagnosis(breach.name, breach.sentence, details),
         anomaly=evidence.cycle,
         operations=tuple(bars),
         tags=tuple(tags),
     )
+
+
+def _have_concurrent_writes(transactions: Sequence[Transaction]) -> bool:
+    """Return whether one transaction writes a key between another's write of it and that one's outcome."""
+    writes = [(tx, entry) for tx in transactions for entry in tx.entries if entry.method == "write"]
+    for (tx, first), (other, second) in permutations(writes, 2):
+        if tx is not other and _get_key(first) == _get_key(second) and first.step < second.step:
+            ended = tx.bar.ended
+            if ended is None or second.step < ended:
+                return True
+    return False
 
 
 def _locate_cycle(

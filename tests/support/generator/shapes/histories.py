@@ -23,6 +23,9 @@ def write_history(rng):
         served,
         logged,
         sharded,
+        impatient,
+        abandoning,
+        mirrored,
         commit,
         saga,
         saga_effects,
@@ -376,6 +379,79 @@ role Shard[2] {{
     names = [f"atomicity(h{rows})", f"durability(h{rows})", "strict_serializable"]
     faults = ["restart Leader at most 1", "restart Shard at most 2", "crash Shard at most 1"]
     return text, names, faults
+
+
+def impatient(either):
+    """A server records the two writes of a client that may give up."""
+    ready = either("skip", "h.ready", "h.ready(1..2)")
+    text = f"""message Put(k: 1..2)
+message Done
+history h: transactions<1..2, bool> = false
+role Tx {{
+  process {{
+    h.begin
+    for k in 1..2 {{ send Put(k) to Store.1 }}
+    {ready}
+    receive {{ Done {{ h.commit }} timeout {{ h.{either("unknown", "abort")} }} }}
+  }}
+}}
+role Store {{
+  stable rows: map<1..2, bool>
+  var staged: set<1..2>
+  on Put(k) from c in Tx {{
+    h[c].write(k, true)
+    staged += k
+    {either("skip", "rows[k] := true")}
+    if staged.len == 2 {{ rows := [j: true for j in 1..2]; reply Done }}
+  }}
+}}"""
+    names = ["atomicity(h, Store.1.rows)", "durability(h, Store.1.rows)", "serializable"]
+    return text, names, ["", "crash Tx at most 1", "lose at most 1"]
+
+
+def abandoning(either):
+    """A client begins a second transaction without an outcome of its first, which may take effect late."""
+    text = f"""message Put(v: 1..2)
+{either("", "network fifo")}
+history h: transactions<1..1, 0..2> = 0
+role Tx {{
+  stable n: 0..2
+  action put when n < 2 {{
+    atomic {{ n += 1; h.begin; h.write(1, n) }}
+    send Put(n) to Store.1
+    {either("h.unknown", "h.ready; h.unknown", "h.commit")}
+  }}
+}}
+role Store {{
+  {either("stable", "stable", "var")} rows: map<1..1, 0..2>
+  on Put(v) {{ rows[1] := v }}
+  on restart {{ h.recover(rows) }}
+}}"""
+    faults = ["restart Store at most 2", "restart Tx at most 1; restart Store at most 1"]
+    return text, ["atomicity", "durability", "serializable"], faults
+
+
+def mirrored(either):
+    """A primary copies a row to a mirror, and both record their recoveries."""
+    store, copy = "rows[1] := true", "send Copy to Mirror.1"
+    steps = either((store, copy), (store, copy), (copy, store), (store, "h.commit", copy))
+    text = f"""message Copy
+history h: transactions<1..1, bool> = false
+role Primary {{
+  stable rows: map<1..1, bool>
+  on start {{ atomic {{ h.begin; h.write(1, true) }}; {"; ".join(steps)} }}
+  on restart {{ h.recover(rows) }}
+}}
+role Mirror {{
+  stable rows: map<1..1, bool>
+  on Copy {{ {store} }}
+  on restart {{ h.recover(rows) }}
+}}"""
+    return (
+        text,
+        ["atomicity", "durability"],
+        ["restart Primary at most 1; restart Mirror at most 1"],
+    )
 
 
 def custom_object(either):

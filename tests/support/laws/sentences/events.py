@@ -35,6 +35,9 @@ _METHODS = {
     "begins a transaction": "begin",
     "commits": "commit",
     "aborts": "abort",
+    "has issued all writes": "ready",
+    "has issued the writes of": "ready",
+    "does not know the outcome": "unknown",
     "ends its recovery with": "recover",
 }
 _OUTCOME = "<committed|aborted>"

@@ -18,6 +18,8 @@ from tests.support.laws.sentences.transactions import list_events
 RECOVERED = Category("recovered")
 #: Its checker returns the transaction, and its events for each row that the text names.
 WROTE = Category("wrote")
+#: Its checker returns the transaction, if it is incomplete in that way.
+GAP = Category("gap")
 
 
 def _has_rows(history, types, values, rows):
@@ -88,7 +90,7 @@ def _with_true_parts(check):
 
     @functools.wraps(check)
     def check_parts(history, *parts):
-        forms = (*WROTE.forms, *RECOVERED.forms)
+        forms = (*WROTE.forms, *RECOVERED.forms, *GAP.forms)
         results = [p(history) if isinstance(p, Clause) and p.form in forms else p for p in parts]
         return all(results) and check(history, *results)
 
@@ -170,6 +172,41 @@ def takes_effect_unfinished(history, wrote, recovered):
     writer, written = wrote
     has_committed = is_before(list_events(history, writer, "commit"), recovered[1][:1])
     return _shows(recovered, written) and not has_committed
+
+
+@GAP("{client} had not recorded `ready`")
+def is_unready(history, name):
+    return not list_events(history, name, "ready") and name
+
+
+@GAP("{client} had not written {key}, which its `ready` names")
+def lacks_write(history, name, key):
+    is_named = any(
+        key() in text for event in list_events(history, name, "ready") for text in event.texts
+    )
+    return is_named and not list_events(history, name, "write", key()) and name
+
+
+@ANOMALY("{client} committed, but {gap}")
+@_with_true_parts
+def commits_half(history, name, incomplete):
+    return name == incomplete and list_events(history, name, "commit")
+
+
+@ANOMALY("{wrote}, and {recovered}, but {gap}")
+@_with_true_parts
+def keeps_half(history, wrote, recovered, incomplete):
+    writer, written = wrote
+    return writer == incomplete and _shows(recovered, written)
+
+
+@ANOMALY("{wrote}, which {client} read, but {gap}")
+@_with_true_parts
+def reads_half(history, wrote, reader, incomplete):
+    writer, written = wrote
+    return writer == incomplete and all(
+        list_events(history, reader, "read", *row) for row in written
+    )
 
 
 @ANOMALY(

@@ -16,7 +16,7 @@ def list_events(history, name, method=None, *texts):
     found, counts, running = [], {}, {}
     for one in history.events:
         session = f"{one.node}/{one.thread}".removesuffix("/0")
-        if one.method in ("commit", "abort"):
+        if one.method in ("commit", "abort") and not history.declaration.delegated:
             if session not in running:  # a restarted node ends the transaction of another thread
                 session = next(other for other, node in running.items() if node == one.node)
             del running[session]
@@ -53,6 +53,15 @@ def scans(scene, client, key, text, word):
     events = History(scene.run).find(client, "read_where", key(), text)
     scanned = (map(plain, one.source.types[3:], one.source.values[3:]) for one in events)
     return any((value in wanted) == (word == "a") for value, *_, wanted in scanned)
+
+
+@REASON(
+    "Another order of the concurrent writes would explain this run. If the store applies them in"
+    " that order, record each where it takes effect, as in `{expression}`."
+)
+def has_competing_writes(scene, _):
+    keys = [event.texts[0] for event in History(scene.run).find(None, "write")]
+    return len(set(keys)) < len(keys)
 
 
 @REASON("the abort in step {n} is a refusal, which is not a response")

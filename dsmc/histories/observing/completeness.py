@@ -1,0 +1,333 @@
+"""Finds the rows that only an incomplete transaction explains.
+
+If servers record the writes and a client dies halfway through a transfer, the history has only the
+withdrawal, which looks like a whole transaction. Two observers can tell that it is not:
+
+- `Readiness` relies on `tx.ready`, and is part of `atomicity`.
+- `HalfTransactions` compares it with what other runs commit, and gives only an excuse.
+
+Both guess at each `begin` whether the transaction counts. A guess must include the committed transactions,
+no aborted one, and a writer of each uncommitted value that one of its transactions reads. They report a
+violation if some guesses explain the rows, and each of those has an incomplete transaction.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Collection
+from typing import Final, NamedTuple
+
+from dsmc.histories import words
+from dsmc.histories.model import Value
+from dsmc.histories.naming import Breach
+from dsmc.histories.observing.explanations import Client
+from dsmc.histories.observing.observers import (
+    UNDECIDED,
+    VIOLATED,
+    HistoryEvent,
+    Observer,
+    ObserverState,
+    Wrapper,
+)
+from dsmc.histories.observing.recovery import Rows
+from dsmc.histories.observing.transacting import Tx, find_decided, reject_out_of_turn
+
+#: A session's later transactions share this number, so that an endless run has finitely many states.
+_LAST_NUMBER: Final = 3
+
+
+class _Transaction(NamedTuple):
+    """A transaction without an outcome."""
+
+    client: Client
+    #: Its number in the session, and the place of its `begin` in the spec, if the event has that.
+    number: int = 0
+    site: Value = None
+    written: Rows = frozenset()
+    is_ready: bool = False
+    #: The keys that `ready` has named.
+    promised: frozenset[Value] = frozenset()
+    is_interrupted: bool = False
+
+    @property
+    def shape(self) -> str:
+        """Identifies it across runs, with a key for each distinct write."""
+        keys = sorted(str(key) for key, _ in self.written)
+        return f"{Tx(self.client, self.number).name} at {self.site} writes {', '.join(keys)}"
+
+
+class _Gap(NamedTuple):
+    """A reason why a transaction is incomplete."""
+
+    #: The key whose write is missing. Rows without that key do not expose it. None means any rows.
+    key: Value = None
+    suspect: _Transaction | None = None
+
+
+class _Guess(NamedTuple):
+    #: Only the keys that differ from the initial value.
+    rows: Rows = frozenset()
+    #: The clients whose open transaction counts.
+    counted: frozenset[Client] = frozenset()
+    #: The doubtful writes of the transactions that count.
+    readable: Rows = frozenset()
+    #: Those of the abandoned transactions that count.
+    gaps: frozenset[_Gap] = frozenset()
+
+
+class _State(NamedTuple):
+    open: frozenset[_Transaction] = frozenset()
+    guesses: frozenset[_Guess] = frozenset({_Guess()})
+    #: The number of each client's next transaction.
+    numbers: frozenset[tuple[Client, int]] = frozenset()
+    #: If there are reads: the writes that only unfinished transactions have made, and all others.
+    doubtful: Rows = frozenset()
+    settled: Rows = frozenset()
+
+    def find(self, client: Client) -> _Transaction | None:
+        return next((tx for tx in self.open if tx.client == client), None)
+
+    def update(self, old: _Transaction, new: _Transaction) -> _State:
+        return self._replace(open=self.open - {old} | {new})
+
+
+class _Completeness(ABC):
+    """Keeps the guesses. `methods` are the events that the spec records."""
+
+    def __init__(
+        self, initial_value: Value, methods: Collection[str], *, is_delegated: bool
+    ) -> None:
+        self.initial: ObserverState = _State()
+        self.undecided_reason = ""
+        self._initial_value = initial_value
+        self._has_reads = "read" in methods or "read_where" in methods
+        self._is_delegated = is_delegated
+
+    @abstractmethod
+    def _list_gaps(self, tx: _Transaction) -> set[_Gap]:
+        """Return why a transaction is incomplete, if it is."""
+
+    @abstractmethod
+    def _may_commit(self, tx: _Transaction) -> bool:
+        """Return whether the commit of a transaction is no violation."""
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, _State)
+        if event.kind == "crash":
+            return state if self._is_delegated else _interrupt(state, event)
+        if event.method == "recover":
+            return VIOLATED if self._find_exposed(state, event) else state
+        if event.method == "begin":
+            return self._begin(state, event)
+
+        tx = _find_owner(state, event)
+        match event.method, event.value:
+            case "ready", keys:
+                promised = tx.promised | keys if isinstance(keys, frozenset) else tx.promised
+                return state.update(tx, tx._replace(is_ready=True, promised=promised))
+            case "write", (key, value):
+                return self._write(state, tx, key, value)
+            case "commit", _:
+                return self._end(state, tx, counts=True) if self._may_commit(tx) else VIOLATED
+            case "abort", _:
+                return self._end(state, tx, counts=False)
+            case _, (key, value, *_) if (key, value) in state.doubtful:
+                return _read(state, tx, key, value)
+        return state
+
+    def _find_exposed(self, state: _State, recovery: HistoryEvent) -> set[_Gap]:
+        """Return the gaps of the most complete guess that explains some rows."""
+        assert isinstance(recovery.value, frozenset)
+        recovered = dict(recovery.value)
+        exposed = []
+        for guess in state.guesses:
+            rows = dict(guess.rows)
+            if any(rows.get(key, self._initial_value) != recovered[key] for key in recovered):
+                continue
+            counted = [tx for tx in state.open if tx.client in guess.counted]
+            gaps = guess.gaps.union(*map(self._list_gaps, counted))
+            exposed.append({gap for gap in gaps if gap.key is None or gap.key in recovered})
+        return min(exposed, key=len, default=set())
+
+    def _begin(self, state: _State, event: HistoryEvent) -> _State:
+        client = event.client
+        if abandoned := state.find(client):
+            state = self._abandon(state, abandoned)
+
+        numbers = dict(state.numbers)
+        tx = _Transaction(client, numbers.get(client, 0), site=event.value)
+        if tx.site is not None:
+            numbers[client] = min(tx.number + 1, _LAST_NUMBER)
+        counting = {guess._replace(counted=guess.counted | {client}) for guess in state.guesses}
+        return state._replace(
+            open=state.open | {tx},
+            guesses=state.guesses | counting,
+            numbers=frozenset(numbers.items()),
+        )
+
+    def _abandon(self, state: _State, tx: _Transaction) -> _State:
+        gaps = self._list_gaps(tx)
+        guesses = set()
+        for guess in state.guesses:
+            if tx.client in guess.counted:
+                guesses.add(
+                    guess._replace(counted=guess.counted - {tx.client}, gaps=guess.gaps | gaps)
+                )
+            else:
+                guesses.add(guess)
+        needless = {
+            guess for guess in guesses if guess.gaps and guess._replace(gaps=frozenset()) in guesses
+        }
+        return state._replace(open=state.open - {tx}, guesses=frozenset(guesses - needless))
+
+    def _write(self, state: _State, tx: _Transaction, key: Value, value: Value) -> _State:
+        changed = set() if value == self._initial_value else {(key, value)}
+        doubtful = changed - state.settled if self._has_reads else set()
+        guesses = set()
+        for guess in state.guesses:
+            if tx.client in guess.counted:
+                others = frozenset((other, old) for other, old in guess.rows if other != key)
+                guesses.add(
+                    guess._replace(rows=others | changed, readable=guess.readable | doubtful)
+                )
+            else:
+                guesses.add(guess)
+        state = state.update(tx, tx._replace(written=tx.written | {(key, value)}))
+        return state._replace(guesses=frozenset(guesses), doubtful=state.doubtful | doubtful)
+
+    def _end(self, state: _State, tx: _Transaction, *, counts: bool) -> _State:
+        guesses = frozenset(
+            guess._replace(
+                counted=guess.counted - {tx.client}, readable=guess.readable - tx.written
+            )
+            for guess in state.guesses
+            if (tx.client in guess.counted) == counts
+        )
+        return state._replace(
+            open=state.open - {tx},
+            guesses=guesses,
+            doubtful=state.doubtful - tx.written,
+            settled=state.settled | (state.doubtful & tx.written),
+        )
+
+
+def _interrupt(state: _State, crash: HistoryEvent) -> _State:
+    crashed, _ = crash.client
+    for tx in state.open:
+        node, _ = tx.client
+        if node == crashed:
+            state = state.update(tx, tx._replace(is_interrupted=True))
+    return state
+
+
+def _find_owner(state: _State, event: HistoryEvent) -> _Transaction:
+    """Return the transaction of an event. After a restart, one thread may end that of another."""
+    interrupted = [tx.client for tx in state.open if tx.is_interrupted]
+    tx = state.find(event.client) or state.find(find_decided(event, interrupted) or event.client)
+    reject_out_of_turn(event, is_open=tx is not None)
+    assert tx is not None
+    return tx
+
+
+def _read(state: _State, reader: _Transaction, key: Value, value: Value) -> _State:
+    """Keep the guesses in which the reader of a doubtful value counts only if a writer of it does."""
+    guesses = frozenset(
+        guess
+        for guess in state.guesses
+        if reader.client not in guess.counted or (key, value) in guess.readable
+    )
+    return state._replace(guesses=guesses)
+
+
+class Readiness(_Completeness):
+    """A transaction is complete if it is ready, and has written the keys that it has named."""
+
+    def _list_gaps(self, tx: _Transaction) -> set[_Gap]:
+        if tx.written and not tx.is_ready:
+            return {_Gap()}
+        return {_Gap(key) for key in tx.promised.difference(dict(tx.written))}
+
+    def _may_commit(self, tx: _Transaction) -> bool:
+        return not self._list_gaps(tx)
+
+
+class WithReadiness(Wrapper):
+    """Checks `Readiness` in addition to an observer of atomicity."""
+
+    def __init__(self, atomicity: Observer, readiness: Readiness) -> None:
+        super().__init__(atomicity, (atomicity.initial, readiness.initial))
+        self._readiness = readiness
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, tuple)
+        of_atomicity, of_readiness = state
+        of_atomicity = self.inner.step(of_atomicity, event)
+        if of_atomicity in (VIOLATED, UNDECIDED):
+            return of_atomicity
+        of_readiness = self._readiness.step(of_readiness, event)
+        return VIOLATED if of_readiness is VIOLATED else (of_atomicity, of_readiness)
+
+
+class HalfTransactions(_Completeness):
+    """Judges the rows at rest. A transaction is complete if it has one of the `shapes` that runs commit."""
+
+    def __init__(
+        self,
+        initial_value: Value,
+        methods: Collection[str],
+        shapes: Collection[str],
+        *,
+        is_delegated: bool,
+    ) -> None:
+        super().__init__(initial_value, methods, is_delegated=is_delegated)
+        self._shapes = shapes
+        #: The shapes of all commits that it has seen, in any run.
+        self.seen: set[str] = set()
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        is_recovery = event.kind == "does" and event.method == "recover"
+        return state if is_recovery else super().step(state, event)
+
+    def _write(self, state: _State, tx: _Transaction, key: Value, value: Value) -> _State:
+        unready = tx._replace(
+            is_ready=False
+        )  # an earlier `ready` does not show that this write is the last
+        return super()._write(state.update(tx, unready), unready, key, value)
+
+    def _list_gaps(self, tx: _Transaction) -> set[_Gap]:
+        # If servers record the writes, one that was issued may still have been lost.
+        is_declared_whole = bool(tx.promised) or (tx.is_ready and not self._is_delegated)
+        if is_declared_whole or not tx.written or tx.shape in self._shapes:
+            return set()
+        return {_Gap(suspect=tx)}
+
+    def _may_commit(self, tx: _Transaction) -> bool:
+        self.seen.add(tx.shape)
+        return True
+
+    def find_breach(self, state: ObserverState, event: HistoryEvent) -> Breach:
+        """Describe the violation at an event."""
+        assert isinstance(state, _State)
+        suspects = [gap.suspect for gap in self._find_exposed(state, event) if gap.suspect]
+        tx = min(suspects, key=lambda suspect: suspect.shape)
+        writes = sorted(f"{words.key(key)} := {words.value(value)}" for key, value in tx.written)
+        clause = (
+            f"a transaction of {Tx(tx.client, tx.number).session} takes effect with {' and '.join(writes)},"
+            " although no run commits it with just those keys"
+        )
+        return Breach("half transaction", clause)
+
+
+class KnownShapes(HalfTransactions):
+    """Checks that the `shapes` are all that runs commit."""
+
+    def _may_commit(self, tx: _Transaction) -> bool:
+        return not tx.written or tx.shape in self._shapes
+
+    def find_breach(self, state: ObserverState, event: HistoryEvent) -> Breach:
+        """Return a breach whose clause is the further shape."""
+        assert isinstance(state, _State)
+        return Breach("further shape", _find_owner(state, event).shape)

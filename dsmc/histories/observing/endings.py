@@ -1,0 +1,117 @@
+"""Decides what may follow `tx.unknown` and `tx.abort`, for every observer of transactions.
+
+After `unknown`, a transaction stays open for the observer, so its outcome can still be recorded. If the
+client begins another first, the old one is abandoned, as after a crash.
+
+After `abort`, a request may still be on its way. Example: one shard votes no, the coordinator aborts, and
+only then does the other shard receive its Prepare and record a write. That write never counts.
+"""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.histories.observing.explanations import Client
+from dsmc.histories.observing.observers import (
+    UNDECIDED,
+    VIOLATED,
+    HistoryEvent,
+    MisuseError,
+    Observer,
+    ObserverState,
+    Wrapper,
+)
+from dsmc.histories.observing.transacting import (
+    ABANDONING,
+    LATE,
+    TransactionObserver,
+    reject_out_of_turn,
+)
+
+
+class _Phase(Enum):
+    OPEN = auto()
+    UNKNOWN = auto()
+    ABORTED = auto()
+    COMMITTED = auto()
+
+
+class _State(NamedTuple):
+    inner: ObserverState
+    #: The phase of each client's last transaction, while further events of it may follow.
+    phases: frozenset[tuple[Client, _Phase]] = frozenset()
+
+
+class Endings(Wrapper):
+    """Passes the events on to an observer that knows neither unknown outcomes nor late events.
+
+    Only in a history that `is_delegated` can a server record the events of a client's transaction.
+    """
+
+    def __init__(self, inner: Observer, *, is_delegated: bool, has_unknown: bool) -> None:
+        super().__init__(inner, _State(inner.initial))
+        self._is_delegated = is_delegated
+        self._has_unknown = has_unknown
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, _State)
+        phases = dict(state.phases)
+        passed: HistoryEvent | None = event
+        if event.kind == "crash" and not self._is_delegated:
+            crashed, _ = event.client
+            phases = {
+                (node, thread): phase for (node, thread), phase in state.phases if node != crashed
+            }
+        elif event.kind == "does" and event.method != "recover":
+            passed, phase = self._translate(event, phases.pop(event.client, None))
+            if phase is not None:
+                phases[event.client] = phase
+
+        inner = self.inner.step(state.inner, passed) if passed else state.inner
+        if inner in (VIOLATED, UNDECIDED):
+            return inner
+        return _State(inner, frozenset(phases.items()))
+
+    def _translate(
+        self, event: HistoryEvent, phase: _Phase | None
+    ) -> tuple[HistoryEvent | None, _Phase | None]:
+        """Return what the observer gets to see of an event, and the client's next phase."""
+        match event.method, phase:
+            case "begin", _Phase.UNKNOWN:
+                return replace(event, kind=ABANDONING), _Phase.OPEN
+            case "begin", _:
+                return event, _Phase.OPEN
+            case "commit", _Phase.ABORTED:
+                raise MisuseError(
+                    "a transaction commits after its abort"
+                    " (a client that gives up without knowing the outcome must record `tx.unknown`)"
+                )
+            case "write", _Phase.ABORTED if isinstance(self.inner, TransactionObserver):
+                return replace(event, kind=LATE), phase  # reading it is a dirty read
+            case _, _Phase.ABORTED:
+                return None, phase
+            case "abort", _ if self._is_delegated:
+                return event, _Phase.ABORTED
+            case "commit", _ if self._is_delegated and self._has_unknown:
+                return event, _Phase.COMMITTED
+            case "unknown", _Phase.COMMITTED:
+                return None, phase  # the server's answer has not reached the client
+            case "commit" | "abort", _:
+                return event, None
+
+        may_be_served = phase is _Phase.UNKNOWN and self._is_delegated
+        reject_out_of_turn(event, is_open=phase is _Phase.OPEN or may_be_served)
+        if event.method != "unknown":
+            return event, phase
+        return None, _Phase.UNKNOWN
+
+
+def unwrap_endings(observer: Observer, state: ObserverState) -> tuple[Observer, ObserverState]:
+    """Return the observer that judges the events, and its part of a state."""
+    if not isinstance(observer, Endings):
+        return observer, state
+    assert isinstance(state, _State)
+    return observer.inner, state.inner

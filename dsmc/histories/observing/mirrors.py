@@ -1,0 +1,69 @@
+"""Lets a mirror recover without a transaction whose copy may still reach it.
+
+Example: a primary stores x := 1, sends a copy, restarts, and recovers x = 1. The mirror restarts before the
+copy arrives, and recovers x = 0. Nobody was promised the transaction, so the outcome is not split yet.
+
+A mirror's recovery that contradicts the other stores is ignored, provided that:
+
+1. it fits the commits, the reads and the mirror's own earlier recoveries;
+2. it shows no transaction that was rolled back;
+3. the mirror has no interrupted transaction of its own, which the recovery would decide.
+
+A stricter reading checks that the mirror catches up (`frontend/mirrors.py`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from dsmc.histories.model import Value
+from dsmc.histories.observing.observers import (
+    UNDECIDED,
+    VIOLATED,
+    HistoryEvent,
+    ObserverState,
+    Wrapper,
+)
+from dsmc.histories.observing.outcomes import OutcomeObserver, OutcomeState
+
+
+class _State(NamedTuple):
+    joint: OutcomeState
+    #: For each mirror, the state without the recoveries of other stores. None if it has no explanation.
+    views: frozenset[tuple[Value, OutcomeState | None]]
+
+
+class Mirrors(Wrapper):
+    """Passes the events on to an observer, except for the recoveries in which a mirror lags."""
+
+    def __init__(self, outcomes: OutcomeObserver, mirrors: Sequence[Value]) -> None:
+        first = outcomes.initial
+        assert isinstance(first, OutcomeState)
+        super().__init__(outcomes, _State(first, frozenset((mirror, first) for mirror in mirrors)))
+        self._outcomes = outcomes
+
+    def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
+        """See `Observer`."""
+        assert isinstance(state, _State)
+        node, _ = event.client
+        is_recovery = event.method == "recover"
+        joint = self._outcomes.step(state.joint, event)
+
+        views = dict(state.views)
+        for mirror, view in state.views:
+            if view is not None and (mirror == node or not is_recovery):
+                views[mirror] = _keep_if_explained(self._outcomes.step(view, event))
+
+        is_contradiction = is_recovery and _keep_if_explained(joint) is None
+        fits_own_view = views.get(node) is not None
+        if is_contradiction and fits_own_view and self._outcomes.may_lag(state.joint, event):
+            joint = state.joint
+        if joint in (VIOLATED, UNDECIDED):
+            return joint
+        assert isinstance(joint, OutcomeState)
+        return _State(joint, frozenset(views.items()))
+
+
+def _keep_if_explained(state: ObserverState) -> OutcomeState | None:
+    return state if isinstance(state, OutcomeState) and state.explanations else None

@@ -1,0 +1,115 @@
+"""Ordinary designs can record their transactions, and half a transaction does not pass in silence."""
+
+import pytest
+
+from dsmc import Mistakes, Options, check, load
+from dsmc.checker.excuses import half_transactions
+from tests.support.common import ROOT
+
+pytestmark = pytest.mark.slow
+
+DISCARD = ("DISCARD = false", "DISCARD = true")
+COLLECT = ("COLLECT = false", "COLLECT = true")
+READY = ("send Close", "tx.ready; send Close")
+EARLY_READY = ("tx.begin", "tx.begin; tx.ready")
+KEYS = ("tx.begin", "tx.begin; tx.ready(Shard)")
+UNKNOWN = ("timeout { skip }", "timeout { tx.unknown }")
+
+
+@pytest.fixture
+def run(spec):
+    def check_design(name, *edits, **options):
+        text = (ROOT / f"tests/data/recording/{name}.dsm").read_text()
+        for old, new in edits:
+            assert old in text
+            text = text.replace(old, new)
+        return check(load(spec(text))[0], Options(minimise=False, hunt=False, **options))
+
+    return check_design
+
+
+def list_remarks(report):
+    """Return the anomalies, the names of the excuses, and the warning that they replace."""
+    remarks = {warning.code for warning in report.warnings} & {"D865"}
+    for result in report.results:
+        assert result.word != "unknown"
+        assert not result.excuse_doubt
+        remarks |= {excuse.name for excuse in result.excuses}
+        if result.trace and result.trace.diagnosis:
+            remarks.add(result.trace.diagnosis.name)
+    return remarks
+
+
+@pytest.mark.parametrize(
+    ("name", "edits", "remark"),
+    [
+        ("disconnect_commits", [], "half_transaction"),
+        ("disconnect_commits", [DISCARD], None),
+        ("disconnect_commits", [READY], "half transaction"),
+        ("disconnect_commits", [READY, DISCARD], None),
+        ("disconnect_keeps_writes", [], "half_transaction"),
+        ("interactive", [], None),
+        ("presumed_commit_unasked", [EARLY_READY], "half_transaction"),
+        ("presumed_commit_unasked", [KEYS], "half transaction"),
+        ("presumed_commit_unasked", [KEYS, COLLECT], None),
+        ("timeout_retry", [UNKNOWN], None),
+        ("timeout_retry", [UNKNOWN, ("rows[1] := 1; ", "")], "lost commit"),
+        ("late_prepare", [], None),
+        ("mirrored_store", [], None),
+        ("mirrored_store", [("send Copy(rows[1]) to Mirror; ", "")], "stale_mirror"),
+    ],
+)
+def test_designs(run, name, edits, remark):
+    assert list_remarks(run(name, *edits)) == {remark} - {None}
+
+
+def test_a_late_prepare_must_not_take_effect(run):
+    report = run(
+        "late_prepare",
+        ("reply Outcome(t, t in committed)", "reply Outcome(t, true)"),
+        ("restart Coordinator at most 1", ""),
+    )
+    assert report.result("atomicity").word == "violated"
+
+
+def test_a_commit_that_the_sample_misses_is_found(run, monkeypatch):
+    monkeypatch.setattr(half_transactions, "_sample_shapes", lambda *_: set())
+    assert not list_remarks(run("timeout_retry", UNKNOWN))
+
+
+def test_a_strict_check_shows_the_half_transaction(run):
+    (excuse,) = run("disconnect_commits", fail_on_caveats=True).result("atomicity").excuses
+    assert "takes effect with key 1 := 1," in excuse.counterexample.trace.diagnosis.sentence
+
+
+def test_a_violation_from_the_order_of_recording_says_so(run):
+    report = run("batch_writes")
+    for name in ("serializable", "durability"):
+        (advice,) = report.result(name).trace.diagnosis.details
+        assert "tx[client].write" in advice
+
+    forgetful = run("batch_writes", ("k: v for", "k: 0 for"))
+    assert not forgetful.result("durability").trace.diagnosis.details
+
+
+def test_an_unknown_outcome_is_no_response(run):
+    report = run("timeout_retry", UNKNOWN, ("acid(tx, Db.rows)", "available(tx)"))
+    assert report.result("available").word == "violated"
+
+
+@pytest.mark.parametrize(
+    "event", ["tx.ready(1)", "tx.ready({1}, {2})", "tx.unknown(1)", "unknown tx"]
+)
+def test_a_malformed_event_is_an_error(run, event):
+    with pytest.raises(Mistakes, match="D30"):
+        run("timeout_retry", ("skip", event))
+
+
+def test_the_count_without_late_events_is_accepted(spec):
+    text = """history tx: transactions<1..1, 0..1> = 0
+    role Client { action give_up { tx[self].begin; tx[self].abort } }
+    guarantee atomicity(tx, [1: 0])
+    model m { expect states 1 }"""
+    report = check(load(spec(text))[0])
+    assert report.statistics.states == 2
+    assert not report.surprises
