@@ -125,6 +125,7 @@ MOVED = {
     "checker.hazards": "checker.review.hazards",
     "checker.lineage": "checker.strategies.lineage",
     "checker.lineage.mentions": "ir.access",
+    "checker.nested.probes": "checker.strategies.probes",
     "checker.plan.wide_hunts": "checker.plan.hunts",
     "checker.run.pacing": "checker.plan.side_work",
     "checker.run.checkpointing": "checker.checkpoints.checkpointing",

@@ -32,11 +32,11 @@ from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits, reserve_stack
 from dsmc.base.limits import polled
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, apply_settings
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.instrumented import Instrumentation
+from dsmc.checker.strategies.probes import Probes
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State

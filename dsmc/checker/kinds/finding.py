@@ -16,10 +16,10 @@ from dsmc.checker.kinds.model import Kind, name_handler
 from dsmc.checker.kinds.survey import Survey, classify_deadlock, classify_error
 from dsmc.checker.ledger import match_properties
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.strategies.instrumented import Instrumentation
+from dsmc.checker.strategies.probes import Probes
 from dsmc.engine.judge import judge_states
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run

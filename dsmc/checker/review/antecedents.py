@@ -12,11 +12,11 @@ from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import probed as add_probes
 from dsmc.checker.expectations import vacuous
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise, Vacuous
 from dsmc.checker.strategies.instrumented import Instrumentation
+from dsmc.checker.strategies.probes import Probes
 from dsmc.checker.subject import subject
 from dsmc.checker.verdicts import add_details, add_vacuity, add_vacuity_doubts
 from dsmc.engine.outcome import Verdict

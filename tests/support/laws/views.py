@@ -15,11 +15,11 @@ from dsmc.checker.coverage.faults import instrument_faults
 from dsmc.checker.coverage.instrument import instrument_points
 from dsmc.checker.coverage.points import marked
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.review.covering import find_uncovered
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.instrumented import Instrumentation
+from dsmc.checker.strategies.probes import Probes
 from dsmc.engine.judge import is_within
 from dsmc.engine.sampling import list_nearest
 from dsmc.frontend.lower import lower

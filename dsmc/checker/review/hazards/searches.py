@@ -10,12 +10,12 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.checker.coverage.faults import describe_fault, instrument_faults, list_incomparable
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.probes import Probes
 from dsmc.checker.nested.purposes import CheckPurpose, Request, Traits, choose_options
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.strategies.instrumented import Instrumentation
+from dsmc.checker.strategies.probes import Probes
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import Cause, raise_stop
