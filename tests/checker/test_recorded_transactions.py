@@ -48,15 +48,17 @@ def list_remarks(report):
         ("disconnect_commits", [READY], "half transaction"),
         ("disconnect_commits", [READY, DISCARD], None),
         ("disconnect_keeps_writes", [], "half_transaction"),
-        ("interactive", [], None),
         ("presumed_commit_unasked", [EARLY_READY], "half_transaction"),
         ("presumed_commit_unasked", [KEYS], "half transaction"),
         ("presumed_commit_unasked", [KEYS, COLLECT], None),
         ("timeout_retry", [UNKNOWN], None),
         ("timeout_retry", [UNKNOWN, ("rows[1] := 1; ", "")], "lost commit"),
         ("late_prepare", [], None),
-        ("mirrored_store", [], None),
-        ("mirrored_store", [("send Copy(rows[1]) to Mirror; ", "")], "stale_mirror"),
+        (
+            "../correct_designs/mirrored_store",
+            [("send Copy(rows[1]) to Mirror; ", "")],
+            "stale_mirror",
+        ),
     ],
 )
 def test_designs(run, name, edits, remark):
