@@ -36,7 +36,7 @@ FAULTS = {
     ),
     "dying messages: no formula counts steps": Fault(
         f"{_MESSAGES}violations_stay[next]",
-        Edit("reduce.protocol.passes", " and tolerates_stuttering(source)", ""),
+        Edit("reduce.protocol.passes", "channels and tolerates_stuttering(source)", "channels"),
     ),
     "fair subsystems: the key of a constraint names its owner": Fault(
         f"{_SUBSYSTEMS}violations_stay[shared timeout]",
