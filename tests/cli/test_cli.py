@@ -141,7 +141,7 @@ def test_a_limit(counter: Path) -> None:
 
 def test_a_surprise_outweighs_a_limit(models: Path) -> None:
     assert run("check", models, "no_file.dsm").exit_code == 2
-    grows = "spec grows\nnetwork fifo\nmessage M\nmessage N\ninvariant a { true }\n"
+    grows = "spec grows\nnetwork fifo\nmessage M\nmessage N\nquiescent a { true }\n"
     grows += "role A { action ask { send M to A.1; send N to A.1 } }\n"
     Path("grows.dsm").write_text(grows, encoding="utf-8")
     assert run("check", "grows.dsm").exit_code == 3

@@ -116,6 +116,13 @@ def test_control_c(spec: Callable[[str], Path]) -> None:
 # ---------------------------------------------------------------- growth
 
 
+@pytest.fixture
+def only_fifo(monkeypatch):
+    """Keep the unordered network from deciding what a growing queue leaves unknown."""
+    monkeypatch.setattr("dsmc.checker.plan.unordered.without_order", lambda *_: None)
+
+
+@pytest.mark.usefixtures("only_fifo")
 def test_messages_that_grow_for_ever(checked: Checked) -> None:
     """The search ends by itself, and says who sends them."""
     report = checked(GROWING.format(network="network fifo"))
@@ -274,6 +281,7 @@ def test_answers_to_copies_that_grow_for_ever(checked: Checked) -> None:
     )
 
 
+@pytest.mark.usefixtures("only_fifo")
 def test_growth_before_a_step_that_happens_once(checked: Checked) -> None:
     """The fullest states are those after a fault that can happen once; before it the messages grew."""
     report = checked("""spec once

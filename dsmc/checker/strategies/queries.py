@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.checker.options import Options
+from dsmc.checker.plan.attempts import PYTHON_STATES
 from dsmc.checker.plan.policy import Policy, QueryPurpose
 from dsmc.checker.plan.query import Facts, Query, Question
 from dsmc.checker.plan.variants import Variant
@@ -23,8 +24,8 @@ def make_query(target: Subject, options: Options, variant: Variant, *, may_prove
     )
     purpose = QueryPurpose.SIDE_CHECK if variant.is_side_check else QueryPurpose.MAIN
     reductions = options.reductions
-    if variant.reduces_at_once:
-        reductions = replace(reductions, after=0)
+    if variant.reduces_early:
+        reductions = replace(reductions, after=min(reductions.after, PYTHON_STATES))
     return Query(
         question=_make_question(target, options, list_unwanted(target.system, variant)),
         config=replace(options.config, cluster=options.cluster, workers=options.workers),

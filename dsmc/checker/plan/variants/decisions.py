@@ -60,8 +60,8 @@ class Variant(Frozen):
     hunt: Hunt | None = None
     #: If given, it is not searched, and counts as having ended in this way.
     shortcut: Shortcut | None = None
-    #: It has no first attempt without reductions.
-    reduces_at_once: bool = False
+    #: Its first attempt, which has no reductions, is very short.
+    reduces_early: bool = False
     #: Expected counts or saved searches depend on the systems of its variants. These therefore keep all
     #: properties, and take no shortcut that would change which of them decides.
     keeps_systems: bool = False

@@ -154,7 +154,7 @@ class _Ladder:
             variant = replace(variant, program=replace(variant.program, counts_merges=True))
         # Only an unreduced search finds a lasso in a part of the graph, so a refutation begins with one.
         if variant.relation is Relation.OVER_APPROXIMATION:
-            variant = replace(variant, reduces_at_once=self._needs_reductions)
+            variant = replace(variant, reduces_early=self._needs_reductions)
         return self._decision.select_open(variant)
 
     def _adopt(self, variant: Variant, other: Decision, *, is_trial: bool) -> None:
