@@ -257,6 +257,27 @@ def test_a_search_settles_the_vacuity_that_a_proof_left_open(stock, code, monkey
     assert "unknown" not in result.output
 
 
+@pytest.mark.parametrize(
+    ("guard", "setting", "code"),
+    [("x == 2", "BUG = true", 1), ("BUG and x == 2", "BUG = true", 0), ("x == 2", "N = 2", 0)],
+)
+def test_a_bug_model_counts_only_for_the_code_that_it_switches_on(guard, setting, code):
+    write(f"""
+    const BUG = false
+    const N = 1
+    var x: 0..2
+    action up when x < 2 and (BUG or x < N) {{ x += 1 }}
+    action reset when {guard} {{ x := 0 }}
+    invariant small {{ x < 2 }}
+    model real {{}}
+    model broken {{ const {setting}; expect small violated }}
+    """)
+    result = run("test spec.dsm --strict")
+    assert result.exit_code == code
+    add_to_last_model("spec.dsm", list_advice(result.output))
+    assert run("test spec.dsm --strict").exit_code == 0
+
+
 def test_code_beyond_the_random_walks_is_found_by_a_search():
     write("""
     var x: 0..300

@@ -2,12 +2,16 @@
 
 Random walks in the first model usually pass nearly all of them, and later models only look for the rest. So
 a full search is needed only for code that is dead or very hard to reach.
+
+A *bug model* switches a bug on, as with `const IDEMPOTENT = false`, and expects a violation. That is another
+design, so it must not hide that a handler is dead in the real one. It counts only for code that the constants
+of the other models rule out, such as an action with the guard `not IDEMPOTENT`.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
@@ -17,18 +21,22 @@ from dsmc.base.source import Span
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.entries import mark_entries
+from dsmc.checker.coverage.instrument import instrument_points
 from dsmc.checker.coverage.points import Marked, Point
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options
 from dsmc.checker.results import Surprise
-from dsmc.checker.review.covering import search_points, walk_to_points
+from dsmc.checker.review.covering import list_possible, search_points, walk_to_points
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import Cause, catch_stop, cause_of
+from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
-from dsmc.frontend.typecheck.models import AcceptUnused
+from dsmc.frontend.typecheck.models import AcceptUnused, ExpectProperty
+from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.variants import derive
+from dsmc.ir import types as t
 
 #: Unless the exit code depends on it, a search gets this many states, or twice those of the model's check.
 _LEAST_STATES = 50_000
@@ -59,6 +67,13 @@ class DeadCode(NamedTuple):
 
     point: Point
     doubt: str = ""
+    #: Whether it does run in a bug model.
+    needs_bug: bool = False
+
+
+class _MarkedModel(NamedTuple):
+    model: CheckedModel
+    marked: Marked
 
 
 def find_dead_code(models: Sequence[CheckedModel], files: Container[str]) -> list[DeadCode]:
@@ -74,8 +89,62 @@ def find_dead_code(models: Sequence[CheckedModel], files: Container[str]) -> lis
                 accepted.add(place)
             elif place.file in files:
                 sought[place] = point
-    search = _Search({place: point for place, point in sought.items() if place not in accepted})
-    return search.run(models, marks)
+    points = [point for place, point in sought.items() if place not in accepted]
+
+    ordinary: list[_MarkedModel] = []
+    with_bug: list[_MarkedModel] = []
+    for model, marked in zip(models, marks, strict=True):
+        group = with_bug if _is_bug_model(model.job, models) else ordinary
+        group.append(_MarkedModel(model, marked))
+    found = _Search(points).run(ordinary)
+    return _consult_bug_models(found, ordinary, with_bug) if found and with_bug else found
+
+
+def _is_bug_model(job: Job, models: Sequence[CheckedModel]) -> bool:
+    """Does a model expect a violation, with other switches than each model that expects none?"""
+    correct = [model.job for model in models if not _expects_violation(model.job)]
+    if not correct or not _expects_violation(job):
+        return False
+    own = _read_switches(job)
+    for other in map(_read_switches, correct):
+        if all(own[name] == other[name] for name in own.keys() & other.keys()):
+            return False
+    return True
+
+
+def _expects_violation(job: Job) -> bool:
+    return any(isinstance(e, ExpectProperty) and e.word == "violated" for e in job.expectations)
+
+
+def _read_switches(job: Job) -> dict[str, object]:
+    """Return the constants that choose between designs, as opposed to sizes."""
+    constants = check_spec(job.files, job.instance).constants
+    return {name: lit.value for name, lit in constants if isinstance(lit.type, t.Bool | t.Enum)}
+
+
+def _consult_bug_models(
+    found: list[DeadCode], ordinary: list[_MarkedModel], with_bug: list[_MarkedModel]
+) -> list[DeadCode]:
+    """Return what remains of the code that the ordinary models do not run."""
+    left = _Search(dead.point for dead in found).run(with_bug)
+    doubts = {dead.point: dead.doubt for dead in left}
+    switched_on = {place for _, marked in ordinary for place in _list_switched_on(marked)}
+
+    remaining = []
+    for dead in found:
+        if dead.point in doubts:
+            remaining.append(dead._replace(doubt=dead.doubt or doubts[dead.point]))
+        elif Place.from_span(dead.point.span) in switched_on and not dead.doubt:
+            remaining.append(dead._replace(needs_bug=True))
+    return remaining
+
+
+def _list_switched_on(marked: Marked) -> list[Place]:
+    """Return the code whose guard is not constantly false, and whose message some code sends."""
+    spans = {point.span for point in marked.points}
+    probed = instrument_points(marked, lower(marked.program), spans)
+    possible = list_possible(probed.system)
+    return [Place.from_span(point.span) for point, number in probed.points if number in possible]
 
 
 def recall_dead_code(
@@ -115,12 +184,12 @@ def refuse_unknown_code(job: Job) -> None:
 def compare_unused(model: CheckedModel) -> Iterator[Surprise]:
     """Yield each `expect … unused` of code that does run in the model."""
     lines = {line.name: line for line in _list_acceptances(model.job)}
-    if not lines:
-        return
+    if not lines or _expects_violation(model.job):
+        return  # a bug model may accept code that only it runs
     marked = _mark(model.job)
-    sought = {Place.from_span(point.span): point for point in marked.points if point.name in lines}
+    sought = [point for point in marked.points if point.name in lines]
     lenient = model._replace(options=replace(model.options, fail_on_caveats=False))
-    unused = {dead.point.name for dead in _Search(sought).run([lenient], [marked])}
+    unused = {dead.point.name for dead in _Search(sought).run([_MarkedModel(lenient, marked)])}
     for name, line in lines.items():
         if name not in unused:
             yield Surprise(f"{name} unused", "it runs", span=line.span)
@@ -137,17 +206,17 @@ def _mark(job: Job) -> Marked:
 class _Search:
     """Strikes off the points that some model passes."""
 
-    def __init__(self, sought: dict[Place, Point]) -> None:
-        self._sought = sought
+    def __init__(self, sought: Iterable[Point]) -> None:
+        self._sought = {Place.from_span(point.span): point for point in sought}
         self._doubts: dict[Place, str] = {}
 
     @phase("looking for dead code")
-    def run(self, models: Sequence[CheckedModel], marks: Sequence[Marked]) -> list[DeadCode]:
+    def run(self, models: Sequence[_MarkedModel]) -> list[DeadCode]:
         """Return the points that are left. Raises `KeyboardInterrupt`."""
-        for model, marked in zip(models, marks, strict=True):
+        for model, marked in models:
             self._try_model(model, marked, _walk)
         self._doubts.clear()  # a walk is never conclusive
-        for model, marked in zip(models, marks, strict=True):
+        for model, marked in models:
             self._try_model(model, marked, search_points)
         left = sorted(self._sought)
         return [DeadCode(self._sought[place], self._doubts.get(place, "")) for place in left]

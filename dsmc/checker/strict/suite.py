@@ -35,6 +35,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
 from dsmc.smt.workspace import new_workspace
 
+_ONLY_WITH_BUG = "only in models that switch a bug on"
 _SKIPPED = Caveat(
     CaveatKind.SKIPPED_REVIEW,
     "not judged: whether all code and properties are exercised; that needs a full run of all models",
@@ -233,13 +234,15 @@ def _describe_dead_code(dead: DeadCode) -> Caveat:
     if dead.doubt:
         text = f"it is unknown whether {point.cite()} runs in any model: {dead.doubt}"
         return Caveat(CaveatKind.INCOMPLETE_REVIEW, text, span=point.span)
-    return Caveat(CaveatKind.DEAD_CODE, f"{point.cite()} runs in no model", span=point.span)
+    where = _ONLY_WITH_BUG if dead.needs_bug else "in no model"
+    return Caveat(CaveatKind.DEAD_CODE, f"{point.cite()} runs {where}", span=point.span)
 
 
 def _refuse_dead_code(dead: DeadCode) -> Surprise:
+    found = f"it runs {_ONLY_WITH_BUG}" if dead.needs_bug else "it never runs"
     return Surprise(
-        f"{dead.point.cite()} runs in some model",
-        f"that is unknown: {dead.doubt}" if dead.doubt else "it never runs",
+        f"{dead.point.cite()} runs",
+        f"that is unknown: {dead.doubt}" if dead.doubt else found,
         unknown=bool(dead.doubt),
         accepted_by=f"expect {dead.point.name} unused",
         kind=CaveatKind.INCOMPLETE_REVIEW if dead.doubt else CaveatKind.DEAD_CODE,
