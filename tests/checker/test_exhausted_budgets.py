@@ -17,6 +17,7 @@ from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import result_as_data
 from tests.checker.test_clauses import SPLIT
 from tests.checker.test_excuses import UNDECIDED_VOTER
+from tests.checker.test_never_stuck import LIMITS
 
 TESTED = set()
 
@@ -270,3 +271,11 @@ def test_there_may_be_further_kinds_of_violation(exhaust, job):
     assert check(job(FORGETFUL), options).result("once").has_more_kinds is False
     exhaust()
     assert check(job(FORGETFUL), options).result("once").has_more_kinds is None
+
+
+@exhausts(CheckPurpose.RECURRENCE)
+def test_retries_on_a_queue_may_be_stuck(exhaust, job):
+    text, _ = LIMITS["lossy queue"]
+    assert check(job(text)).result("p").word == "holds"
+    exhaust()
+    assert check(job(text)).result("p").word == "unknown"

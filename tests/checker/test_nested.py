@@ -26,6 +26,7 @@ OUTERMOST = {
     "kinds/collect.py": "makes the parent of the searches for further counterexamples",
     "earlier_counts.py": "makes the parent of a check of earlier counts, for any command",
     "nested/__init__.py": "is `run_nested`",
+    "review/hazards/endless.py": "makes the parent of an analysis's search for stuck states",
     "review/warnings.py": "makes the parent of the searches for warnings",
     "run/runner.py": "defines it",
     "smaller/trial.py": "makes the parent of a smaller instance",

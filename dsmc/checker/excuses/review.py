@@ -15,13 +15,6 @@ from dsmc.checker.cache.store import Cache
 from dsmc.checker.excuses.half_transactions import find_half_transaction
 from dsmc.checker.excuses.saga_steps import require_all_steps, write_declaration
 from dsmc.checker.excuses.search import Answer, ReadingSearch
-from dsmc.checker.excuses.stuck import (
-    StuckReading,
-    check_stuck_readings,
-    needs_reading,
-    warn_of_endless_run,
-    write_never_stuck,
-)
 from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check, run_nested
@@ -32,6 +25,13 @@ from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Excuse, Result, Vacuous
 from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.checker.stuck.readings import (
+    StuckReading,
+    check_stuck_readings,
+    needs_reading,
+    warn_of_endless_run,
+    write_never_stuck,
+)
 from dsmc.checker.stuck.search import StuckQuestion
 from dsmc.checker.verdicts import add_details, adopt_vacuity, find_named_result, rename_result
 from dsmc.engine.outcome import Verdict

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.excuses.stuck import NO_BUDGET
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Result
 from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.checker.stuck.readings import NO_BUDGET
 from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of

@@ -292,7 +292,7 @@ OPTIONS: Mapping[str, Mapping[CheckPurpose, object]] = {
     "strict": _set(False, *REVIEWS),
     "fail_on_caveats": _set(False, *REVIEWS),
     "explain_expected": _set(True, *REVIEWS),
-    "fair": {CheckPurpose.RECURRENCE: True},
+    "fair": {},
     "narrow": {},
     "compiler": {},
     # Only the outermost check reads the rest. Reviews reset them, as they would vary a cache key.

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dsmc.base.frozen import replace
-from dsmc.frontend.guarantees import has_quiescent_part, write_guarantee
+from dsmc.frontend.guarantees import find_history, find_subject, has_quiescent_part, write_guarantee
 from dsmc.frontend.typecheck.scope import Scope
+from dsmc.histories.declarations import list_readings
+from dsmc.histories.declarations.model import Premise
 from dsmc.ir.history import ProgressForm, Promise
 from dsmc.ir.protocol import Program
 
@@ -22,10 +23,12 @@ def check_modifiers(scope: Scope, program: Program) -> None:
 
 
 def _suggest(program: Program, promise: Promise) -> str:
-    from dsmc.frontend.readings import find_readings  # it imports the type checker
-
-    for reading, stricter in find_readings(program, promise):
-        if has_quiescent_part(program, stricter) and not reading.edit:
-            line = write_guarantee(replace(stricter, progress=ProgressForm.NEVER_STUCK))
+    """Name a stricter reading of the guarantee that is judged at rest, if one applies to every spec."""
+    subject = find_subject(find_history(program, promise))
+    for reading in list_readings(subject, promise.guarantee, promise.words):
+        name = reading.guarantee or promise.guarantee
+        stricter = Promise(name, name, promise.history, reading.words, progress=promise.progress)
+        if reading.premise is Premise.NONE and has_quiescent_part(program, stricter):
+            line = write_guarantee(stricter)
             return f"remove `never stuck` here, and add `{line}`"
     return "remove `never stuck`, or state the goal with `never stuck name { condition }`"

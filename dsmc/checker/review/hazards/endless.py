@@ -7,17 +7,17 @@ from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.checker.cache.store import Cache
-from dsmc.checker.excuses.stuck import (
-    check_stuck_readings,
-    needs_reading,
-    warn_of_endless_run,
-    write_never_stuck,
-)
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options
 from dsmc.checker.plan.schedule import LEAST_READINGS_WORK
 from dsmc.checker.results import Result
 from dsmc.checker.run.runner import Runner
+from dsmc.checker.stuck.readings import (
+    check_stuck_readings,
+    needs_reading,
+    warn_of_endless_run,
+    write_never_stuck,
+)
 from dsmc.checker.stuck.search import StuckQuestion
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job
