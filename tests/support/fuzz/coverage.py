@@ -43,7 +43,7 @@ def list_constructs(exempt=_NOT_PROTOCOL):
     grammar = (ROOT / "dsmc/frontend/syntax/grammar.lark").read_text()
     for rule in _KEYWORDS:
         choices = re.search(rf"^!{rule}:(.*(\n +\|.*)*)", grammar, re.MULTILINE)[1].split("|")
-        found |= {" ".join([rule, *re.findall(r"\w+", choice)]) for choice in choices}
+        found |= {" ".join([rule, *re.findall(r"\w+", choice.lower())]) for choice in choices}
     flags = [name for name, of in MessageDecl.__annotations__.items() if of == "bool"]
     found |= {f"message {option}" for option in (*flags, *(kind.value for kind in NetworkKind))}
     found |= {f"network {kind.value}" for kind in NetworkKind}
