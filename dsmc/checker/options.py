@@ -277,6 +277,8 @@ class Report(Frozen):
     pruning: Pruning | None = None
     #: If a property is unknown: where the time of the check went, the longest activity first.
     time_spent: tuple[Activity, ...] = ()
+    #: The notes on each search for warnings or excuses that did not end, so that excuses may be missing.
+    missing_reviews: tuple[Caveat, ...] = ()
 
     def list_smaller_violations(self) -> list[tuple[Result, SmallerInstance]]:
         """Return a counterexample in a smaller instance for each unknown property that has one."""

@@ -11,16 +11,18 @@ import click
 
 from dsmc.base.budget import hurry
 from dsmc.base.caveats import Caveat, select_caveats
+from dsmc.base.defects import contain_defect
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.source import Span
 from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
+from dsmc.checker.failed_reviews import INTERNAL_ERROR, describe_missing_review
 from dsmc.checker.options import Report
 from dsmc.checker.results import SKIPPED_REVIEWS, Result
 from dsmc.checker.review.punctuality import list_unexamined_waits
 from dsmc.checker.review.unseen_rows import list_unseen_rows
-from dsmc.checker.review.warnings import describe_missing_warnings, find_warnings
+from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
@@ -167,17 +169,20 @@ def find_basis(
         with overtime(SHORT_OVERTIME):
             configuration = evaluate_configuration(job)
         results = (*results, *(result for report in reports for result in report.results))
-        warnings = find_warnings(job, results, (report.system for report in reports[-1:]))
-        warnings += tuple(list_own_warnings())
-        return Basis(configuration, tuple(dict.fromkeys((*warnings, *reported))), caveats)
+        with contain_defect("the search for warnings"):
+            warnings = find_warnings(job, results, (report.system for report in reports[-1:]))
+            warnings += tuple(list_own_warnings())
+            return Basis(configuration, tuple(dict.fromkeys((*warnings, *reported))), caveats)
+        reason = INTERNAL_ERROR
     except (LimitReached, MemoryError) as error:
-        missing = describe_missing_warnings(stop_of(error))
-        click.echo(f"{job.path}: {missing}", err=True)
-        with hurry():
-            waits = list_unexamined_waits(job, stop_of(error))
-            return Basis(
-                configuration or read_configuration(job), (*waits, *reported), (*caveats, missing)
-            )
+        reason = stop_of(error)
+
+    missing = describe_missing_review("warnings", reason)
+    click.echo(f"{job.path}: {missing}", err=True)
+    with hurry():
+        waits = list_unexamined_waits(job, reason)
+        configuration = configuration or read_configuration(job)
+    return Basis(configuration, (*waits, *reported), (*caveats, missing))
 
 
 def name_warning(warning: Diagnostic) -> str:

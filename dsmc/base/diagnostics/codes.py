@@ -1414,9 +1414,10 @@ CODES: dict[str, Page] = {
         " `punctual` or `not punctual`.",
     ),
     "D847": Page(
-        "an explanation failed with an internal error",
+        "an explanation or review failed with an internal error",
         "This is a bug in dsmc, not in the spec. The verdicts stand, but a trace, a cause or a picture"
-        " is missing. With the environment variable `DSMC_STRICT_REDUCTIONS=1` the check ends instead,"
+        " is missing. If warnings or excused runs are missing, a check with `--strict` is unknown."
+        " With the environment variable `DSMC_STRICT_REDUCTIONS=1` the check ends instead,"
         " with the details that a bug report needs.",
     ),
     "D848": Page(

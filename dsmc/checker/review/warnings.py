@@ -13,6 +13,7 @@ from dsmc.base.limits import SHORT_OVERTIME, enforce, overtime, use_allowance
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
+from dsmc.checker.failed_reviews import add_missing_review, catch_failed_review
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
@@ -146,11 +147,6 @@ def _find_lowered(report: Report, options: Options) -> System | None:
     return report.system if report.is_compiled and is_ordinary else None
 
 
-def describe_missing_warnings(stop: str) -> Caveat:
-    """Return the caveat of a search for warnings that was stopped."""
-    return Caveat(CaveatKind.INCOMPLETE_REVIEW, f"not checked for warnings ({stop})")
-
-
 @phase("looking for warnings")
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
@@ -165,7 +161,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     configuration = None
     waits = None
     warnings = list(report.warnings)
-    with catch_stop() as caught:
+    with catch_failed_review("the search for warnings") as caught:
         if not report.interrupted:
             with use_allowance(), enforce_limits(options.limits):
                 configuration = evaluate_configuration(report.job)
@@ -186,8 +182,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                         report = replace(report, notes=(*report.notes, *doubts))
 
     if caught.reason:
-        notes = (*report.notes, describe_missing_warnings(caught.reason))
-        report = replace(report, notes=notes, interrupted=caught.is_interrupt)
+        report = add_missing_review(report, "warnings", caught)
     configuration = configuration or _recover_configuration(report, options.limits)
     if waits is None and is_relied_on:
         with hurry():

@@ -33,14 +33,14 @@ def add_strict_failures(report: Report, options: Options) -> Report:
             if result.name in failing or not should_hold(report.job, result, report.results):
                 continue
             if result.verdict is Verdict.HOLDS:
-                unmet += _judge_excuses(report.job, result)
+                unmet += _judge_excuses(report, result)
             elif not _has_other_cause(report.job, result):
                 unmet.append(_demand_holding(result))
     return replace(report, surprises=tuple(unmet))
 
 
-def _judge_excuses(job: Job, result: Result) -> Iterator[Surprise]:
-    accepted = list_accepted_excuses(job, result.name)
+def _judge_excuses(report: Report, result: Result) -> Iterator[Surprise]:
+    accepted = list_accepted_excuses(report.job, result.name)
     expected = f"{result.name} excuses no run"
     for excuse in result.excuses:
         if excuse.name not in accepted:
@@ -62,6 +62,8 @@ def _judge_excuses(job: Job, result: Result) -> Iterator[Surprise]:
                 accepted_by=f"expect {result.name} excuses {name}",
                 kind=CaveatKind.INCOMPLETE_REVIEW,
             )
+    for caveat in report.missing_reviews:
+        yield Surprise(expected, str(caveat), result.name, unknown=True, kind=caveat.kind)
 
 
 def _has_other_cause(job: Job, result: Result) -> bool:
@@ -93,6 +95,7 @@ def _compare_acceptances(report: Report) -> Iterator[Surprise]:
             yield Surprise(f"{line.name} vacuous", "it holds non-vacuously", span=line.span)
         elif isinstance(line, AcceptExcuse):
             names = [excuse.name for excuse in result.excuses]
-            if line.excuse not in names and not result.undecided_readings:
+            may_have_more = result.undecided_readings or report.missing_reviews
+            if line.excuse not in names and not may_have_more:
                 found = f"it excuses {', '.join(names) or 'no run'}"
                 yield Surprise(f"{line.name} excuses {line.excuse}", found, span=line.span)

@@ -19,6 +19,7 @@ from dsmc.base.interpreter import raised_limits, reserve_stack
 from dsmc.base.source import Span
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.expectations import is_optional_scenario, is_saved_regression
+from dsmc.checker.failed_reviews import catch_failed_review
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Surprise, Vacuous
 from dsmc.checker.strict.dead_code import (
@@ -29,7 +30,6 @@ from dsmc.checker.strict.dead_code import (
     recall_dead_code,
 )
 from dsmc.engine.outcome import Statistics, Verdict
-from dsmc.engine.stop import catch_stop
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
@@ -143,7 +143,7 @@ class SuiteReview:
         files = set(filter(self._is_complete, finished))
         caveats = [_SKIPPED] if files != finished else []
         failures = list(self._judge_vacuity(files))
-        with catch_stop() as caught:
+        with catch_failed_review("the search for dead code") as caught:
             for dead in self._find_dead_code(files) if files else ():
                 caveats.append(_describe_dead_code(dead))
                 failures.append(_refuse_dead_code(dead))
