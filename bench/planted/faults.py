@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from bench.planted.conditions import collect_conditions
+from bench.planted.corrected import CORRECTED, CORRECTED_CONDITIONS
 from bench.planted.edits import Edit, Fault, Skip
 
 #: Faults that an earlier release had.
@@ -487,9 +488,10 @@ INVARIANTS = {
     ),
 }
 
-#: Every fault that a release had. CI plants each of them for every commit.
-RELEASED = HISTORICAL | FALSE_PROOFS
 #: The faults that are also left to generated specs, which takes far longer than a named test.
 SAMPLE = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC | DELAYS | INVARIANTS
 SAMPLE |= MERGING
-FAULTS = SAMPLE | collect_conditions()
+FAULTS = SAMPLE | CORRECTED | collect_conditions()
+#: The faults that a release had. CI plants each of them for every commit.
+RELEASED = HISTORICAL | FALSE_PROOFS | CORRECTED
+RELEASED |= {name: FAULTS[name] for name in CORRECTED_CONDITIONS}

@@ -39,6 +39,7 @@ def test_states_of_one_word(threads: int, request) -> None:
     assert found.statistics.states == 240**3
 
 
+@pytest.mark.required
 def test_a_word_of_ones_differs_from_zero_after_the_tables_grow() -> None:
     system = system_of(
         "spec ones\nvar full: set<0..63> = 0..63\nvar empty: set<0..63> = {}\nvar wide: set<0..59>\n"

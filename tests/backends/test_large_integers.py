@@ -143,6 +143,7 @@ invariant ends { mark == LOW or mark == HIGH }
 """
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("way", PROVERS + FINDERS)
 @pytest.mark.parametrize(
     "bounds", [(0, 2 * BEYOND - 1), (-BEYOND, BEYOND - 1), (-(1 << 62), 1 << 62)]

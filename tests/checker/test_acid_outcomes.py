@@ -42,6 +42,7 @@ def name_anomalies(spec, text, **options):
     return {result.name: result.trace.diagnosis.name for result in violated}
 
 
+@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("own", "other", "anomalies"),

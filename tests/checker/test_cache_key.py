@@ -125,6 +125,7 @@ def test_a_label_that_moves_changes_the_verdict(run):
     assert run(swapped).result("s").verdict.value == "violated"
 
 
+@pytest.mark.required
 def test_needed_faults_follow_the_fault_lines(run):
     text = """
     message M

@@ -158,6 +158,7 @@ def test_a_fault_may_be_needed(exhaust, job):
     assert need.text.startswith("may need")
 
 
+@pytest.mark.required
 @exhausts(CheckPurpose.VACUITY)
 def test_a_guarantee_is_perhaps_vacuous(exhaust, job):
     assert check(job(STORE)).result("read_your_writes").vacuous is Vacuous.YES

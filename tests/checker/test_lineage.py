@@ -383,6 +383,7 @@ quiescent fine { B.1.ok }
 """
 
 
+@pytest.mark.required
 def test_a_loop_visits_equal_elements_of_a_sequence(lowered: Lowered) -> None:
     assert_broken(lowered(REPEATS, "lose at most 1"), "fine", 4, 4, faults=1)
 

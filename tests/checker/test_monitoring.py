@@ -123,6 +123,7 @@ def test_a_malformed_history_is_still_an_error(reduced):
     assert {r.name: r.word for r in report.results}["no_range_error"] == "violated"
 
 
+@pytest.mark.required
 def test_a_run_comes_to_rest_as_soon_as_a_violated_observer_does(spec):
     """After the violation `close` changes nothing, although it would change a monitor."""
     text = """enum Step { pay, ship }

@@ -104,6 +104,7 @@ def test_the_search_that_got_farthest_is_told(spec: Write, monkeypatch: pytest.M
     assert "seconds" in report.statistics.stopped
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("text", "expected"),
     [

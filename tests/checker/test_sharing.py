@@ -180,6 +180,7 @@ def test_a_side_check_announces_no_proof_of_no_range_error():
     assert [result.word for result in report.results] == ["holds", "unknown", "unknown"]
 
 
+@pytest.mark.required
 @pytest.mark.slow
 def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
     run_at_once(monkeypatch, Kind.FEWER_PROPERTIES)

@@ -31,6 +31,7 @@ role C { var won: bool; var done: set<S>
 SAFE = "invariant safe { C.1.won implies forall p in S: p.voted }\n"
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("properties", "expected", "is_unordered"),
     [

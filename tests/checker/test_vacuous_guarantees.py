@@ -149,7 +149,12 @@ def list_guarantees(path, options=WAYS["plain"]):
 
 
 @pytest.mark.parametrize(
-    "way", ["plain", *(pytest.param(way, marks=pytest.mark.slow) for way in ("reduced", "c"))]
+    "way",
+    [
+        pytest.param("plain", marks=pytest.mark.required),
+        pytest.param("reduced", marks=pytest.mark.slow),
+        pytest.param("c", marks=pytest.mark.slow),
+    ],
 )
 @pytest.mark.parametrize(("of", "guarantee", "code", "reason"), CASES)
 def test_a_missing_event_is_named(spec, way, of, guarantee, code, reason):
@@ -191,6 +196,7 @@ def test_an_event_beyond_the_random_walks_is_found(spec):
     assert result.vacuity is None
 
 
+@pytest.mark.required
 @pytest.mark.slow
 def test_a_limit_leaves_the_vacuity_unknown(spec):
     """Guessing the message that is delivered takes more states than the check."""
@@ -205,6 +211,7 @@ def test_a_limit_leaves_the_vacuity_unknown(spec):
     assert report.surprises[0].unknown
 
 
+@pytest.mark.required
 @pytest.mark.slow
 def test_no_message_is_guessed_if_no_node_sends_twice(spec):
     (job,) = load(write(spec, BROADCAST, "fifo_order", OWN))

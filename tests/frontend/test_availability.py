@@ -141,6 +141,7 @@ def test_each_form_agrees_with_its_definition(spec, kind):
     assert len(seen) == 2 * len(FORMS)
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("engine", ["python", pytest.param("c", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("kind", CODE)
 def test_a_second_request_is_a_range_error(spec, kind, engine):
@@ -160,6 +161,7 @@ guarantee available(reg)
     assert outcome.agrees, str(outcome)
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("outcome", "verdict"),
     [
@@ -328,6 +330,7 @@ def write_peers(bystander):
     return f"{MESSAGES}history h: register<0..1>\n{peers}\nrole Z {{ {code} }}\n"
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("bystander", BYSTANDERS)
 def test_a_bystander_is_not_counted_in_a_majority(spec, bystander):
     path = spec(write_peers(bystander) + "guarantee available(h, majority)")

@@ -109,6 +109,7 @@ def test_a_group_that_has_committed_does_not_start_at_the_end(checked):
     assert words(checked(text))["safe"] == "holds"
 
 
+@pytest.mark.required
 def test_a_consumer_that_throws_runs_revoked_for_each_partition_and_joins_again(checked):
     found = words(checked(THROWER))
     assert (found["both_revoked"], found["in_time"], found["resumed"]) == (

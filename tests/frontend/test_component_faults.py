@@ -73,6 +73,7 @@ def assert_reference_agrees(text):
     assert outcome.agrees, outcome
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     "code",
     [
@@ -149,6 +150,7 @@ def test_the_reference_agrees_on_the_faults_of_standard_components(case):
         assert_reference_agrees(set_budget(subject.text, use, 1))
 
 
+@pytest.mark.required
 @pytest.mark.slow
 def test_a_quorum_can_be_interrupted_after_its_first_message(checked):
     verdicts = words(checked(WAITS + QUORUM))
@@ -177,6 +179,7 @@ def test_a_statement_that_can_be_cancelled_keeps_its_label_while_it_waits(checke
     assert_reference_agrees(WAITS + LOCKED)
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("items", "fault", "claim", "verdict"),
     [
@@ -203,6 +206,7 @@ def test_duplicates_of_a_queue(checked, items, fault, claim, verdict):
         assert_reference_agrees(text)
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("call", ["call_and_wait", "call_until_answered"])
 def test_only_the_server_that_was_called_can_answer(checked, call):
     report = checked(f"""import "std/rpc.dsm"

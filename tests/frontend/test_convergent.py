@@ -155,6 +155,7 @@ READ_PAIRS = [
 ]
 
 
+@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize(("of", "one", "other", "cited"), READ_PAIRS)

@@ -48,6 +48,7 @@ FAULTS = [
 ]
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("fault", FAULTS)
 def test_an_abort_after_a_fault_is_allowed(checked, fault):
     report = checked(COMMIT, fault)

@@ -117,6 +117,7 @@ eventually other {{ Monitor.2.left }}
 BEAT = "{ send Beat to Monitor.1; phase := not phase }"
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("sender", "threads"),
     [
@@ -219,6 +220,7 @@ COMPONENTS = {
 }
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(("faults", "expected"), [("", "holds"), ("lose", "violated")])
 @pytest.mark.parametrize("name", COMPONENTS)
 def test_a_heartbeat_does_not_starve_a_component(checked, name, faults, expected):

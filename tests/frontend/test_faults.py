@@ -656,6 +656,7 @@ reachable asked {{ B.1.got == {got} }}
 """
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("faults", "got", "verdict"),
     [

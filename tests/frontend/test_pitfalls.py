@@ -26,6 +26,7 @@ TWO = "if self != A.3 { send Ack to B.1 }"
 FORMS = ["on {} {{ done := true }}", "process {{ receive {} {{ done := true }} }}"]
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("network", ["unordered", "fifo", "synchronous"])
 def test_a_repeat_blocks_nothing(checked, form, network):
@@ -37,6 +38,7 @@ def test_a_repeat_blocks_nothing(checked, form, network):
     )
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize(
     ("count", "later", "possible", "certain"),
@@ -56,6 +58,7 @@ def test_changing_membership(checked, form, count, later, possible, certain):
     assert (found["possible"], found["certain"]) == (possible, certain)
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("other", ["on 1 of Ack { skip }", "on Ack { skip }"])
 def test_a_counted_message_reaches_every_threshold(checked, other):
     text = ACKS.format(sends=TWO, code=f"{other}; on 2 of Ack {{ done := true }}")
@@ -63,6 +66,7 @@ def test_a_counted_message_reaches_every_threshold(checked, other):
     assert words(checked(text.replace("Ack", "Ack counted", 1)))["certain"] == "holds"
 
 
+@pytest.mark.required
 def test_a_receive_in_a_loop_starts_empty(checked):
     receive = "receive 2 of Ack { assert not done; done := true }"
     code = f"process {{ loop {{ either {{ {receive} }} or {{ await false }} }} }}"
@@ -133,6 +137,7 @@ def test_no_warning_where_it_cannot_matter(spec, code, old, new):
     assert warnings(job) == ()
 
 
+@pytest.mark.required
 def test_a_replica_that_misses_the_update_diverges(checked):
     text = """message Put
         history c: replicas<0..1, 0..1>

@@ -45,6 +45,7 @@ def split_by_key(history):
     return [[event for event in history if event.value[1] == key] for key in (False, True)]
 
 
+@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize("per_key", [False, True])
 @pytest.mark.parametrize("relation", Relation)

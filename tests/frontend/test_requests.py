@@ -172,6 +172,7 @@ def test_an_abort_that_fairness_forces_is_a_refusal(checked, member, verdict):
     assert_interpreter_agrees(text)
 
 
+@pytest.mark.required
 def test_an_abort_after_a_top_level_action_is_a_refusal(checked):
     text = CLIENT.replace("CODE", "await expired; tx.abort").replace("OTHER", "")
     text = text.replace("timeout idle", "action idle")
@@ -262,6 +263,7 @@ def test_a_trace_says_which_abort_is_a_refusal(checked, event, title):
     ]
 
 
+@pytest.mark.required
 def test_a_stated_refusal_needs_no_partition_and_still_aborts(checked):
     text = """history tx: transactions<0..0, 0..1> = 0
     role Site { process { tx.begin; tx.write(0, 1); tx[self].refuse; tx.begin; tx.read(0, 1); tx.commit } }

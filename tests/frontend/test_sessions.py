@@ -34,6 +34,7 @@ def test_one_process_is_one_session(checked):
     assert (report.result("read_your_writes").word, list_codes(report)) == ("violated", [])
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("guarantee", "is_whole", "codes"),
     [

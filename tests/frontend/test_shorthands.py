@@ -180,6 +180,7 @@ def test_a_timeout_arm_fires_only_while_its_guard_is_true(checked, guard, ends):
     assert found == {"finishes": ends, "waits": "holds", "no_deadlock": ends}
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("faults", ["", "crash R at most 1"])
 def test_a_timeout_with_parameters_has_one_fairness_constraint(checked, faults):
     short = "timeout retry(n in 0..1) { done += n; flip := not flip }"

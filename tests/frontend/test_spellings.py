@@ -93,6 +93,7 @@ def test_a_constant_removes_no_role_from_a_group(decide, name, code):
     assert decide(write_group(name, code), name) == "violated"
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("history", "event", "other"),
     [
@@ -166,6 +167,7 @@ def test_appends_may_survive_at_any_depth(decide, of, write, test, survives):
     assert (decide(write_broker(of, write, test), "only_synced") == "violated") == survives
 
 
+@pytest.mark.required
 @pytest.mark.slow
 def test_the_c_engine_keeps_nested_appends(spec):
     of = "map<bool, option<File>> = [k: some(File()) for k in bool]"
@@ -223,6 +225,7 @@ def test_a_server_outlives_its_only_client(decide, text):
     assert decide(text, "still") == "violated"
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("fault", ["crash", "pause", "slow"])
 def test_a_shared_timeout_needs_no_running_node(decide, fault):
     assert decide(SERVER.replace("FAULT", fault), "finishes") == "holds"
@@ -312,6 +315,7 @@ LOOPS = [
 ]
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(("code", "verdict"), LOOPS)
 def test_a_client_that_repeats_operations_is_not_deadlocked(decide, code, verdict):
     assert decide(READER.replace("CODE", code), "no_deadlock") == verdict

@@ -22,6 +22,7 @@ def list_failed(report):
     return [name for name, word in words(report).items() if word not in ("holds", "reachable")]
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("code", "rolls_back"),
     [
@@ -47,6 +48,7 @@ def test_which_exceptions_roll_back(checked, code, rolls_back):
     assert {"open", "closed"} & {*list_failed(report)} == {"open" if rolls_back else "closed"}
 
 
+@pytest.mark.required
 def test_an_update_commits_with_the_values_of_its_statement(checked):
     text = """role R[2] {
       ghost mine: set<0..2> = {}
@@ -94,6 +96,7 @@ def test_a_saga_event_just_after_the_commit_is_reported(spec, code, warns):
     assert ("D851" in [one.code for one in warnings(*load(spec(BOOK + text)))]) == warns
 
 
+@pytest.mark.required
 def test_a_later_transaction_may_take_an_update_back(checked):
     text = """role R { process { db.start(); g += 1; db.finish(); db.start(); g -= 1; throw } }
     quiescent kept { g == 1 }"""

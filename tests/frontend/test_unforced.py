@@ -29,6 +29,7 @@ reachable can_end {{ done }}
 LOOP = "while n < 1 { require open; n += 1; done := true }"
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("fault", ["fail wait at most 1", "fail wait"])
 @pytest.mark.parametrize("code", [LOOP, "if open { done := true }"])
 @pytest.mark.parametrize(("is_open", "verdict"), [("false", "violated"), ("true", "holds")])

@@ -229,6 +229,7 @@ def test_recordings(name):
     tally.require_both_verdicts()
 
 
+@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize("name", OBJECTS)
 def test_observers_and_monitors(name):

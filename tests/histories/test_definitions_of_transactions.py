@@ -188,6 +188,7 @@ def test_recordings_with_a_stated_initial_value(initial):
     tally.require_both_verdicts(unviolated=("phantom", "dirty_write"))
 
 
+@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize("reads", ["r", "rp"])
 def test_observers_and_monitors(reads):
@@ -208,6 +209,7 @@ def test_observers_and_monitors(reads):
     tally.require_both_verdicts(unviolated=() if "p" in reads else ("phantom",))
 
 
+@pytest.mark.required
 @pytest.mark.slow
 def test_a_recurring_value_neither_causes_nor_hides_an_anomaly():
     driver = build_driver(["pl_3", *ANOMALIES], STATEMENTS)
@@ -222,6 +224,7 @@ def test_a_recurring_value_neither_causes_nor_hides_an_anomaly():
         assert later == plain, name
 
 
+@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize(("outcome", "verdict"), [("commit", "holds"), ("abort", "violated")])
 def test_a_server_decides_whether_the_write_of_a_crashed_client_was_dirty(

@@ -99,6 +99,7 @@ def test_passes_keep_equal_names_of_different_declarations_apart(path):
     check_names(part.system, "all reductions")
 
 
+@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "expected"),

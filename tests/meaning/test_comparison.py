@@ -112,6 +112,7 @@ def test_a_seed_gives_the_same_spec():
     assert generate(3) == generate(3) != generate(4)
 
 
+@pytest.mark.required
 def test_a_range_error_in_a_history_leaves_other_properties_decided():
     outcome = compare_text("""history cast: broadcast<0..1>
     role A { var n: 0..1 = 0; process { cast.send(1); cast.send(1); n := 1 } }

@@ -61,6 +61,7 @@ def test_an_assertion_counts_in_the_round_in_which_its_step_ends():
     reduce_violated(text.replace("Acceptor {", "Acceptor[3] {"), "assert_line_47")
 
 
+@pytest.mark.required
 @pytest.mark.slow
 def test_a_read_does_not_overtake_a_write_that_a_server_records_in_its_transaction():
     text = read_case("early_read_server_write", ("N = 170", "N = 1"))
@@ -92,6 +93,7 @@ invariant ordered { Sink.1.first != 2 }
 """
 
 
+@pytest.mark.required
 @pytest.mark.parametrize("caller", ["PEER", "OTHER"])
 def test_a_local_send_does_not_overtake_one_of_a_synchronous_handler(caller):
     text = SHARED_QUEUE.replace(caller, "await ready; send Call to P.1")
@@ -132,6 +134,7 @@ invariant good { not bad }
 """
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("hook", "fault"), [("crash", "crash P.2"), ("restart", "restart P.2"), ("restart", "outage P")]
 )

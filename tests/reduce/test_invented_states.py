@@ -46,6 +46,7 @@ def test_a_witness_needs_a_real_run():
     assert words(decide(f"{REJECTIONS}reachable p {{ {UNASKED} }}")) == {"p": "unreachable"}
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(("antecedent", "unmet"), [(UNASKED, [False]), ("A.1.term == 2", [])])
 def test_an_antecedent_needs_a_real_run(antecedent, unmet):
     report = decide(f"{REJECTIONS}invariant p {{ ({antecedent}) implies B.1.term > 0 }}")

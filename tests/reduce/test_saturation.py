@@ -179,6 +179,7 @@ def test_the_report_describes_the_proof_and_not_the_later_search_for_a_witness()
     assert "saturation" in report.statistics.applied
 
 
+@pytest.mark.required
 def test_an_invented_state_does_not_satisfy_strict():
     text = log(rest="invariant p { F.1.has_fallen implies F.1.seen <= L.1.log.len }")
     options = Options(reductions=at_once(SATURATED), engine="python", strict=True)

@@ -49,6 +49,7 @@ def test_a_simulation_reports_only_real_rest(spec, name):
     assert ("refreshed" in list_found(run_engine(job, "simulate auto"))) != can_move
 
 
+@pytest.mark.required
 @pytest.mark.parametrize(
     ("name", "word"), [("a variable changes", "holds"), ("nothing changes", "violated")]
 )

@@ -1,0 +1,128 @@
+"""Faults that undo the changelog's "Corrected verdicts", from release 0.5.0 on.
+
+Each name begins with the release that corrected the verdict. Those that generated specs are also
+expected to find are in `faults.py`.
+"""
+
+from __future__ import annotations
+
+from bench.planted.edits import Edit, Fault, Skip
+
+#: The faults in `conditions/` that undo such a correction.
+CORRECTED_CONDITIONS = (
+    "observers, outcomes: the stores agree",
+    "observers, outcomes: a rollback is final",
+    "observers, outcomes: the source of a commit counts",
+    "partial order: a `let` has the current value",
+    "simplification: no local changes",
+    "any order: only the last jump of a branch counts",
+    "checkpoints: no level is completed after an observer has failed",
+    "lowering: requests: no partition forces an abort",
+)
+
+CORRECTED = {
+    "0.9.0: a scan does not read an absent row": Fault(
+        "histories/test_database_scans.py::test_a_lost_insert_is_explained",
+        Edit("histories.observing.database.observer", "RULES | SEARCH_RULES if", "RULES if"),
+    ),
+    "0.9.0: every client reaches both sides": Fault(
+        "frontend/test_contacts.py::test_a_client_that_needs_both_replicas_is_unavailable",
+        Skip("frontend.lower.contacts", "ContactProof.uses_one_server"),
+    ),
+    "0.8.0: deadlines stop time unnoticed": Fault(
+        "frontend/test_deadline_cycles.py::test_a_cycle_is_a_violation",
+        Edit(
+            "frontend.lower.standstill",
+            "find_deadline_cycles(program) if is_watched else None",
+            "None",
+        ),
+    ),
+    "0.8.0: a shared step stops with a node that it mentions": Fault(
+        "frontend/test_shared_steps.py::test_functions_and_faults_do_not_tie_the_step_to_a_node",
+        Skip("frontend.lower.shared_steps", "_needs_node", "_mentions_node(step)"),
+    ),
+    "0.8.0: properties miss a shared step without a node": Fault(
+        "frontend/test_shared_steps.py::test_properties_and_scenarios_see_the_step",
+        Edit("frontend.lower.shared_steps", "hosts=hosts)", "hosts=())"),
+    ),
+    "0.8.0: the end of any operation is a response": Fault(
+        "frontend/test_availability.py::test_the_end_of_another_operation_is_no_response",
+        Edit("frontend.lower.available", "and program.matches_responses", "and False"),
+    ),
+    "0.7.0: a constant removes a role from its group": Fault(
+        "frontend/test_spellings.py::test_a_constant_removes_no_role_from_a_group",
+        Skip("frontend.lower.recorders", "note_recorders", "program"),
+    ),
+    "0.7.0: a server stops with its clients": Fault(
+        "frontend/test_spellings.py::test_a_delivery_times_out_while_its_consumer_is_paused",
+        Edit("frontend.lower.roles", "is_shared=action.is_shared and", "is_shared=False and"),
+    ),
+    "0.7.0: nested appends never survive": Fault(
+        "frontend/test_spellings.py::test_appends_may_survive_at_any_depth",
+        Skip("frontend.lower.faults.disk", "Disk._may_keep_appends", "isinstance(of, t.Seq)"),
+    ),
+    "0.7.0: a name from alternatives changes its value": Fault(
+        "frontend/test_spellings.py::test_a_name_from_alternatives_keeps_its_value",
+        Skip("frontend.typecheck.field_patterns", "FieldChecker._can_change", "False"),
+    ),
+    "0.6.0: C accepts any integer": Fault(
+        "backends/test_large_integers.py::test_one_large_number_is_enough",
+        Skip("backends.c.codegen.support", "find_large_integer", "None"),
+    ),
+    "0.6.0: the bound of a choice overflows": Fault(
+        "backends/test_large_integers.py::test_the_bound_that_a_guard_gives_a_choice_does_not_overflow",
+        Skip("ir.signatures", "fits_word"),
+    ),
+    "0.6.0: a sum wraps": Fault(
+        "backends/test_large_integers.py::test_a_sum_beyond_the_limit_is_a_range_error",
+        Edit("backends.c.codegen.folds", "return _saturating_sum(emit, e)", "pass"),
+    ),
+    "0.6.0: literals are computed in 32 bits": Fault(
+        "backends/test_large_integers.py::test_arithmetic_reaches_each_power",
+        Skip("backends.c.codegen.access", "is_large", "False"),
+    ),
+    "0.6.0: a set has the order of a bag": Fault(
+        "backends/test_order.py::test_every_engine_takes_the_same_element",
+        Skip("ir.types", "sort_set", "sort_bag(of, elements)"),
+    ),
+    "0.6.0: a forced abort counts as chosen": Fault(
+        "frontend/test_requests.py::test_an_abort_that_fairness_forces_is_a_refusal",
+        Skip("frontend.lower.requests.blocking", "Readiness.of_branch", "x.TRUE"),
+    ),
+    "0.6.0: a budget decides punctuality": Fault(
+        "laws/test_assumptions.py::test_a_wait_after_a_fault_counts_with_any_budget",
+        Edit(
+            "frontend.lower.flow.punctual",
+            "procs(remove_fault_guards(program), keeps_interrupts=True)",
+            "procs(program)",
+        ),
+    ),
+    "0.6.0: a misconfiguration decides punctuality": Fault(
+        "frontend/test_punctual.py::test_a_misconfiguration_in_a_function_makes_no_thread_punctual",
+        Skip("frontend.lower.flow.punctual", "_undo_misconfiguration", "program"),
+    ),
+    "0.6.0: failed calls stay counted": Fault(
+        "backends/test_failed_calls.py::test_a_later_call_succeeds[many_successors]",
+        Edit("backends.c.codegen.deciders", "in forget_calls(self._system))", "in ())"),
+    ),
+    "0.6.0: `mutate` skips an action that is turned off": Fault(
+        "frontend/test_component_faults.py::test_mutate_runs_an_action_that_constants_turn_off",
+        Skip("frontend.typecheck.faults", "list_mutated", "frozenset()"),
+    ),
+    "0.5.0: a read after an own write is never dirty": Fault(
+        "histories/test_definitions_of_transactions.py::test_recordings",
+        Edit("histories.isolation.reading", "if seen not in own:", "if not own:"),
+    ),
+    "0.5.0: a mapping may be undefined at the start": Fault(
+        "checker/test_refinement.py::test_a_mapping_that_is_undefined_at_the_start_cuts_off_no_run",
+        Skip("backends.assertions", "is_initial_check", "False"),
+    ),
+    "0.5.0: an unreachable wait makes a thread punctual": Fault(
+        "frontend/test_constant_conditions.py::test_a_wait_counts_only_if_the_constants_let_it_be_reached",
+        Skip("frontend.lower.flow.reachable", "can_reach_timed_wait"),
+    ),
+    "0.5.0: time waits for a fault": Fault(
+        "frontend/test_time_and_faults.py::test_time_waits_only_for_a_path_without_a_fault",
+        Skip("frontend.lower.deadlines", "may_need_fault", "False"),
+    ),
+}
