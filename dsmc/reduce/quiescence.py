@@ -65,7 +65,12 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     if not any(prop.form for prop in temporal):
         return None  # only probes for vacuity are left, which have no `form`
     if system.has_backlogs:
-        return None  # a run may go on forever by sends and deliveries that change no state
+        # A run may go on forever by sends and deliveries that change no state.
+        deliveries = (a.origin for a in system.actions if a.drains is y.Supply.BACKLOG)
+        if delivery := next(deliveries, None):
+            reason = f"`{delivery.receives}` may be sent and received forever"
+            decline("quiescence", reason, delivery.span, Remedy.BOUND_STEP)
+        return None
     if system.within != x.TRUE:
         decline("quiescence", "`explore while` cuts runs short", system.within.span, Remedy.GUARDS)
         return None
