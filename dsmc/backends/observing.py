@@ -308,7 +308,9 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
     match observer.history.object, observer.promise.guarantee:
         case "broadcast", other:
             is_global = GLOBAL in observer.promise.words
-            whole = Broadcast(other, map(Name, observer.members), is_global=is_global)
+            workers = observer.history.map_workers()
+            pools: dict[Value, Value] = {Name(node): Name(pool) for node, pool in workers.items()}
+            whole = Broadcast(other, map(Name, observer.members), is_global=is_global, pools=pools)
             return PerKey(whole) if PER_KEY in observer.promise.words else whole
         case "commit", other:
             return AtomicCommit(map(Name, observer.members), observer.promise.words, other)
@@ -320,9 +322,13 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
                 plain(of, step) for step in list_required_steps(observer.history, observer.promise)
             ]
             clauses = select_saga_clauses(observer.promise.words)
+            states_outcomes = observer.history.states_outcomes
             if not observer.history.delegated:
-                return AllOrCompensated(steps, clauses)
-            return SagaEffects(steps, clauses, is_ordered=ANY_ORDER not in observer.promise.words)
+                return AllOrCompensated(steps, clauses, states_outcomes=states_outcomes)
+            is_ordered = ANY_ORDER not in observer.promise.words
+            return SagaEffects(
+                steps, clauses, is_ordered=is_ordered, states_outcomes=states_outcomes
+            )
         case "replicas", "convergent":
             (of,) = next(m.asks for m in observer.history.methods if m.name == "show")
             return Converged(

@@ -193,19 +193,29 @@ class _Asked(Generic[A]):
         base: Callable[[A], Basis],
     ) -> None:
         """Analyse a job and report the result. Raises `_ReportedInterrupt`."""
-        from dsmc.base.diagnostics.render import render
+        from dsmc.frontend.early_warnings import list_early_warnings
 
-        answer = self.of(job.path, lambda: (found := ask(job), base(found)))
+        def analyse() -> tuple[A, Basis]:
+            self._warn(list_early_warnings(job))
+            found = ask(job)
+            return found, base(found)
+
+        answer = self.of(job.path, analyse)
         if answer is None:
             return
         found, basis = answer
         keep(codes={code(found): code(found)})
         self._reporter.add(found, basis)
-        for warning in self._new(basis.warnings):
-            click.echo(render(warning), err=True)
+        self._warn(basis.warnings)
         self.codes.append(code(found))
         if found.interrupted:
             raise _ReportedInterrupt
+
+    def _warn(self, warnings: Iterable[Diagnostic]) -> None:
+        for warning in self._new(warnings):
+            from dsmc.base.diagnostics.render import render
+
+            click.echo(render(warning), err=True)
 
     def _new(self, diagnostics: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
         """Return the diagnostics that were not printed yet."""

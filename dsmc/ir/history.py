@@ -12,7 +12,8 @@ from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen, Node
 from dsmc.ir.expr import TRUE, Expr, Function
 from dsmc.ir.names import prime_until_unused
-from dsmc.ir.types import Int, Option, Type, Value, values
+from dsmc.ir.show import node_name
+from dsmc.ir.types import Int, Option, Role, Type, Value, values
 
 #: The number of what an observer remembers once the promise is broken, at the beginning, and once it
 #: cannot be known whether it is.
@@ -112,6 +113,10 @@ class History(Node):
     has_late_events: bool = False
     #: The stores whose recovery may lack a transaction that is still being copied to them.
     mirrors: tuple[str, ...] = ()
+    #: The roles of several nodes that count as one receiver of a broadcast: `b[Worker].deliver(m)`.
+    pools: tuple[Role, ...] = ()
+    #: Whether some `end` of a saga states success or failure.
+    states_outcomes: bool = False
 
     @property
     def is_database(self) -> bool:
@@ -127,6 +132,10 @@ class History(Node):
     def method(self, name: str) -> Method | None:
         """The method of that name."""
         return next((m for m in self.methods if m.name == name), None)
+
+    def map_workers(self) -> dict[str, str]:
+        """Return the name of the pool for the name of each node that is in one."""
+        return {node_name(pool, n): pool.name for pool in self.pools for n in range(pool.size)}
 
     def list_steps(self) -> tuple[Value, ...]:
         """Return the steps that the history of a saga declares, if any."""

@@ -40,6 +40,28 @@ def list_broadcast_guarantees(*allowed):
     return found
 
 
+def merge_pool(definition):
+    """Return a definition for which nodes 0 and 1 are one receiver, which is correct while either is."""
+
+    def judge(history, _, guarantee, words):
+        merged, crashed = [], set()
+        for event in history:
+            if event.name == "crash":
+                crashed.add(event.node)
+            elif event.name == "recovered" and "recovered" in words:
+                crashed.discard(event.node)
+            elif event.name == "deliver":
+                merged.append(event._replace(node=2 if event.node == 2 else 0))
+            elif event.name == "send":
+                name, node, value, destinations = event
+                merged.append(Event(name, node, value, destinations and {0}))
+        if crashed == {0, 1}:
+            merged.insert(0, Event("crash", 0))
+        return not merged or definition(merged, (0, 2), guarantee, words)
+
+    return judge
+
+
 RESTARTS = "faults { restart Peer at most 2 between steps }\n"
 #: The peers come first, so that they have the same numbers as nodes and within their role.
 SETTINGS = {
@@ -72,6 +94,20 @@ SETTINGS = {
         }
         """,
         [one for one in list_broadcast_guarantees("per_key", "global") if "order" in one],
+    ),
+    "pool": Setting(
+        """history h: broadcast<0..2>
+        role Peer[2] { action take(m in 0..2) { h[Peer].deliver(m) } }
+        role Outsider {
+          action post(m in 0..2) { h.send(m) }
+          action whisper(m in 0..2, p in Peer) { h.send(m, to: p) }
+          action take(m in 0..2) { h.deliver(m) }
+        }
+        """
+        + RESTARTS,
+        list_broadcast_guarantees("recovered"),
+        merge_pool(definitions.is_safe_broadcast),
+        merge_pool(definitions.is_complete_broadcast),
     ),
     "commit": Setting(
         """history h: commit<Peer>
@@ -123,10 +159,10 @@ def read_events(step, group):
     return events
 
 
-def is_well_formed(history):
+def is_well_formed(history, setting):
     """Is each message delivered only once, and only after it has been sent to the node?"""
     prefixes = (history[:end] for end in range(1, len(history) + 1))
-    return all(definitions.is_safe_broadcast(one, range(3), "exactly_once", ()) for one in prefixes)
+    return all(setting.is_safe(one, range(3), "exactly_once", ()) for one in prefixes)
 
 
 @pytest.mark.slow
@@ -169,7 +205,7 @@ def test_observers_and_monitors_follow_the_definitions(name):
             events = read_events(step, group)
             longer = history + events
             sent = [event.value for event in longer if event.name == "send"]
-            is_regular = "broadcast<" not in setting.text or is_well_formed(longer)
+            is_regular = "broadcast<" not in setting.text or is_well_formed(longer, setting)
             if step.target is None or len(set(sent)) < len(sent) or (is_tame and not is_regular):
                 continue
             if events and is_unsafe(longer, focus) and rng.random() < 0.9:

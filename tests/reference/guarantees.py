@@ -329,7 +329,8 @@ def negate_own_delivery(recorder, variants):
 
 def list_events(record, name):
     """Map each owner of a log to the arguments of its events of one name, in order."""
-    return {owner: [e[1] for e in events if e[0] == name] for owner, events in record.logs}
+    names = (name, "peer delivers") if name == "deliver" else (name,)
+    return {owner: [e[1] for e in events if e[0] in names] for owner, events in record.logs}
 
 
 def is_addressed(record, message, node):
@@ -507,17 +508,25 @@ def converges(recorder, record, correct):
 def replay_saga(recorder, events, variants):
     """Return (is legal, steps in effect, has ended) for one saga."""
     active, compensated, has_ended, is_legal = [], set(), False, True
+    performed = set()
     for name, *step in events:
         if name == "step":
-            is_barred = step[0] in (*active, *compensated) if recorder.has_indices else compensated
+            performed.update(step)
+            has_failed = compensated and not recorder.states_outcomes
+            is_barred = step[0] in (*active, *compensated) if recorder.has_indices else has_failed
             is_legal &= not has_ended and not is_barred
             active += step
+        elif name == "end" and step:
+            has_ended = True
+            needed = step[1] if step[1:] else performed
+            is_legal &= set(needed) <= set(active) if step[0] else not active
         elif name == "end":
             has_ended = True
             is_complete = not recorder.types or set(active) == set(recorder.types[0].values)
             is_legal &= not active or (not compensated and is_complete)
         else:
-            is_legal &= not (has_ended and active)  # nothing is compensated after success
+            is_undoing = step[0] in active if recorder.states_outcomes else active
+            is_legal &= not (has_ended and is_undoing)  # nothing is compensated after success
             compensated.update(step)
             if step[0] in active:
                 is_legal &= "any_order" in variants or active[-1] == step[0]
@@ -536,7 +545,7 @@ def is_legal_saga(recorder, record, variants):
 def has_single_effects(recorder, record, variants):
     for _, events in record.logs:
         for position, (name, *step) in enumerate(events):
-            earlier = [other for other, *its in events[:position] if its == step]
+            earlier = [other for other, *its in events[:position] if its == step and other != "end"]
             if name == "step" and "step" in earlier:
                 return False
             if name == "compensate" and earlier[-1:] != ["step"]:

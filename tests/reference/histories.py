@@ -412,18 +412,25 @@ class Events(Recorder):
         super().__init__(code, number, kind)
         self.has_requests = self.checks_availability and kind in ("transactions", "replicas")
         self.start = EventRecord(requests=availability.Requests() if self.has_requests else None)
-        #: (role, event, whether it has an index) for each event in the code of a role.
-        self.written = {
-            (role, event[2], event[1] is not None)
+        events = [
+            (role, *event[1:])
             for role in self.spec.roles
             for routine in role.routines
             for part in routine.parts
             if isinstance(part, ast.CallStatement) and (event := split_event(part.call))
             if (scopes.spell(event[0]) or "").rpartition(".")[2] == code.node.name.text
-        }
+        ]
+        #: (role, event, whether it has an index) for each event in the code of a role.
+        self.written = {(role, name, index is not None) for role, index, name, _ in events}
         stated = (one.node for one in self.spec.properties if isinstance(one.node, ast.Guarantee))
         self.counts_deliveries = any(one.name == "uniform_total_order" for one in stated)
         self.has_indices = any(has_index for _, _, has_index in self.written)
+        self.pools = {role for role, *event in self.written if event == ["deliver", True]}
+        self.states_outcomes = any(name == "end" and arguments for *_, name, arguments in events)
+
+    def list_peers(self, node):
+        """Return the nodes that count as the same receiver as a node."""
+        return node.group.values if node is not None and node.group in self.pools else [node]
 
     def list_nodes(self, event):
         """Return the nodes of the roles whose code contains an event."""
@@ -494,15 +501,18 @@ class Events(Recorder):
             values = [
                 tuple(type.fit(value) for type, value in zip(self.types, values, strict=True))
             ]
-        elif values and self.types and self.kind != "commit":
+        elif values and self.types and self.kind != "commit" and name != "end":
             values = [self.types[name == "show"].fit(values[0])]
         event = (name, *values)
         owner = owner if self.kind == "saga" and self.has_indices else run.node
         log = dict(record.logs).get(owner, ())
+        if to is not None:
+            to = frozenset(peer for node in to for peer in self.list_peers(node))
         if name == "send" and owner in (self.list_nodes("deliver") if to is None else to):
             record = record._replace(undelivered=record.undelivered | {(owner, *values)})
         if name == "deliver":
-            record = record._replace(undelivered=record.undelivered - {(owner, *values)})
+            deliveries = {(peer, *values) for peer in self.list_peers(owner)}
+            record = record._replace(undelivered=record.undelivered - deliveries)
         is_sent = any(("send", *values) in other for _, other in record.logs)
         if name == "send" and is_sent:
             return guarantees.report_misuse(self, record, "the message has been sent before")
@@ -511,7 +521,7 @@ class Events(Recorder):
         if name == "deliver" and not (is_sent and guarantees.is_addressed(record, *values, owner)):
             record = record._replace(has_creation=True)
         if name == "deliver" and not is_sent:
-            record = record._replace(early=record.early | {(owner, *values)})
+            record = record._replace(early=record.early | deliveries)
         if event == ("decide", True) and not guarantees.is_unanimous(self, record):
             record = record._replace(has_early_commit=True)
         # A third repetition in a row tells no guarantee anything new, unless steps are counted.
@@ -520,7 +530,12 @@ class Events(Recorder):
         is_stale = not is_counted and (
             log[-2:] == (event, event) or (name in ("deliver", "vote") and log.count(event) > 1)
         )
-        return record if is_stale else record.add(owner, event)
+        if is_stale:
+            return record
+        for peer in self.list_peers(owner) if name == "deliver" else ():
+            if peer is not owner:
+                record = record.add(peer, ("peer delivers", *values))
+        return record.add(owner, event)
 
 
 def can_catch_up(role):
@@ -568,7 +583,7 @@ def record(run, call, context):
         raise Unsupported(f"the event {name}")
     context = context._replace(is_code=False)
     values = [evaluate(one.value if is_named(one) else one, context) for one in arguments]
-    index = index and as_node(evaluate(index, context))
+    index = as_node(evaluate(index, context)) if index and name != "deliver" else None
     to = None
     if name == "send" and is_named(arguments[-1]):
         nodes = values.pop()

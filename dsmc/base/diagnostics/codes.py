@@ -39,6 +39,10 @@ role Store {
   stable rows: partial_map<1..2, 0..1>
   on start { tx.begin; tx.write(1, 1); tx.commit; rows[1] := 1 }
 """
+_JOB_FOR_ONE = (
+    "message Job\nhistory b: broadcast<bool>\nguarantee no_duplication(b)\n"
+    "role Api { on start { b.send(true); pick w in Worker; send Job to w } }\n"
+)
 _BROADCAST_TO_TWO = (
     "history b: broadcast<bool>\nguarantee reliable(b)\nmessage M\n"
     "role A { on start { b.send(true); send M to A; send M to B }; on M { b.deliver(true) } }\n"
@@ -707,7 +711,8 @@ CODES: dict[str, Page] = {
     ),
     "D531": Page(
         "invalid client of an event",
-        "An event of a `transactions` or `saga` history can name the client that it belongs to: a"
+        "A `deliver` can name its own role, which then counts as one receiver."
+        " An event of a `transactions` or `saga` history can name the client that it belongs to: a"
         " node, or a pair of a node and a session number from 0. Other histories cannot.",
         "history tx: transactions<bool, bool>\nrole A { action a { tx[1].begin } }",
         "history tx: transactions<bool, bool>\nrole A { action a { tx[(self, 1)].begin } }",
@@ -823,6 +828,13 @@ CODES: dict[str, Page] = {
         _DATABASE + "role R {}\nguarantee serializable(db)",
     ),
     # ------------------------------------------------------------ files, the command line
+    "D630": Page(
+        "a role delivers in two ways",
+        "`b[Worker].deliver(m)` makes a role one receiver, while `b.deliver(m)` makes each of its nodes a"
+        " receiver. All deliveries of a role must have the same form. Use two histories to check both.",
+        "history b: broadcast<bool>\nrole A[2] { on start { b[A].deliver(true); b.deliver(false) } }",
+        "history b: broadcast<bool>\nrole A[2] { on start { b[A].deliver(true); b[A].deliver(false) } }",
+    ),
     "D701": Page(
         "cannot read file", "The file does not exist, or you do not have permission to read it."
     ),
@@ -1485,6 +1497,14 @@ CODES: dict[str, Page] = {
         " late := now - began > 7 } }\ninvariant in_time { not A.late }",
         "role A { clock now: 0..10\n  var late: bool\n  punctual process { let began = now; sleep 10;"
         " late := now - began > 7 } }\ninvariant in_time { not A.late }",
+    ),
+    "D856": Page(
+        "competing workers are judged as separate receivers",
+        "With `b.deliver(m)`, every node must deliver each message, and may do so once. If workers share a"
+        " queue, or a job is sent to one of them, write `b[Worker].deliver(m)`. The guarantees then see a"
+        " job that two workers run, and an order that a handover breaks.",
+        _JOB_FOR_ONE + "role Worker[2] { on Job { b.deliver(true) } }",
+        _JOB_FOR_ONE + "role Worker[2] { on Job { b[Worker].deliver(true) } }",
     ),
     "D858": Page(
         "a shared step needs its node",

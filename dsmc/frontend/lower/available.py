@@ -43,6 +43,7 @@ class Availability:
         self._subject = find_subject(history)
         clients = Clients(program, promise.history)
         self._addresses_sender = clients.addresses_sender
+        self._find_pool = clients.find_pool
         self._clients, self._node, self._threads = clients.roles, clients.node, clients.threads
         self._remote = clients.list_remote()
         self._cut = next((v for v in program.variables if v.name == CUT), None)
@@ -101,6 +102,10 @@ class Availability:
         if event.history not in ("", self.promise.history) or node.type != self._node:
             return ()
         if self._undelivered is not None:
+            if event.method == "deliver" and (pool := self._find_pool(event)):
+                worker = as_node(self._program, x.Local(_OTHER, pool))
+                delivery = self._track_broadcast(self._undelivered, event, worker)
+                return (s.For(_OTHER, pool, x.whole(pool), delivery),)
             return self._track_broadcast(self._undelivered, event, node)
         if self._unanswered is not None:
             return self._count_requests(self._unanswered, event, node)

@@ -9,7 +9,8 @@ from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply
+from dsmc.ir.build import apply, default, lit
+from dsmc.ir.faults import number_nodes
 from dsmc.ir.history import REQUEST
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
@@ -48,11 +49,19 @@ class Clients:
         roles = (role for role in self.roles if role not in written)
         return [role for role in roles if not any(_is_by(event, role) for event in others)]
 
+    def find_pool(self, event: s.Event) -> t.Role | None:
+        """Return the role that records an event of a broadcast, if it counts as one receiver."""
+        (history,) = (known for known in self._program.histories if known.name == self._history)
+        return next((pool for pool in history.pools if _is_by(event, pool)), None)
+
     def addresses_sender(self, send: s.Event, node: x.Expr) -> x.Expr:
         """Return the condition that a node is a destination of its own message to a broadcast history."""
         if len(send.args) > 1:
             nodes = t.Set(self.node)
             named = send.args[1] if send.args[1].type == nodes else x.Convert(send.args[1], nodes)
+            if pool := self.find_pool(send):
+                workers = apply(Op.INTERSECT, named, lit(number_nodes([pool]), nodes), type=nodes)
+                return apply(Op.NE, workers, default(nodes))
             return apply(Op.IN, node, named)
         group = {one.nodes for one in self._recorders if one.method == "deliver"}
         is_member = any(role in group and _is_by(send, role) for role in self.roles)

@@ -24,6 +24,7 @@ class RelatedMessages:
     def __init__(self, promise: Occurrence, history: History, clients: Clients) -> None:
         self.promise = promise
         self._node_type = clients.node
+        self._find_pool = clients.find_pool
         deliver = history.method("deliver")
         assert deliver is not None
         self._guess_type = t.Option(deliver.asks[0])
@@ -59,7 +60,17 @@ class RelatedMessages:
         message = x.Make(self._guess_type, event.args[:1], 1)
         if event.method == "send":
             return self._follow_send(message, node)
-        return self._follow_delivery(message, node)
+        pool = self._find_pool(event)
+        # The first worker of a pool stands for it as a receiver.
+        receiver = x.Lit(pool.first, self._node_type) if pool else node
+        return *self._follow_delivery(message, receiver), *self._follow_cause(message, node)
+
+    def _follow_cause(self, message: x.Expr, node: x.Expr) -> s.Block:
+        """Under causal order, a node's messages follow those that it has delivered itself."""
+        if self.promise.need.relation is not Relation.CAUSE_AND_EFFECT:
+            return ()
+        is_guessed = disj(x.equal(read(self._first), message), x.equal(read(self._second), message))
+        return (s.If(is_guessed, (assign(self._orders, x.TRUE, node),)),)
 
     def _count_send(self, node: x.Expr) -> s.Block:
         """Return the statements that recognise a node's second send. They need no guess."""
@@ -72,8 +83,6 @@ class RelatedMessages:
             case Relation.SAME_SENDER | Relation.CAUSE_AND_EFFECT:
                 is_first = x.equal(read(self._first), message)
                 is_after_first = read(self._orders, node)
-                if relation is Relation.CAUSE_AND_EFFECT:
-                    is_after_first = disj(is_after_first, read(self._has_first, node))
                 may_guess = conj(is_after_first, self._may_be_second(message))
                 return (
                     self._guess_first(message),
@@ -101,10 +110,8 @@ class RelatedMessages:
         record_order = assign(self._orders, x.TRUE, node)
 
         match self.promise.need.relation:
-            case Relation.SAME_SENDER:
+            case Relation.SAME_SENDER | Relation.CAUSE_AND_EFFECT:
                 return (self._succeed_if(has_both),)
-            case Relation.CAUSE_AND_EFFECT:
-                return self._succeed_if(has_both), s.If(is_second, (record_order,))
             case Relation.PAIR_AT_ONE_NODE:
                 return (self._succeed_if(has_two),)
             case Relation.PAIR_AT_TWO_NODES:

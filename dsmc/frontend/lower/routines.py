@@ -151,6 +151,13 @@ def find_receiver(send: Sending) -> x.Expr | None:
     return x.Lit(0, nodes) if t.size(nodes) == 1 else None
 
 
+def is_whole(nodes: x.Expr, role: t.Role) -> bool:
+    """Return whether a set is evidently that of all nodes of a role."""
+    if isinstance(nodes, x.Lit) and nodes.type == t.Set(role):
+        return isinstance(nodes.value, frozenset) and len(nodes.value) == role.size
+    return nodes == x.whole(role)
+
+
 def is_wait(statement: s.Statement) -> bool:
     """Return whether a statement waits for a message or a condition."""
     return isinstance(statement, s.Receive | s.Await)

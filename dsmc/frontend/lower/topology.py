@@ -22,6 +22,7 @@ from dsmc.frontend.lower.routines import (
     Sending,
     find_receiver,
     is_wait,
+    is_whole,
     list_kinds,
 )
 from dsmc.histories.declarations import Subject
@@ -273,12 +274,12 @@ def _sends_to_all(block: s.Block, role: t.Role, *, only_whole: bool) -> bool:
     receivers: dict[tuple[str, ...], set[x.Expr]] = {}
     for statement in block:
         match statement:
-            case s.Broadcast(_, _, to) if only_whole and not _is_whole(to, role):
+            case s.Broadcast(_, _, to) if only_whole and not is_whole(to, role):
                 pass
             case s.Broadcast(_, _, to) if to.type == t.Set(role) and not find_receiver(statement):
                 return True
             case s.For(name, nodes, domain, body) if nodes == role:
-                if only_whole and not _is_whole(domain, role):
+                if only_whole and not is_whole(domain, role):
                     continue
                 inner = list(s.walk(body))
                 sends = any(isinstance(st, s.Send) and st.to == x.Local(name, role) for st in inner)
@@ -292,9 +293,3 @@ def _sends_to_all(block: s.Block, role: t.Role, *, only_whole: bool) -> bool:
             case _ if any(map(is_wait, s.walk((statement,)))):
                 receivers.clear()
     return False
-
-
-def _is_whole(nodes: x.Expr, role: t.Role) -> bool:
-    if isinstance(nodes, x.Lit) and nodes.type == t.Set(role):
-        return isinstance(nodes.value, frozenset) and len(nodes.value) == role.size
-    return nodes == x.whole(role)

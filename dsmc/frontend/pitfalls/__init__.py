@@ -25,6 +25,7 @@ from dsmc.frontend.pitfalls import (
     isolation,
     liveness,
     outages,
+    pools,
     quorums,
     recovery,
     rows,
@@ -84,6 +85,7 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
     yield from map(Suspect, broadcasts.check_broadcasts(program, written))
+    yield from map(Suspect, pools.check_workers(program, written))
     yield from map(Suspect, liveness.check_first_state(program))
     yield from liveness.check_undefined(program)
     yield from map(Suspect, recovery.check_writes(program))

@@ -102,6 +102,14 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     asked = tuple(t.parts(method.asks[0])) if of.has_keys else method.asks
     if method.name == READY and given:
         asked = (recovery.make_key_set(of),)
+    if (of.object, method.name) == ("saga", "end") and given:
+        if len(given) > 1 and not of.list_steps():
+            message = "`end` can name the required steps only if the saga declares its steps"
+            help = f"write `history {of.name}: saga<Step>`, with an enum or a range"
+            scope.problems.add("D303", call.span, message, help=help)
+            return ()
+        asked = (t.BOOL,) if len(given) == 1 else (t.BOOL, t.Set(of.methods[0].asks[0]))
+        scope.histories[of.name] = replace(of, states_outcomes=True)
     plain = [a for a in given if not isinstance(a, ast.NamedArgument)]
     named_last = [a for a in given[-1:] if isinstance(a, ast.NamedArgument)]
     destinations = [a.value for a in named_last if (method.name, a.name.text) == ("send", "to")]
@@ -125,9 +133,34 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
         made = replace(made, method="abort", is_voluntary=is_voluntary, is_refusal=not is_voluntary)
     if method.name == UNKNOWN:
         made = replace(made, is_refusal=True)  # it is no response
-    if isinstance(member.of, ast.Index):
+    if method.name == "deliver":
+        _note_receiver(scope, of, member.of, env)
+    elif isinstance(member.of, ast.Index):
         return _delegate(scope, made, member.of, ghost)
     return (made,)
+
+
+def _note_receiver(scope: Scope, history: History, written: ast.Expr, env: Env) -> None:
+    """Record whether a delivery counts for its node, or for its role as in `b[Worker].deliver(m)`."""
+    role = env.me.type if env.me else None
+    is_pooled = isinstance(written, ast.Index)
+    if not isinstance(role, t.Role):
+        if is_pooled:
+            scope.problems.add("D531", written.span, "only a node of a role can deliver for it")
+        return
+
+    help = f"if its nodes compete for messages, write `{history.name}[{role.name}].deliver(…)`"
+    match written:
+        case ast.Index(key=ast.Name(ident)) if ident.text == role.name:
+            if role.size > 1 and role not in history.pools:
+                scope.histories[history.name] = replace(history, pools=(*history.pools, role))
+        case ast.Index(key=key):
+            message = f"a delivery can name only the role that runs it, `{role.name}`"
+            scope.problems.add("D531", key.span, message, help=help)
+            return
+    if scope.delivers_as_pool.setdefault((history.name, role.name), is_pooled) != is_pooled:
+        message = f"`{role.name}` delivers both as one receiver and as separate nodes"
+        scope.problems.add("D630", written.span, message, help=f"{help} everywhere")
 
 
 def _check_destinations(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
@@ -149,6 +182,8 @@ def _delegate(
     if history.object not in ("transactions", "saga"):
         message = f"an event of a `{history.object}` history belongs to the node that runs it"
         help = "only a `transactions` or `saga` history can name the client"
+        if history.object == "broadcast":
+            help = f"write `{history.name}.send(…)`; only `deliver` can name a role"
         scope.problems.add("D531", written.span, message, help=help)
         return ()
     parts = written.key.items if isinstance(written.key, ast.TupleValue) else (written.key,)

@@ -2,12 +2,15 @@
 
 The definitions follow Hadzilacos and Toueg (1994) and, for total order, Défago, Schiper and Urbán (2004).
 A message is identified by its value, and is sent once.
+
+A *pool* is a role whose nodes, the workers, count as one receiver. Its log has the deliveries of them all,
+and it is correct while one of them is. Each worker remains a sender of its own.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -30,6 +33,8 @@ class NodeLog(NamedTuple):
     sent: tuple[Value, ...] = ()
     delivered: tuple[Value, ...] = ()
     has_crashed: bool = False
+    #: What a worker has delivered for its pool. Tracked only for causal order.
+    handled: frozenset[Value] = frozenset()
 
     @property
     def name(self) -> str:
@@ -95,14 +100,21 @@ class Traffic(NamedTuple):
 class Broadcast:
     """Checks one guarantee of the messages to a group, the `members`. Other nodes may send to it.
 
-    If `is_global`, a total order also forbids cycles through more than two nodes.
+    If `is_global`, a total order also forbids cycles through more than two nodes. `pools` gives the pool
+    of each worker.
     """
 
     def __init__(
-        self, guarantee: str, members: Iterable[Value], *, is_global: bool = False
+        self,
+        guarantee: str,
+        members: Iterable[Value],
+        *,
+        is_global: bool = False,
+        pools: Mapping[Value, Value] | None = None,
     ) -> None:
         self._guarantee = guarantee
-        self._group = frozenset(members)
+        self._pools = pools or {}
+        self._group = frozenset(map(self._get_receiver, members))
         self._is_global = is_global
         self.initial: ObserverState = Traffic(frozenset(map(NodeLog, self._group)))
         self.undecided_reason = ""
@@ -114,12 +126,30 @@ class Broadcast:
             return VIOLATED if self.find_omission(state) else state
         log = state.find_log(event.client[0])
         if event.kind in ("crash", "recovered"):
-            return state.update(log._replace(has_crashed=event.kind == "crash"))
+            state = state.update(log._replace(has_crashed=event.kind == "crash"))
+            return self._update_pool_status(state, log.node)
         if event.method == "send":
             return self._record_send(state, log, event)
         if self.find_breach(state, event):
             return VIOLATED
+
+        if log.node in self._pools:
+            if self._guarantee == "causal_order":
+                state = state.update(log._replace(handled=log.handled | {event.value}))
+            log = state.find_log(self._pools[log.node])
         return state.update(log._replace(delivered=(*log.delivered, event.value)))
+
+    def _get_receiver(self, node: Value) -> Value:
+        return self._pools.get(node, node)
+
+    def _update_pool_status(self, traffic: Traffic, node: Value) -> Traffic:
+        """Let the pool of a node, if it has one, count as crashed exactly if all its workers do."""
+        if node not in self._pools:
+            return traffic
+        pool = self._pools[node]
+        workers = [worker for worker, its_pool in self._pools.items() if its_pool == pool]
+        has_crashed = all(traffic.find_log(worker).has_crashed for worker in workers)
+        return traffic.update(traffic.find_log(pool)._replace(has_crashed=has_crashed))
 
     def _record_send(self, traffic: Traffic, log: NodeLog, event: HistoryEvent) -> Traffic:
         message = event.value
@@ -128,7 +158,10 @@ class Broadcast:
                 f"{words.value(message)} is sent twice: each message needs a distinct value"
             )
         causes = (*log.sent, *log.delivered) if self._guarantee == "causal_order" else ()
-        envelopes = traffic.envelopes | {Envelope(message, event.destinations, frozenset(causes))}
+        destinations = event.destinations
+        if destinations is not None:
+            destinations = frozenset(map(self._get_receiver, destinations))
+        envelopes = traffic.envelopes | {Envelope(message, destinations, log.handled.union(causes))}
         return Traffic(traffic.logs, envelopes).update(log._replace(sent=(*log.sent, message)))
 
     def find_breach(self, state: ObserverState, event: HistoryEvent) -> Breach | None:
@@ -136,7 +169,8 @@ class Broadcast:
         assert isinstance(state, Traffic)
         if event.method != "deliver":
             return None
-        log, message = state.find_log(event.client[0]), event.value
+        log = state.find_log(self._get_receiver(event.client[0]))
+        message = event.value
         match self._guarantee:
             case "no_duplication":
                 return _check_duplication(log, message)

@@ -9,6 +9,9 @@ compensation, and so is to come to rest.
 
 The state lists the steps in effect. The clause `outcome` requires all or none of them at the end, `effects`
 and `outcome` forbid changes after it, and no saga may rest half done. So every saga ends whole or undone.
+
+An `end` may state the outcome instead. A failure must leave no step in effect. A success needs the steps that
+it names, or else all that the saga has performed, so it may omit an optional step.
 """
 
 from __future__ import annotations
@@ -32,6 +35,8 @@ _UNDOING = ("compensate", "cancel")
 _AFTER_SUCCESS = "compensation after success"
 _MISSING = "missing compensation"
 _OUT_OF_ORDER = "out-of-order compensation"
+_DURING_COMPENSATION = "step during compensation"
+_STATE_OUTCOME = "state success with `end(true)` and failure with `end(false)`."
 
 
 class Saga(Frozen):
@@ -45,7 +50,7 @@ class Saga(Frozen):
     #: Whether any compensation has run.
     has_failed: bool = False
     has_ended: bool = False
-    #: For `SagaEffects`: the steps that were compensated after they took effect, and before.
+    #: The steps that were compensated after they took effect, and before. Kept only where they matter.
     undone: frozenset[Value] = frozenset()
     cancelled: frozenset[Value] = frozenset()
 
@@ -66,11 +71,17 @@ class AllOrCompensated:
     """Checks that each node's saga succeeds, or compensates all its steps in reverse order.
 
     Success needs all the `required` steps, and is final. Events are checked against the given `clauses`.
+    If the spec `states_outcomes`, a saga may go on after a compensation, since its end decides.
     """
 
     def __init__(
-        self, required: Iterable[Value] = (), clauses: Collection[Clause] = SAGA_CLAUSES
+        self,
+        required: Iterable[Value] = (),
+        clauses: Collection[Clause] = SAGA_CLAUSES,
+        *,
+        states_outcomes: bool = False,
     ) -> None:
+        self._states_outcomes = states_outcomes
         self._clauses = clauses
         self._required = tuple(required)
         self.initial: ObserverState = frozenset[Saga]()
@@ -129,6 +140,8 @@ class AllOrCompensated:
         newest_first = list(reversed(saga.active))
         if step in newest_first:
             newest_first.remove(step)
+            if self._states_outcomes:
+                saga = replace(saga, undone=saga.undone | {step})
         return replace(saga, active=tuple(reversed(newest_first)))
 
     def _check(self, saga: Saga, event: HistoryEvent) -> Breach | None:
@@ -148,9 +161,9 @@ class AllOrCompensated:
         step = _name_steps(event.value)
         culprit = saga.cite(event.method, event.value)
         match event.method:
-            case "step" if saga.has_failed:
+            case "step" if saga.has_failed and not self._states_outcomes:
                 clause = f"{node} performed {step} after it had begun to compensate"
-                return Breach("step during compensation", clause, culprit)
+                return Breach(_DURING_COMPENSATION, clause, culprit)
             case "step" if saga.has_ended:
                 clause = f"{node} performed {step} after it had ended the saga"
                 return Breach("step after the end", clause, culprit)
@@ -175,6 +188,10 @@ class AllOrCompensated:
         active = saga.cite("step", *saga.active)
         is_undone = bool(saga.active) if event.method == "cancel" else event.value in saga.active
         match event.method:
+            case "end" if event.value is not None:
+                return _check_stated_outcome(saga, event.value)
+            case "cancel" if self._is_unused(saga, event.value):
+                return None
             case "compensate" | "cancel" if saga.has_ended and is_undone:
                 clause = f"{node} compensated {step} after its saga had ended in success"
                 return Breach(_AFTER_SUCCESS, clause, (*saga.cite("end", None), *culprit))
@@ -191,6 +208,22 @@ class AllOrCompensated:
                 return Breach(_MISSING, clause, (*active, *culprit))
             case _:
                 return None
+
+    def _is_unused(self, saga: Saga, step: Value) -> bool:
+        """Return whether a step is an alternative that was not taken, and so can still be cancelled."""
+        return self._states_outcomes and step not in saga.active
+
+    def advise(self, state: ObserverState, event: HistoryEvent) -> str:
+        """Return how to record a saga that does on purpose what a violating event shows, or ""."""
+        saga = self._find_saga(state, event)
+        if event.method == "end" and event.value is None and not saga.has_failed:
+            return f"If a step is optional, {_STATE_OUTCOME}"
+        if event.method == "end" and event.value is True:
+            return "If another step replaces it, name those that success needs: `end(true, steps)`."
+        breach = self._check(saga, event)
+        if breach and breach.name == _DURING_COMPENSATION:
+            return f"If the saga may go on after a compensation, {_STATE_OUTCOME}"
+        return ""
 
     def _list_missing(self, saga: Saga) -> list[Value]:
         return [step for step in self._required if step not in saga.active]
@@ -217,8 +250,9 @@ class SagaEffects(AllOrCompensated):
         clauses: Collection[Clause] = SAGA_CLAUSES,
         *,
         is_ordered: bool,
+        states_outcomes: bool = False,
     ) -> None:
-        super().__init__(required, clauses)
+        super().__init__(required, clauses, states_outcomes=states_outcomes)
         self._is_ordered = is_ordered
 
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:
@@ -240,8 +274,12 @@ class SagaEffects(AllOrCompensated):
         return super()._check_order(saga, event) if self._is_ordered else None
 
     def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        if event.method == "end" and event.value is not None:
+            return _check_stated_outcome(saga, event.value)
         if event.method == "end":
             return self._check_end(saga)
+        if self._is_unused(saga, event.value):
+            return None
         if event.method in _UNDOING and saga.has_ended and saga.active:
             step = event.value
             clause = f"{_name_steps(step)} was compensated after {saga.name} had ended in success"
@@ -270,6 +308,24 @@ class SagaEffects(AllOrCompensated):
     def _describe_unfinished(self, saga: Saga) -> str:
         how = "has failed" if saga.has_failed else "never ends"
         return f"{saga.name} {how}, and leaves {_name_steps(*saga.active)} in effect"
+
+
+def _check_stated_outcome(saga: Saga, arguments: Value) -> Breach | None:
+    """Return a breach if the steps in effect contradict `end(is_success)` or `end(is_success, needed)`."""
+    is_success, needed = arguments if isinstance(arguments, tuple) else (arguments, saga.undone)
+    assert isinstance(needed, frozenset)
+    end = saga.cite("end", None)
+    if saga.active and not is_success:
+        clause = (
+            f"{saga.name} ended in failure, but with {_name_steps(*saga.active)} still in effect"
+        )
+        return Breach(_MISSING, clause, (*saga.cite("step", *saga.active), *end))
+
+    missing = sorted(needed.difference(saga.active), key=repr)
+    if is_success and missing:
+        clause = f"{saga.name} ended in success, but without {_name_steps(*missing)} in effect"
+        return Breach("false success", clause, (*saga.cite("compensate", *missing), *end))
+    return None
 
 
 def _check_effect(saga: Saga, step: Value) -> Breach | None:

@@ -14,16 +14,22 @@ Its checks are:
 The words of a guarantee are checks too. `PER_KEY` orders only messages with the same key, and `GLOBAL`
 forbids cycles in the union of the nodes' orders.
 
+The workers of a pool count as one receiver. So a delivery or a destination is recorded for them all.
+
 Its false alarms are a duplicate delivery under a total order, and the delivery of a message that has not
-been sent to the node under causal order or with destinations.
+been sent to the node under causal order or with destinations. Under causal order, it also takes the
+deliveries of a whole pool for causes of a worker's message.
 """
 
 from __future__ import annotations
+
+from collections.abc import Callable
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, disj, narrowed, read
+from dsmc.ir.faults import number_nodes
 from dsmc.ir.history import GLOBAL, PER_KEY, History
 from dsmc.ir.system import Observer, Variable
 from dsmc.reduce.monitors.monitor import (
@@ -119,6 +125,17 @@ class BroadcastMonitor(Monitor):
         is_crash = x.Lit(event.kind == "crash", t.BOOL)
         return (assign(self._crashed, is_crash, event.node),)
 
+    def _for_receiver(self, node: x.Expr, record: Callable[[x.Expr], s.Block]) -> s.Block:
+        """Return code that records something for all workers of a node's pool, or else for the node."""
+        code = record(node)
+        for pool in self.observer.history.pools:
+            if self.node_type == pool:
+                return (self.for_each(x.whole(pool), record),)
+            if isinstance(self.node_type, t.NodeId):
+                workers = x.Lit(number_nodes([pool]), t.Set(self.node_type))
+                code = (s.If(has(workers, node), (self.for_each(workers, record),), code),)
+        return code
+
     # ------------------------------------------------------------ sends
 
     def _send(self, node: x.Expr, message: x.Expr, destinations: x.Expr | None = None) -> s.Block:
@@ -156,7 +173,9 @@ class BroadcastMonitor(Monitor):
             return (add(self._excluded, singleton(message), node),)
 
         def include(destination: x.Expr) -> s.Block:
-            node = narrowed(destination, self.node_type)
+            return self._for_receiver(narrowed(destination, self.node_type), include_node)
+
+        def include_node(node: x.Expr) -> s.Block:
             code = [remove(self._excluded, singleton(message), node)]
             if "validity" in self.checks:
                 code.append(add(self._addressed, singleton(message), node))
@@ -198,7 +217,9 @@ class BroadcastMonitor(Monitor):
 
         deliveries_matter = bool(self.checks - {"sent"})
         if deliveries_matter:
-            code.append(add(self._delivered, singleton(message), node))
+            code += self._for_receiver(
+                node, lambda worker: (add(self._delivered, singleton(message), worker),)
+            )
 
         if "total" in self.checks:
             code += self._check_total_order(node, message)

@@ -3,6 +3,7 @@
 A step is *in effect* from its `step` event until its `compensate` event. The monitors keep these steps as
 a set of numbers, in which the largest stands for the latest. So they raise a false alarm if a step is
 outside 0..15, or if steps are not taken in ascending order although the order of compensations matters.
+A saga that goes on or states success after a compensation is a false alarm too.
 
 Their states are functions of their observers' states, so an event that leaves the observer unchanged leaves
 the monitor unchanged too.
@@ -62,6 +63,10 @@ class SagaMonitor(Monitor):
         if not self.checks or not event.method:
             return ()
         node = event.node
+        if event.method == "end" and event.args:
+            in_effect = read(self._in_effect, node)
+            is_wrong = _contradicts(self, event, in_effect, read(self._compensating, node))
+            return self.alarm_if(is_wrong), assign(self._ended, x.TRUE, node)
         if event.method == "end":
             return self._end(node)
 
@@ -143,6 +148,10 @@ class SagaEffectMonitor(Monitor):
         if not self.checks:
             return ()
         saga = event.client
+        if event.method == "end" and event.args:
+            has_compensated = is_nonempty(read(self._compensated, *saga))
+            is_wrong = _contradicts(self, event, read(self._in_effect, *saga), has_compensated)
+            return self.alarm_if(is_wrong), assign(self._ended, x.TRUE, *saga)
         if event.method == "end":
             return self.alarm_if(self._is_partial(saga)), assign(self._ended, x.TRUE, *saga)
 
@@ -236,6 +245,20 @@ class SagaOnceMonitor(Monitor):
                 code.append(self.alarm_if(x.negation(is_in_effect)))
             code.append(remove(self._in_effect, this_step, *saga))
         return tuple(code)
+
+
+def _contradicts(
+    monitor: Monitor, end: Event, in_effect: x.Expr, has_compensated: x.Expr
+) -> x.Expr:
+    """Return the condition that the outcome which an `end` states may not fit the steps in effect."""
+
+    def is_missing(step: x.Expr) -> x.Expr:
+        number = _number_step(step)
+        return x.negation(monitor.exists(in_effect, lambda other: x.equal(other, number)))
+
+    is_success, *needed = end.args
+    lacks_step = disj(has_compensated, *(monitor.exists(steps, is_missing) for steps in needed))
+    return x.Cond(is_success, lacks_step, is_nonempty(in_effect), t.BOOL)
 
 
 def _is_whole_saga(observer: Observer) -> bool:

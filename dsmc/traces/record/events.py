@@ -48,6 +48,8 @@ _WORDS = {
     "unknown": ("does not know the outcome", "unknown"),
     RECOVER: ("ends its recovery with {}", "recover {}"),
     REFUSE: ("refuses the transaction", "refuse"),
+    ("end", True): ("ends the saga in success", "end: success"),
+    ("end", False): ("ends the saga in failure", "end: failure"),
     ("vote", True): ("votes yes", "vote yes"),
     ("vote", False): ("votes no", "vote no"),
     ("decide", True): ("decides to commit", "COMMIT"),
@@ -117,6 +119,9 @@ class Entry(Frozen):
         texts = list(self.texts)
         if self.method == "send" and len(texts) > 1:
             phrase, label = _MULTICAST
+        elif self.method == "end" and texts:
+            phrase, label = _WORDS["end", bool(self.args[0])]
+            return label if is_label else phrase
         elif self.method == "ready" and texts:
             phrase, label = _READY_WITH_KEYS
         else:

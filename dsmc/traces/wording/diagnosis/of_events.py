@@ -38,18 +38,22 @@ def diagnose_events(
     if breach is None:
         return replace(trace, reasons=list_events(entries))
     culprit = None if observation.violating is None else entries[-1]
-    cited = [entry for entry in entries if _is_cited(entry, breach)]
+    pools = observer.history.map_workers()
+    cited = [entry for entry in entries if _is_cited(entry, breach, pools.get(str(entry.node)))]
     tags = [_tag_entry(trace, entry, cited, culprit) for entry in entries]
 
     missed: list[Message] = []
-    details: list[str] = []
+    details = _list_advice(observer, observation)
     if breach.absent is not None:
         node, label = breach.absent
+        workers = [worker for worker, pool in pools.items() if pool == node]
+        if workers:
+            node = culprit.node if culprit else _choose_survivor(trace, workers)
         lane = next((number for number, lane in enumerate(trace.lanes) if lane.name == node), None)
         tags.append(Tag(None, lane, label, CULPRIT))
         for entry in entries:
             if entry.method == "send" and entry.value in breach.awaited:
-                missed += _find_carriers(trace, entry, lane)
+                missed += _find_carriers(trace, entry, None if workers else lane)
         details += [_describe_fate(trace, message) for message in missed]
         if is_at_rest and culprit is None:
             details += _explain_rest(trace, str(node))
@@ -95,6 +99,21 @@ def _find_breach(
     assert isinstance(checker, AllOrCompensated)
     clause = checker.describe_repetition(memory, violating)
     return replace(breach, name="duplicate compensation", clause=clause)
+
+
+def _list_advice(observer: Observer, observation: Observation) -> list[str]:
+    """Return a sentence on how to record a saga, if the violation may come from that alone."""
+    checker = numbered(observer).remembers
+    if observation.violating is None or not isinstance(checker, AllOrCompensated):
+        return []
+    advice = checker.advise(observation.memory, observation.violating)
+    return [advice] if advice else []
+
+
+def _choose_survivor(trace: TraceData, workers: Sequence[str]) -> str:
+    """Return the worker at which to show what its pool omits: if possible, one that never crashed."""
+    crashed = {trace.lanes[lane].name for step in trace.steps for lane in step.crashed}
+    return next((worker for worker in workers if worker not in crashed), workers[0])
 
 
 def _tag_entry(
@@ -144,8 +163,9 @@ def _find_timeout(trace: TraceData, late: Entry) -> tuple[str, ...]:
     return ()
 
 
-def _is_cited(entry: Entry, breach: Breach) -> bool:
-    return any((node, entry.method, entry.value) in breach.cited for node in (None, entry.node))
+def _is_cited(entry: Entry, breach: Breach, pool: str | None = None) -> bool:
+    value = None if entry.method == "end" else entry.value
+    return any((node, entry.method, value) in breach.cited for node in (None, entry.node, pool))
 
 
 def _find_causes(trace: TraceData, entry: Entry, entries: Sequence[Entry]) -> list[Message]:

@@ -86,7 +86,7 @@ role Peer[{nodes}] {{
     broadcast Post({key}, n) to {to}
     n += 1
   }}
-  on Post(key, i) from p {{ heard := true; h.deliver(key, (p, i)) }}
+  on Post(key, i) from p {{ heard := true; {either("h", "h", "h[Peer]")}.deliver(key, (p, i)) }}
 }}"""
     orders = [name for name in GUARANTEES if name.endswith("_order")]
     names = [*GUARANTEES, *(f"{name}(h, per_key)" for name in orders)]
@@ -138,6 +138,8 @@ def saga_effects(either):
     )
     owner, step = either("o", "(o, 1)"), f"if last then {second} else {first}"
     own = f"h[{owner.replace('o', 'self')}]"
+    needed = "" if history.endswith("saga") else f", {{{first}}}"
+    success, failure = either(("", ""), ("(true)", "(false)"), (f"(true{needed})", "(true)"))
     undo = either(
         f"{either('seen += last', 'skip')}; h[{owner}].{either('compensate', 'cancel')}({step})",
         f"seen := bool; h[{owner}].compensate({second}); h[{owner}].compensate({first})",
@@ -150,13 +152,13 @@ role Runner {{
   stable open: bool = true
   on start {{ send Do(false) to Service.1 }}
   on Did(last) {{
-    if {either("open and last", "open and last", "last")} {{ open := false; {own}.end }}
+    if {either("open and last", "open and last", "last")} {{ open := false; {own}.end{success} }}
     if open {{ send Do(true) to Service.1 }}
   }}
   timeout give_up when open {{
     open := false
     send Undo(false) to Service.1
-    {either("send Undo(true) to Service.1", "send Undo(true) to Service.1", f"{own}.end")}
+    {either("send Undo(true) to Service.1", "send Undo(true) to Service.1", f"{own}.end{failure}")}
   }}
 }}
 role Service {{
@@ -175,6 +177,8 @@ def saga(either):
     history = either(
         "history h: saga", "history h: saga<1..2>", "enum Step { pay, ship }\nhistory h: saga<Step>"
     )
+    is_over = either("place == 2", "place == 2 or failed", "failed and place == 0")
+    outcome = either("", "", "(not failed)", "(place > 0)")
     if "Step" in history:
         number = f"if {number} == 1 then pay else ship"
     text = f"""{history}
@@ -184,7 +188,7 @@ role Runner[2] {{
   fair action go when place < 2 and not failed {{ place += 1; h.step({number}) }}
   action give_up when {either("place == 1", "place == 1", "place > 0")} {{ failed := true }}
   fair action undo when place > 0 and failed {{ h.{either("compensate", "cancel")}({number}); place -= 1 }}
-  fair action close when {either("place == 2", "place == 2 or failed", "failed and place == 0")} {{ h.end }}
+  fair action close when {is_over} {{ h.end{outcome} }}
 }}"""
     return text, _OF_SAGAS, ["", "crash Runner at most 1", "restart Runner at most 1"]
 

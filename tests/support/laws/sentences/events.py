@@ -80,10 +80,11 @@ class History:
     def find(self, client, method, *texts):
         """Return the events of a node, a (node, thread) or anyone, whose arguments begin with some texts."""
         methods = (method, "cancel") if method == "compensate" else (method,)
+        pools = self.declaration.map_workers() if self.declaration else {}
         return [
             one
             for one in self.events
-            if client in (None, "the system", one.node, (one.node, one.thread))
+            if client in (None, "the system", one.node, (one.node, one.thread), pools.get(one.node))
             if one.method in methods and one.texts[: len(texts)] == texts
         ]
 
@@ -264,6 +265,33 @@ def _read_saga(part):
 def has_effect(scene, actor, verb, text, saga):
     events = History(scene.run).find(saga(), _METHODS[verb], text)
     return any(actor == (scene.run.find_actor(one.step) or one.node) for one in events)
+
+
+@REASON("[{client} ]ends the saga in <success|failure>")
+def states_outcome(scene, client, outcome):
+    return History(scene.run).find(client, "end", write(outcome == "success"))
+
+
+@ANOMALY(
+    "{saga} ended in <failure>, but with {steps} still in effect",
+    "{saga} ended in <success>, but without {steps} in effect",
+)
+def contradicts_outcome(history, saga, outcome, steps):
+    owner = saga()
+    if isinstance(owner, tuple) and not history.declaration.delegated:
+        owner = owner[0]
+    ends = history.find(owner, "end", write(outcome == "success"))
+    in_effect = [set(_list_in_effect(history, owner, end)) for end in ends]
+    return any(map(steps().isdisjoint, in_effect)) if outcome == "success" else steps() in in_effect
+
+
+@REASON(
+    "If <a step is optional|the saga may go on after a compensation>, state success with `end(true)`"
+    " and failure with `end(false)`.",
+    "If <another step replaces it>, name those that success needs: `end(true, steps)`.",
+)
+def fits_advice(scene, case):
+    return History(scene.run).find(None, "end" if "optional" in case else "compensate")
 
 
 @REASON("{node} ends {saga}")

@@ -1,0 +1,85 @@
+"""Sagas whose `end` states success or failure."""
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Mistakes
+from dsmc.cli import main
+from dsmc.reduce.monitors.rewrite import add_monitors
+from tests.frontend.test_sagas import in_effect, write_run
+from tests.reduce.test_monitors import violated
+from tests.support.common import system_of
+
+EVENTS = {f"{name}({step})": (name, step) for name in ("step", "cancel") for step in (1, 2)}
+EVENTS |= {f"end({outcome})": ("end", outcome) for outcome in ("false", "true", "true, {2}")}
+
+
+def is_allowed(history, event, is_delegated):
+    """The definition: may an event follow a correct history?"""
+    name, argument = event
+    live = in_effect(history)
+    has_ended = any(earlier == "end" for earlier, _ in history)
+    if name == "step":
+        return not has_ended and not (is_delegated and argument in [step for _, step in history])
+    if name == "cancel":
+        return argument not in live or (argument == live[-1] and not has_ended)
+    performed = {step for earlier, step in history if earlier == "step"}
+    return {"false": not live, "true": performed == set(live), "true, {2}": 2 in live}[argument]
+
+
+@pytest.mark.parametrize("saga", ["h", "h[self]"])
+def test_observers_and_monitors_follow_the_definition(saga):
+    actions = "\n".join(f"action a{n} {{ {saga}.{text} }}" for n, text in enumerate(EVENTS))
+    system = system_of(
+        f"history h: saga<1..2>\nrole A {{ {actions} }}\nguarantee all_or_compensated(h)"
+    )
+    safety = [prop.name for prop in system.properties].index("all_or_compensated")
+    exact = PythonMachine(system)
+    cheap = PythonMachine(add_monitors(system, range(len(system.properties))).system)
+
+    def take(machine, state, number):
+        steps = machine.steps_from(state, [machine.system.actions[number]])
+        return next((step.target for step in steps), state)
+
+    pending = [((), exact.initial()[0][0], cheap.initial()[0][0])]
+    for history, state, sample in pending:
+        for number, event in enumerate(EVENTS.values()):
+            after, sample_after = take(exact, state, number), take(cheap, sample, number)
+            is_correct = is_allowed(history, event, saga != "h")
+            assert (safety not in violated(exact, after)) == is_correct, (history, event)
+            assert violated(exact, after) <= violated(cheap, sample_after), (history, event)
+            if is_correct and len(history) < 3:
+                pending.append(((*history, event), after, sample_after))
+
+
+@pytest.mark.parametrize(
+    ("events", "anomaly", "advice"),
+    [
+        (".step(a); .end(true)", None, ""),
+        (".step(a); .compensate(a); .step(b); .end(true, {b})", None, ""),
+        (".step(a); .end", "missing compensation", "end(true)"),
+        (".step(a); .step(b); .end(false)", "missing compensation", ""),
+        (".step(a); .compensate(a); .step(b); .end(true)", "false success", "end(true, steps)"),
+        (".step(a); .end(true, Step)", "false success", ""),
+    ],
+)
+def test_the_outcome_decides(checked, events, anomaly, advice):
+    trace = checked(write_run(events)).result("all_or_compensated").trace
+    assert (trace and trace.diagnosis.name) == anomaly
+    assert not advice or advice in trace.diagnosis.details[0]
+
+
+@pytest.mark.parametrize("arguments", ["a", "true, a", "true, {a}, {b}", "success: true"])
+def test_a_wrong_outcome_is_rejected(lowered, arguments):
+    with pytest.raises(Mistakes):
+        lowered(write_run(f".end({arguments})"))
+
+
+def test_the_warning_about_two_sagas_precedes_the_trace(spec):
+    path = spec("""history s: saga<1..1>
+        role Shop { process buy { s[self].step(1) }; process sweep { s.end } }
+        guarantee all_or_compensated(s)""")
+    output = CliRunner().invoke(main, ["check", str(path)]).output
+    assert output.startswith("warning[D852]")
+    assert output.count("warning[D852]") == 1
