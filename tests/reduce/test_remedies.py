@@ -35,7 +35,7 @@ RETRY = """role C { var done: bool = false; var tries: 0..2 = 0
 message Ask fair
 message Answer fair
 role S { stable seen: bool = false; on Ask { seen := true; reply Answer } }
-eventually e { C.done or n < 999 }
+eventually e { C.done or n == 999 }
 """
 TIMED = "role A { timer a: 0..99 = 99; timer b: 0..99 = 97; var o: option<0..9> = some(1) }\n"
 VOTERS = """message Vote(v: bool)
