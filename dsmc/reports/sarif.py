@@ -159,6 +159,7 @@ def _describe_model(case: Case) -> dict[str, Any]:
         "result": case.status.value,
         **basis,
         "warnings": codes,
+        "caveats": list(dict.fromkeys(caveat["kind"] for caveat in basis.get("caveats", ()))),
     }
 
 

@@ -8,8 +8,7 @@ from click.testing import CliRunner
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import check, load
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.excuses.search import ReadingSearch
-from dsmc.checker.plan import schedule
+from dsmc.checker.excuses.search import Answer, ReadingSearch
 from dsmc.cli import main
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import write_guarantee
@@ -64,7 +63,9 @@ def test_the_reports_of_a_suite_have_the_excuse(spec, tmp_path):
         assert path.read_text().count("Shard never decides") == 1
 
     (data,) = json.loads(CliRunner().invoke(main, [*command, "--json"]).stdout)
-    assert data["properties"][0]["excuses"] == [{"run": RUN, "write": STATEMENT, "warning": None}]
+    assert data["properties"][0]["excuses"] == [
+        {"name": "atomic_commit_ac5", "run": RUN, "write": STATEMENT, "warning": None}
+    ]
 
 
 @pytest.mark.slow
@@ -89,8 +90,7 @@ def test_a_warning_is_an_excuse_and_gets_no_second_line(run, code):
 def test_only_a_finished_search_refutes_a_warning(run, monkeypatch):
     catches_up = CODES["D807"].wrong.replace("role P {", "role P { on restart { k.decide(false) };")
     assert not run(catches_up).warnings
-    monkeypatch.setattr(schedule, "LEAST_READINGS_WORK", 0)
-    monkeypatch.setattr(schedule, "BUDGET", 0)
+    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="no budget"))
     assert [warning.code for warning in run(catches_up).warnings] == ["D807"]
 
 
