@@ -127,7 +127,7 @@ def test_a_design_that_never_rests_is_still_vacuous_for_other_reasons(run):
 
 def test_the_end_of_the_budget_is_reported(run, monkeypatch):
     assert not run(LONG, engine="python").result("back").is_qualified
-    monkeypatch.setattr(schedule, "LEAST_READINGS_WORK", 0)
+    monkeypatch.setattr(schedule, "LEAST_STUCK_WORK", 0)
     doubt = run(LONG, engine="python").result("back").excuse_doubt
     assert doubt == "the search for stuck states was cut short: it needs a longer search"
 

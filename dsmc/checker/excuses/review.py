@@ -32,7 +32,7 @@ from dsmc.checker.stuck.readings import (
     warn_of_endless_run,
     write_never_stuck,
 )
-from dsmc.checker.stuck.search import StuckQuestion
+from dsmc.checker.stuck.search import LABEL, StuckQuestion
 from dsmc.checker.verdicts import add_details, adopt_vacuity, find_named_result, rename_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
@@ -106,7 +106,7 @@ class _Review:
 
         work = sum(entry.work for entry in report.attempts)
         self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, work))
-        self._stuck_work = max(schedule.LEAST_READINGS_WORK, schedule.BUDGET * work)
+        self._stuck_work = max(schedule.LEAST_STUCK_WORK, schedule.STUCK_SHARE * work)
         #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
         self._answers: dict[tuple[Promise, str, bool], Answer] = {}
         #: By the name of the property.
@@ -155,6 +155,7 @@ class _Review:
         report = self._report
         runner = self._check.runner
         names = variant.properties or ()
+        spent = sum(entry.work for entry in runner.log if entry.variant.startswith(LABEL))
         with (
             catch_stop(runner.notice) as caught,
             enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
@@ -169,7 +170,7 @@ class _Review:
                 tuple(name for name in names if name in at_rest),
                 report.statistics,
                 growing=report.shortcut.unbounded if report.shortcut else frozenset(),
-                work=math.inf if is_full else self._stuck_work,
+                work=math.inf if is_full else self._stuck_work - spent,
             )
             return check_stuck_readings(self._check, question)
         return dict.fromkeys(names, StuckReading(doubt=caught.reason))

@@ -48,7 +48,7 @@ _FIRST_GRAPH_WORK = 1.0
 #: The most work for the solver in one analysis.
 _SOLVER_WORK = 10.0
 #: Unless a loop of work has been seen, only this share of a budget is used.
-_SHARE_WITHOUT_LOOP = 0.5
+_SHARE_WITHOUT_LOOP = 0.75
 _BEYOND_BOUND = "a loop has no way out within the `explore while` bound"
 _COPIES = "the answer depends on how many identical messages are in flight"
 _UNCONFIRMED = "a state seems stuck, but that could not be confirmed"
@@ -144,6 +144,11 @@ class _Search:
         share = 1 if self._seems_endless else _SHARE_WITHOUT_LOOP
         return share * self._question.work - self._spent
 
+    @property
+    def _can_afford_more(self) -> bool:
+        """Whether a further method would get more work than the first tries had."""
+        return self._work_left > _FIRST_PROOF_WORK + _FIRST_GRAPH_WORK
+
     def run(self) -> None:
         """Try the methods in turn, until every property is decided."""
         options = self._check.options
@@ -162,9 +167,9 @@ class _Search:
             self._prove_termination(_FIRST_PROOF_WORK)
         self._search_whole_graph(math.inf if self._seems_endless else _FIRST_GRAPH_WORK)
 
-        if not self._is_too_large or self._work_left > _FIRST_GRAPH_WORK:
+        if self._can_afford_more:
             self._prove_termination(_SOLVER_WORK)
-        if Cause.STATE_BUDGET in self._stops and self._work_left > _FIRST_GRAPH_WORK:
+        if Cause.STATE_BUDGET in self._stops and self._can_afford_more:
             self._search_whole_graph(math.inf)
         if not self._is_too_large:
             self._prove_recurrence()
@@ -261,7 +266,7 @@ class _Search:
 
     def _prove_recurrence(self) -> None:
         """Try `always eventually`. Any fairness of work may be assumed, so every message is `fair`."""
-        if not self.open or self._work_left < _FIRST_GRAPH_WORK:
+        if not (self.open and self._can_afford_more):
             return
         selected = self._question.program.select_properties(self.open)
         program = make_fair(restate_progress(ProgressForm.ALWAYS_EVENTUALLY, selected))

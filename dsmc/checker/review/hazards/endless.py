@@ -9,7 +9,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options
-from dsmc.checker.plan.schedule import LEAST_READINGS_WORK
+from dsmc.checker.plan.schedule import LEAST_STUCK_WORK
 from dsmc.checker.results import Result
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.stuck.readings import (
@@ -55,7 +55,7 @@ def examine_rest(
         return RestReview()
 
     check = Check(job, Options(fair=fair), Runner(Limits()), cache)
-    question = StuckQuestion(variant.program, system, tuple(properties), work=LEAST_READINGS_WORK)
+    question = StuckQuestion(variant.program, system, tuple(properties), work=LEAST_STUCK_WORK)
     readings = check_stuck_readings(check, question)
     check.runner.raise_if_stopped()
 
