@@ -46,6 +46,17 @@ role A { var has: bool = true; var done: bool
   on Put { done := done or has; has := true } }
 faults { duplicate }
 never stuck p { A.done }"""
+#: `Ask` piles up, so its replies are merged too. A second `Answer` would leave A stuck, but only one is sent.
+ONE_ANSWER = """message Ask
+message Greeting
+message Answer(ok: bool)
+role A { var n: 0..2
+  timeout ask when n != 1 { send Ask to B }
+  on Greeting { skip }
+  on Answer(_) { n := min(n + 1, 2) } }
+role B { var did: bool; on Ask { if not did { did := true; reply Greeting; reply Answer(true) } } }
+never stuck p { A.n == 1 }
+"""
 #: Specs at the limits of the definition, each with the verdicts that would be true of it.
 LIMITS = {
     "unfair way out": (SPIN + "timeout leave when lit { done := true } }" + GOAL, "holds"),
@@ -77,6 +88,9 @@ LIMITS = {
     "no third copy": (TWO_PUTS + "never stuck p { B.n == 3 }", "violated"),
     "only a copy helps": (ONE_TOKEN, "violated unknown"),
     "invented copy": (TWO_PUTS + "never stuck p { B.n < 3 }", "holds unknown"),
+    "corrupted copy": (ONE_ANSWER + "faults { corrupt Answer at most 1 }", "holds"),
+    "overtaking copy": (ONE_ANSWER + "network fifo\nfaults { reorder Answer at most 1 }", "holds"),
+    "declared copy": (ONE_ANSWER + "faults { duplicate Answer at most 1 }", "violated"),
     "within the budget": (
         TWO_PUTS + "faults { lose at most 2 }\nnever stuck p { B.n > 0 }",
         "violated",

@@ -45,6 +45,8 @@ class CheckedVariant(NamedTuple):
     checked: Checked
     target: Subject
     cache: VariantCache
+    #: Tests whether a run is real, if the target is an abstraction that the variant does not describe.
+    is_real: Callable[[Run], bool] | None = None
 
 
 class Citation(NamedTuple):
@@ -120,6 +122,8 @@ def _analyse_faults(
 
     def is_real(number: int, run: Run) -> bool:
         """Return whether the original program has a run that is to replace a counterexample."""
+        if done.is_real:
+            return done.is_real(run)
         if done.variant.parent is None:
             return True
         replayed = collect_evidence(check.job, target.machine, number, run, check.options)

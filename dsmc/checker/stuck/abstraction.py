@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from dsmc.backends.python.events import MessageEvent
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
@@ -83,12 +84,23 @@ class Abstraction(Frozen):
 
     def is_real(self, steps: Sequence[TracedStep], artefacts: frozenset[Artefact]) -> bool:
         """Return whether the original program has a run, given what the validator says about it."""
-        if any(step.action.origin.copy_of for step in steps):
+        if any(map(self._invents_copy, steps)):
             return False
         budgets = [fault.limit or 0 for fault in self._list_removed_budgets()]
         if not budgets:
             return artefacts <= {Artefact.IMPLICIT_LOSS}
         return not artefacts and sum(map(_count_losses, steps)) <= min(budgets)
+
+    def _invents_copy(self, step: TracedStep) -> bool:
+        """Return whether a step duplicates a message in a way that only the abstraction allows."""
+        origin = step.action.origin
+        if origin.fault == "duplicate":
+            return origin.copy_of is not None
+
+        # `corrupt` and `reorder` may strike a copy of a merged message, and leave the message itself.
+        events = MessageEvent.among(step.events)
+        copied = {event.name for event in events if event.kind == "duplicate"}
+        return not copied.isdisjoint(self.merged - list_duplicable(self.original))
 
     def _list_removed_budgets(self) -> list[Fault]:
         if self.keeps_budgets or not self.merged:

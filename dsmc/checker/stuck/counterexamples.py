@@ -29,6 +29,16 @@ class Counterexample(NamedTuple):
     number: int
     run: Run
 
+    def accepts(self, run: Run) -> bool:
+        """Return whether a run violates the same property, and is possible without the abstraction."""
+        machine = self.subject.machine
+        try:
+            artefacts = validate(machine, self.number, run)
+        except ReplayError:
+            return False
+        steps = steps_of(machine, machine.system.properties[self.number], run)
+        return self.abstraction.is_real(steps, artefacts)
+
     def collect_evidence(self, options: Options) -> Evidence:
         """Return the evidence from which a result is built. The run is minimised if the options say so."""
         machine = self.subject.machine
@@ -37,7 +47,7 @@ class Counterexample(NamedTuple):
             from dsmc.traces.minimal import minimise_in_time
 
             smaller, _ = minimise_in_time(machine, self.number, run)
-            if _is_real(self._replace(run=smaller)):
+            if self.accepts(smaller):
                 run = smaller
         return collect_evidence(self.subject.job, machine, self.number, run, options)
 
@@ -68,15 +78,4 @@ def confirm_stuck(
     except UndecidedError:
         return None
     found = Counterexample(abstraction, subject, subject.system.properties.index(prop), run)
-    return found if _is_real(found) else None
-
-
-def _is_real(found: Counterexample) -> bool:
-    """Is the run valid, and possible without the merging of messages?"""
-    machine = found.subject.machine
-    try:
-        artefacts = validate(machine, found.number, found.run)
-    except ReplayError:
-        return False
-    steps = steps_of(machine, machine.system.properties[found.number], found.run)
-    return found.abstraction.is_real(steps, artefacts)
+    return found if found.accepts(run) else None

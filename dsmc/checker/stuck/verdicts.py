@@ -41,13 +41,10 @@ def complete_never_stuck(
             violation = evidence.conclude([found.number])
             entries.update(violation.transfer(Relation.REFINEMENT, evidence, system).entries)
 
-            variant = original
-            if found.abstraction.merged:
-                # The fault analysis must not replace the run by one with invented copies.
-                variant = replace(original, relation=Relation.OVER_APPROXIMATION, parent=original)
+            checked = Checked(evidence, violation)
             no_cache = VariantCache(replace(check, cache=None), found.subject)
             sources.append(
-                CheckedVariant(variant, Checked(evidence, violation), found.subject, no_cache)
+                CheckedVariant(original, checked, found.subject, no_cache, found.accepts)
             )
         elif number in ledger.open:
             entries[number] = Open(ledger.open[number].note)  # its scopes are true only at rest
