@@ -30,6 +30,8 @@ _WALK_LENGTH = 1000
 _CHOICES_PER_STEP = 20
 #: The least that expanding one state is charged if the solver finds the values of its wide choices.
 _SAMPLED_EXPANSION_STEPS = 100
+#: Copying this many messages in flight is charged as one step, since a retry can pile up thousands.
+_MESSAGES_PER_STEP = 10
 
 
 def build_machine(system: y.System) -> PythonMachine:
@@ -174,7 +176,8 @@ class Sample:
         successors = some_of(generate) if is_within(self.machine, state) else []
         self.violated.update(violated)
         self._is_truncated |= len(successors) >= LOOK
-        self._steps_left -= max(len(successors), self._least_charge)
+        messages = self.machine.load(state) if self.machine.load else 0
+        self._steps_left -= max(len(successors), self._least_charge, messages // _MESSAGES_PER_STEP)
         if any(successor != state for successor in successors[:end_of_work]):
             self.busy.add(state)
 
