@@ -117,8 +117,6 @@ def _depends_on_progress(prop: y.Property, action: y.Action) -> bool:
             return action.origin.kind.is_work
         case y.NoDeadlock():
             return action.origin.kind.is_own
-        case y.Temporal() if action.drains is y.Supply.BACKLOG:
-            return False  # it takes a copy of a message, which counts although the state may not show it
         case y.Temporal():
             return action.fairness is not y.Fairness.NONE or _counts_steps(prop)
         case _:
