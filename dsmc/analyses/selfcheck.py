@@ -12,6 +12,7 @@ from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.checker.results import Result
 from dsmc.checker.run.incidents import DEFECTS
 from dsmc.engine.doubts import ReductionError
@@ -189,7 +190,7 @@ def selfcheck(
     """Search a model in all ways, or in those that are named; until Ctrl-C is pressed. The time is for all of
     them together. Raises `Mistakes`.
     """
-    plain = replace(job, expectations=())
+    plain = replace(infer_endless_calls(job), expectations=())
     program = program_of(plain)
     system = lower(program)
     ways = ways or list_ways(system)

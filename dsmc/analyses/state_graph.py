@@ -16,6 +16,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import Options, check, compile_job
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits
@@ -101,7 +102,7 @@ def state_graph(job: Job, max_states: int = MAX_STATES) -> nx.MultiDiGraph[Any]:
     """
     import networkx as nx
 
-    states = _States(job, max_states)
+    states = _States(infer_endless_calls(job), max_states)
     graph: nx.MultiDiGraph[Any] = nx.MultiDiGraph(complete=states.complete)
     for (state, number), label in zip(states.number.items(), states.labels(), strict=True):
         graph.add_node(
@@ -117,6 +118,7 @@ def state_graph(job: Job, max_states: int = MAX_STATES) -> nx.MultiDiGraph[Any]:
 
 def draw(job: Job, property_: str | None, max_states: int = MAX_STATES) -> Drawing:
     """The graph in Graphviz's language, the run that decides a property highlighted."""
+    job = infer_endless_calls(job)
     # The run is one of the system for its property, which lacks the observers of the others.
     states = _States(job, max_states, () if property_ is None else (property_,))
     path = _highlighted(job, states, property_) if property_ is not None else []

@@ -31,6 +31,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits, reserve_stack
 from dsmc.base.limits import polled
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options, apply_settings
@@ -96,6 +97,7 @@ def find_state_machine(
     job: Job, names: Sequence[str], options: Options, watch: Watcher | None = None
 ) -> StateMachine:
     """Return the state machine of the named variables. Raises `Mistakes`."""
+    job = infer_endless_calls(job)
     projection = select_variables(program_of(job), names)
     options = replace(apply_settings(job, options), minimise=False)
     bare = derive(job, rewrite=functools.partial(probe, ()))

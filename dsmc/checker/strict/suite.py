@@ -18,6 +18,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits, reserve_stack
 from dsmc.base.source import Span
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.checker.expectations import is_optional_scenario, is_saved_regression
 from dsmc.checker.failed_reviews import catch_failed_review
 from dsmc.checker.options import Options, Report, apply_settings
@@ -203,7 +204,7 @@ class SuiteReview:
     def _find_dead_code(self, files: set[str]) -> list[DeadCode]:
         models = []
         for user in self._list_users(files):
-            job = self.jobs[user]
+            job = infer_endless_calls(self.jobs[user])
             options = apply_settings(job, self._options)
             if (seconds := options.limits.seconds) is not None:
                 left = max(seconds - self._seconds[user], 0.0)
