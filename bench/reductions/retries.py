@@ -98,7 +98,7 @@ def main() -> None:
             design = " ".join((row.design.stem, *row.constants))
             lines.append([row.title, design, *(f"{states:,}" for states in measure(row))])
     body = table(["mechanism", "design", "states", "without it"], lines, texts=2)
-    put(wanted.output, render_section("Retries and restarts", heading(None), body, _NOTES))
+    put(wanted.output, render_section("Retries and restarts", list(heading(None)), body, _NOTES))
     print(f"wrote {wanted.output}")
 
 

@@ -28,7 +28,7 @@ class Labelled(NamedTuple):
 
     graph: Graph
     state: Callable[[int], State]
-    owed: Sequence[Constraint]
+    owed: Sequence[Constraint | None]
     cuts_off: bool
     stopped: str
 

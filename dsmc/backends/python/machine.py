@@ -468,7 +468,9 @@ class PythonMachine:
     def _adds_only_abandoned(self, first: State, last: State) -> bool:
         """Return whether those channels gain only messages with the number 0, which no guard can see."""
         for name in self._call_channels.values():
-            added = Counter(self.decode(last)[name]) - Counter(self.decode(first)[name])
+            added: Counter[Any] = Counter(self.decode(last)[name]) - Counter(
+                self.decode(first)[name]
+            )
             if any(number != 0 for _case, _sender, _receiver, number, _content in added):
                 return False
         return True

@@ -71,7 +71,7 @@ class Walker:
         visits = defaultdict[object, list[int]](list)
         while state is not None and len(path) < _STEPS:
             path.append(state)
-            fixed_variables, *_collections = state
+            fixed_variables = _get_fixed_variables(state)
             for start in reversed(visits[fixed_variables]):
                 if self._machine.pumps(path[start:]):
                     return self._repeat(path, start)
@@ -89,7 +89,10 @@ class Walker:
         for source, target in pairwise(path[start:]):
             key = machine.list_steps_between(source, target)[0].key
             targets = (step.target for step in machine.follow_key(second[-1], key))
-            alike = [state for state in targets if state and state[0] == target[0]]
+            expected = _get_fixed_variables(target)
+            alike = [
+                state for state in targets if state and _get_fixed_variables(state) == expected
+            ]
             if not alike:
                 break
             second.append(alike[0])
@@ -107,3 +110,9 @@ class Walker:
     def _count_abandoned(self, state: State) -> int:
         requests = (request for name in self._requests for request in self.decode(state)[name])
         return sum(number == 0 for _case, _client, _server, number, _content in requests)
+
+
+def _get_fixed_variables(state: State) -> object:
+    """Return the part of a state that holds everything but its unbounded collections."""
+    assert isinstance(state, tuple)
+    return state[0]

@@ -60,8 +60,8 @@ def _find_contested(actions: Iterable[Action]) -> set[str]:
 
     These have different fairness constraints, and the last copy may always go to the `receive`.
     """
-    in_handlers = set()
-    in_threads = set()
+    in_handlers: set[tuple[str, str]] = set()
+    in_threads: set[tuple[str, str]] = set()
     for action in actions:
         origin = action.origin
         if origin.receives and action.fairness is not Fairness.NONE:

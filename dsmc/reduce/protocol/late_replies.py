@@ -88,7 +88,7 @@ def _shares_fairness(system: y.System, dropping: Sequence[y.Action]) -> bool:
 
 def discard_late_replies(system: y.System, instances: Sequence[y.PrivateCalls]) -> y.System:
     """Make each step that sends a reply or ends a call discard the replies that are late."""
-    sweeps = {}
+    sweeps: dict[y.PrivateCalls, s.Statement] = {}
     for calls in instances:
         bag = system.variable(calls.replies)
         assert isinstance(bag.type, t.Bag)
