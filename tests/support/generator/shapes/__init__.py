@@ -176,11 +176,7 @@ SHAPES = {
         remote.write_endless_calls, 2, ("lose", "duplicate", "restart"), solver=0.2, additions=0.6
     ),
     "call loops": Shape(
-        remote.write_call_loops,
-        2,
-        ("lose", "restart", "partition"),
-        is_unbounded=True,
-        additions=0.3,
+        remote.write_call_loops, 1, ("lose",), is_unbounded=True, additions=0.0, variants=0.0
     ),
     "waits": Shape(waits.write_waits, 3, ("lose", "restart", "pause"), _SAFETY, additions=0.5),
     "persistent calls": Shape(

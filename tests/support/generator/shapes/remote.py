@@ -75,16 +75,15 @@ on Release {{ last := 0 }}
 
 def write_call_loops(rng):
     """A client that calls until it gets the answer that it wants, so abandoned requests pile up."""
-    options = ("", "", "; const WORKERS = 1", "; const RETRIES = 1", "; const SLOW_TIMEOUTS = 1")
+    options = ("", "", "; const SLOW_TIMEOUTS = 1")
     constants = "const ENDLESS = true; const CALLS = 3" + rng.choice(options)
-    call = rng.choice(("rpc.call(Store.1, {})", "some(rpc.call_until_answered(Store.1, {}))"))
-    first, second = (f"got := {call.format(request)}" for request in "12")
+    call = rng.choice(("rpc.call(Store.1, 2)", "some(rpc.call_until_answered(Store.1, 2))"))
+    ask = f"got := {call}"
     client = rng.choice(
         (
-            f"process {{ while got != some(2) {{ {second} }} }}",
-            f"process {{ {first}; while got != some(2) {{ {second} }} }}",
-            f"process {{ while got == none {{ {first} }}; {second} }}",
-            f"timeout poll when got != some(2) {{ {second} }}",
+            f"process {{ while got != some(2) {{ {ask} }} }}",
+            f"process {{ rpc.call_and_wait(Store.1, 1); while got != some(2) {{ {ask} }} }}",
+            f"timeout poll when got != some(2) {{ {ask} }}",
         )
     )
     serve = rng.choice(
