@@ -476,6 +476,8 @@ class Program(Frozen):
     #: False to keep the unused code of components: for checkpoints up to release 0.7.0, and for analyses
     #: that run the code from states that this program cannot reach.
     specialises: bool = True
+    #: False to abstract unbounded channels without the rule for backlogs, for checkpoints up to 0.9.0.
+    drains_backlogs: bool = True
     call_instances: tuple[CallInstance, ...] = ()
 
     @property

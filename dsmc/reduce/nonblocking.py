@@ -65,7 +65,7 @@ def _prove_progress(
     steps = group_by_start(system)
     with heeded():
         prover = Prover(system)
-        if generation is Generation.CURRENT:
+        if generation >= Generation.RELEASE_494818C6:
             analysis = BlockingAnalysis(system, prover)
             passable = [start for start in steps if analysis.is_passable(start, steps[start])]
             occupied = [start.is_occupied for start in passable]
@@ -84,7 +84,7 @@ def _prove_progress(
             if _moves_unless(any_of((final, can_pass)), others, system, prover)
         )
 
-    if len(proved) < len(finals) and generation is Generation.CURRENT:
+    if len(proved) < len(finals) and generation >= Generation.RELEASE_494818C6:
         _decline_waits(steps, passable)
     return proved
 

@@ -37,7 +37,8 @@ RETIRED = ("schedules", "dead_steps")
 class Generation(enum.IntEnum):
     """The reductions of a release. Its checkpoints resume only in the systems that they made.
 
-    A checkpoint of format 4 stores its system, so no member is added any more.
+    A checkpoint of format 4 stores its system, and continues with that unless it is an approximation. So a
+    new member is needed only if approximations, or their reductions, change.
     """
 
     #: Narrower dead values, dead messages and local steps, and another order of the properties.
@@ -46,7 +47,9 @@ class Generation(enum.IntEnum):
     RELEASE_CF67BFBE = 2
     #: Abandoned requests are not merged. Corrections since then may invalidate its results.
     RELEASE_C78C0539 = 3
-    CURRENT = 4
+    #: All releases with format 4 up to 0.9.0. They lack the rule for backlogs and the reductions for retries.
+    RELEASE_494818C6 = 4
+    CURRENT = 5
 
     @property
     def is_narrow(self) -> bool:

@@ -46,6 +46,9 @@ FAULTS = {
     "stuck: a counterexample is a run without merging": Fault(
         f"{_DEFINITION}[beyond the budget]", Skip(_ABSTRACTION, "Abstraction.is_real")
     ),
+    "stuck: no fault strikes an invented copy": Fault(
+        f"{_DEFINITION}[corrupted copy]", Edit(_ABSTRACTION, 'event.kind == "duplicate"', "False")
+    ),
     "stuck: the validator looks for a way out": Fault(
         f"{_TESTS}test_the_validator_rejects_a_loop_with_a_way_out",
         Skip("traces.runs.stuck", "WorkExplorer.is_stuck_loop"),

@@ -246,8 +246,13 @@ class CheckFolder:
         self._label = replace(self._label, generation=generation, is_corrected=bool(self._errors))
 
     def has_inherited_work(self) -> bool:
-        """Return whether another version of dsmc has finished some of the saved phases."""
-        return not all(result.is_ours for result in self._work.results.values())
+        """Return whether another version of dsmc has done some of the saved work."""
+        results = self._work.results.values()
+        return self.predates_backlogs() or not all(result.is_ours for result in results)
+
+    def predates_backlogs(self) -> bool:
+        """Return whether the saved work was begun by a release without the rule for backlogs."""
+        return self._label.generation <= Generation.RELEASE_494818C6
 
     def choose_reductions(self, allowed: Reductions, *, is_variant: bool) -> Reductions:
         """Return the settings under which the saved searches continue."""
@@ -403,6 +408,9 @@ class CheckFolder:
             return
         for saved in self._work.searches.values():
             identity = saved.identity
+            *_, its_attempt = identity.get("attempts", "").split(" ")
+            if its_attempt in label.attempts[:-1]:
+                continue  # an earlier search of this check has dealt with it
             if identity.get("task") == label.task and identity["writer"] != hash_package():
                 self._outdated[identity["reductions"]] = saved.extent.transitions
 

@@ -151,11 +151,13 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         done.append(run_nested(check, step, step.purpose))
         return done[-1].checked
 
+    folder = check.runner.folder
     confirm = functools.partial(audit_unordered, check.runner, check.options.audit_length)
     original = replace(
         original,
         may_cut_queues=_may_unorder(check, original),
         keeps_systems=_keeps_systems(check),
+        predates_backlogs=bool(folder and folder.predates_backlogs() and not check.optional),
         may_hunt=_may_hunt(check),
     )
     plan = plan_variants(original, confirm=confirm)

@@ -29,7 +29,7 @@ def has_backlogs(program: Program) -> bool:
     formulas = [prop.formula for prop in program.properties if isinstance(prop, Temporal)]
     if not formulas or any(map(has_next, formulas)):
         return False
-    return bool(_list_backlogs(program))
+    return program.drains_backlogs and bool(_list_backlogs(program))
 
 
 def may_miss_receipts(system: System) -> bool:

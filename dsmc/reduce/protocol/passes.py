@@ -113,7 +113,7 @@ def _run_first_phase(part: Reduced, goal: Goal, allowed: Reductions) -> Rewriter
         rejections=use_rejections,
         tallies=allowed.allows("tallies"),
         rounds=use_rounds,
-        abandoned_requests=allowed.abandoned_requests and generation is Generation.CURRENT,
+        abandoned_requests=allowed.abandoned_requests and generation >= Generation.RELEASE_494818C6,
         operations=operations,
         generation=generation,
     )

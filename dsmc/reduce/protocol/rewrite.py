@@ -266,10 +266,10 @@ class Rewriter:
         """Return the processes that have movers, other than the actions `taken` by other reductions."""
         generation = self._generation
         operations = None if generation.is_narrow else self._operations
-        is_current = generation is Generation.CURRENT
-        network = attribute_receipts(self._network) if is_current else self._network
+        is_recent = generation >= Generation.RELEASE_494818C6
+        network = attribute_receipts(self._network) if is_recent else self._network
         processes = list(find_processes(network, taken, operations, generation))
-        if is_current:
+        if is_recent:
             processes += find_punctual_processes(self._network, taken, self._operations)
 
         # If a process is listed twice, the rules for a punctual one replace the general ones.

@@ -65,6 +65,8 @@ class Variant(Frozen):
     #: Expected counts or saved searches depend on the systems of its variants. These therefore keep all
     #: properties, and take no shortcut that would change which of them decides.
     keeps_systems: bool = False
+    #: Its saved searches lack the rule for backlogs, so the approximations are first tried without that.
+    predates_backlogs: bool = False
     #: The options allow its search on FIFO links to be cut short, to try the unordered network.
     may_cut_queues: bool = False
     #: The options allow a hunt in another variant before its own search.

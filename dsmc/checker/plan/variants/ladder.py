@@ -8,6 +8,7 @@ system is too large for a search without reductions.
 from __future__ import annotations
 
 from collections.abc import Generator
+from typing import TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
@@ -32,6 +33,9 @@ from dsmc.reduce.plan import AFTER
 #: The budget of a variant that is only worth a try: the coarsest one, and those with more copies.
 STATES_OF_TRIAL = 500_000
 _SAFETY = (Invariant, Transition, Assertion, *AT_REST)
+_TOO_LARGE = (*RESUMABLE, Cause.UNBOUNDED_CHANNEL)
+#: Checks some variants, and returns why the last one stopped early, if it did.
+_Checks: TypeAlias = Generator[Variant, Checked, Cause | None]
 
 
 def decide_unbounded(original: Variant, decision: Decision) -> Plan:
@@ -63,23 +67,32 @@ class _Ladder:
 
     def climb(self) -> Plan:
         """Try to prove the open properties, and then look for real runs for the rest."""
-        stop = None
         if not self._original.keeps_systems:
             yield from self._prove_with_resent_calls()
-        if self._list_open_formulas() and not self._original.keeps_systems:
-            yield from self._check(Rung.ALL_RETRIES)
-        for rung in (Rung.ANY_LOSSES, Rung.MERGED, Rung.EXACT_REPLIES):
-            stop = yield from self._check(rung)
-            if stop in (*RESUMABLE, Cause.UNBOUNDED_CHANNEL):
-                break  # a finer one would be larger still
-        else:
-            if self._has_spurious_run:
-                yield from self._check(Rung.COUNTED_CALLS, copies=2)
+            if self._list_open_formulas():
+                yield from self._check(Rung.ALL_RETRIES)
+
+        stop = None
+        if self._original.predates_backlogs and self._list_open_formulas():
+            stop = yield from self._check_merged(drains_backlogs=False)
+        if stop not in _TOO_LARGE:
+            stop = yield from self._check_merged()
+        if stop not in _TOO_LARGE and self._has_spurious_run:
+            yield from self._check(Rung.COUNTED_CALLS, copies=2)
 
         is_worth_refuting = self._has_spurious_run or stop not in RESUMABLE
         if is_worth_refuting and not self._original.only_proves:
             yield from self._refute()
         return self._decision.remark(*self._explain_next())
+
+    def _check_merged(self, *, drains_backlogs: bool = True) -> _Checks:
+        """Check the rungs that merge the growing kinds of message. Return why the last stopped early."""
+        stop = None
+        for rung in (Rung.ANY_LOSSES, Rung.MERGED, Rung.EXACT_REPLIES):
+            stop = yield from self._check(rung, drains_backlogs=drains_backlogs)
+            if stop in _TOO_LARGE:
+                break  # a finer one would be larger still
+        return stop
 
     def _prove_with_resent_calls(self) -> Generator[Variant, Checked, None]:
         """Try to prove the open safety properties. No run of this rung counts, and the first one ends it."""
@@ -111,11 +124,13 @@ class _Ladder:
                 return
             copies *= 2
 
-    def _check(self, rung: Rung, copies: int = 1) -> Generator[Variant, Checked, Cause | None]:
+    def _check(self, rung: Rung, copies: int = 1, *, drains_backlogs: bool = True) -> _Checks:
         """Check one rung, and again while further kinds of message grow. Return why it stopped early."""
         stop = None
         while not self._is_finished():
             variant = self._approximations.build(rung, self._growing, copies)
+            if variant and not drains_backlogs:
+                variant = replace(variant, program=replace(variant.program, drains_backlogs=False))
             if variant is None or variant.program in self._tried:
                 return None
             self._tried.append(variant.program)
