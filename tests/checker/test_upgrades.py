@@ -49,7 +49,7 @@ role A[3] {
   var n: 0..6 = 0
   fair action count when n < 6 { n += 1 }
 }
-eventually ends { forall a in A: a.n == 6 or (flag and a.n > 6) }
+eventually ends { count(a for a in A if a.n == 6 or (flag and a.n > 6)) == 3 }
 """
 OPTIONS = Options(engine="c", compiler="tcc", threads=1, handler_coverage=False, hunt=False)
 REDUCTIONS = pytest.mark.parametrize(
