@@ -8,6 +8,14 @@ from bench.planted.edits import Edit, Fault, Skip
 
 #: Faults that an earlier release had.
 HISTORICAL = {
+    "a client that gets unsolicited messages reaches both sides": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_write_all_on_hello]",
+        Edit("frontend.lower.topology", "self._gets_unsolicited(client, servers)", "False"),
+    ),
+    "a nested operation may choose another server": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_nested_operations]",
+        Edit("frontend.lower.contacts", "others and self._sees_nesting", "False"),
+    ),
     "only the first worker keeps self-loops": Fault(
         "search/test_machines.py::test_hidden_loops",
         Edit("backends.c.runtime.search", "= s->self_loops;", "= s->self_loops && i == 0;"),

@@ -53,7 +53,11 @@ def _revert_to(release: Release, program: Program) -> Program:
 
 #: The newest first.
 _RELEASES = (
-    _Release("0.9.0", "allowed no event after an abort, and no mirror that lags", revert_to_0_9),
+    _Release(
+        "0.9.0",
+        "allowed no event after an abort and no mirror that lags, and cut other links of clients",
+        revert_to_0_9,
+    ),
     _Release(
         "0.8.0",
         "judged each recovery alone, and let more clients reach both sides of a partition",

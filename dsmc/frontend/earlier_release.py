@@ -11,6 +11,9 @@ from dsmc.ir.protocol import Program
 
 def revert_to_0_9(program: Program) -> Program:
     """A `Rewrite` that undoes the later corrections. No verdict may come from its result."""
+    if program.server_split:
+        topology = find_cap_topology(program, as_in_0_9=True)
+        program = replace(program, server_split=choose_split(program, topology))
     histories = [
         replace(history, has_late_events=False, mirrors=()) for history in program.histories
     ]

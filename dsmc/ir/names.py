@@ -100,6 +100,8 @@ DECIDE = own("decide")
 ENABLED = f"{own('enabled')}."
 #: The pairs of nodes between which nothing passes.
 CUT = own("cut")
+#: For each client and session, the receivers of the first request. See `lower/faults/kept_links.py`.
+FIRST_ASKED = f"{CUT}.asked"
 #: The short name of what says which nodes of a role are running.
 UP = own("up")
 #: Between a role and a label: which nodes are at it.

@@ -256,6 +256,8 @@ class QuorumClient(Frozen):
 
     role: Role
     servers: tuple[Role, ...]
+    #: The kinds of its requests, if its side may lack all receivers of one. It then keeps a link to them.
+    requests: frozenset[str] = frozenset()
 
 
 class ServerSplit(Frozen):

@@ -421,6 +421,7 @@ TOTAL = "var m: map<1..4, 0..4000000000000000000>\ninvariant small { sum(m[k] fo
             "",
         ),
         ("client-on-both-sides", CLIENT + "faults { partition servers }", " servers", ""),
+        ("links-of-clients", CLIENT + "faults { partition servers }", " servers", ""),
         ("crash-before-start", HOOK, "for i", "n := 1; for i"),
         ("integer-overflow", SQUARE, "4000000000", "4"),
         ("sum-overflow", TOTAL, "4000000000000000000", "4"),

@@ -38,7 +38,6 @@ def write_process(operation):
 SEVERAL = {
     "a name": write_process(f"let every = Replica; broadcast Put to every; {WAIT}; {WAIT}"),
     "a variable": write_process(f"broadcast Put to members; {WAIT}; {WAIT}"),
-    "no answer": write_process("broadcast Hint to Replica; ask(home)"),
     "an index": write_process("for i in 0..1 { ask(Replica[i]) }"),
     "in turn": write_process("ask(Replica.1); ask(Replica.2)"),
     "a new home": write_process("ask(home); home := Replica.2; ask(home)"),

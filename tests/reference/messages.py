@@ -16,6 +16,7 @@ from tests.reference import (
     processes,
     roles,
     scopes,
+    servers,
     waits,
 )
 from tests.reference.dispatch import STATEMENTS, Unsupported, walk
@@ -78,7 +79,7 @@ def send(run, message, receiver):
 def meet(run, letter):
     """Run the receiver's code within the step that sends a synchronous message."""
     receiver = run.state.of(letter.receiver)
-    if receiver.status != "up" or letter[:2] in run.state.cut:
+    if receiver.status != "up" or servers.is_cut(run, *letter[:2]):
         return [run]
     if receiver.is_paused:
         return []
@@ -119,7 +120,7 @@ def list_arrivals(run, forms):
         if letter.receiver is not run.node or letter.message.form not in forms:
             continue
         is_behind = any(letter.shares_queue(other) for other in network[:position])
-        if is_behind or letter in network[:position] or letter[:2] in run.state.cut:
+        if is_behind or letter in network[:position] or servers.is_cut(run, *letter[:2]):
             continue
         yield take(run.fork(state=run.state.splice(position), letter=letter), letter), letter
         if faults.is_duplicated_freely(run.spec, letter):

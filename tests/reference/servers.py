@@ -4,7 +4,10 @@ dsmc infers the servers of any spec. This covers those in which they are evident
 or two nodes, and a store whose one role of servers answers clients that record operations.
 """
 
+import re
+
 from dsmc.frontend.syntax import ast
+from tests.reference import faults
 from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import list_subsets
 
@@ -19,8 +22,38 @@ def list_splits(spec):
     return [sides for sides in splits if all(side & servers for side in sides)]
 
 
+def is_cut(run, sender, receiver):
+    """Does a partition block a link? During an operation, a client with a fallback keeps its first."""
+    if (sender, receiver) not in run.state.cut:
+        return False
+    clauses = faults.list_clauses(run.spec, "partition", "flap")
+    if not all("servers" in clause.modifiers for clause in clauses) or len(run.spec.roles) == 1:
+        return True
+    for client, server in ((sender, receiver), (receiver, sender)):
+        if len(server.group.values) > 1 and _find_first_choice(client.group) == repr(server):
+            records = [recorder.get(run.state) for recorder in run.spec.recorders.values()]
+            return not any(node is client for record in records for (node, _), _ in record.pending)
+    return True
+
+
+def _find_first_choice(role):
+    """Return the name of the server that a client asks before it falls back on another by a timeout."""
+    routines = [routine.node.span.text for routine in role.routines]
+    sends = [re.findall(r"send \w+ to (\w+\.\d)", text) for text in routines]
+    if not _is_client(role) or len(_find(role, ast.Send | ast.Broadcast)) != 2:
+        return None
+    first = [names for text, names in zip(routines, sends, strict=True) if "begin " in text]
+    later = [
+        names for text, names in zip(routines, sends, strict=True) if text.startswith("timeout")
+    ]
+    match first, later:
+        case [[home]], [[fallback]] if home != fallback:
+            return home
+    return None
+
+
 def _sort_nodes(spec):
-    """Return the servers, and the clients that send each request to all of them."""
+    """Return the servers, and the clients that may ask several of them."""
     if len(spec.roles) == 1 or len(spec.nodes) == 2:
         return frozenset(spec.nodes), frozenset()
     clients = [role for role in spec.roles if _is_client(role)]
@@ -30,7 +63,9 @@ def _sort_nodes(spec):
 
     quorum_clients = set()
     for role in clients:
-        if len(_find(role, ast.Send | ast.Broadcast)) > 1:
+        if _find_first_choice(role):
+            quorum_clients.update(role.values)
+        elif len(_find(role, ast.Send | ast.Broadcast)) > 1:
             raise Unsupported("it is not evident how many servers a client needs")
         in_loops = [part for loop in _find(role, ast.ForStatement) for part in walk(loop)]
         if _find(role, ast.Broadcast) or any(isinstance(part, ast.Send) for part in in_loops):

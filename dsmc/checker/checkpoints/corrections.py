@@ -652,6 +652,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         _states_pl_ss,
         is_in_system=False,
     ),
+    Correction(
+        "links-of-clients",
+        "`partition servers` cut a client off from the server that it asked first, or spared one that"
+        " needs several",
+        _splits_servers,
+    ),
 )
 
 

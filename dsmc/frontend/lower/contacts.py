@@ -34,6 +34,8 @@ class _Knowledge(Frozen):
     server: frozenset[x.Expr] | None = None
     #: Pairs of expressions that name the same node.
     copies: frozenset[frozenset[x.Expr]] = frozenset()
+    #: No operation is open, except perhaps in these histories.
+    open_histories: frozenset[str] = frozenset()
 
     def find_aliases(self, node: x.Expr) -> frozenset[x.Expr]:
         """Return all expressions that name the same node as one, including itself."""
@@ -45,7 +47,8 @@ class _Knowledge(Frozen):
         server = self.server
         if server and server & aliases:
             server |= {copy}
-        return _Knowledge(server, self.copies | {frozenset((copy, alias)) for alias in aliases})
+        copies = self.copies | {frozenset((copy, alias)) for alias in aliases}
+        return replace(self, server=server, copies=copies)
 
     def forget(self, is_outdated: Callable[[x.Expr], bool]) -> _Knowledge:
         """Return the knowledge without the expressions whose value may have changed."""
@@ -53,7 +56,7 @@ class _Knowledge(Frozen):
         if server:
             server = frozenset(name for name in server if not is_outdated(name))
         copies = frozenset(pair for pair in self.copies if not any(map(is_outdated, pair)))
-        return _Knowledge(server, copies)
+        return replace(self, server=server, copies=copies)
 
 
 def _join(paths: Iterable[_Knowledge | None]) -> _Knowledge | None:
@@ -63,7 +66,9 @@ def _join(paths: Iterable[_Knowledge | None]) -> _Knowledge | None:
         return None
     servers = [known.server for known in reached if known.server is not None]
     server = frozenset.intersection(*servers) if servers else None
-    return _Knowledge(server, frozenset.intersection(*(known.copies for known in reached)))
+    copies = frozenset.intersection(*(known.copies for known in reached))
+    open_histories = frozenset(name for known in reached for name in known.open_histories)
+    return _Knowledge(server, copies, open_histories)
 
 
 class ContactProof:
@@ -75,7 +80,10 @@ class ContactProof:
         routines: Sequence[Routine],
         requests: Collection[Sending],
         histories: Collection[str],
+        *,
+        sees_nesting: bool = True,
     ) -> None:
+        self._sees_nesting = sees_nesting
         self._code = code
         self._routines = routines
         self._requests = requests
@@ -166,7 +174,7 @@ class ContactProof:
 
         match statement:
             case s.Event() if self._delimits_operation(statement):
-                return replace(known, server=None)
+                return self._cross_boundary(statement, known)
             case s.Send() | s.Broadcast() if statement in self._requests:
                 known = self._send(statement, known)
                 return self._wait(known) if self._code.is_synchronous(statement) else known
@@ -200,6 +208,13 @@ class ContactProof:
             case s.Labelled() | s.Lock():
                 return self._follow(statement.body, known)
         return known
+
+    def _cross_boundary(self, event: s.Event, known: _Knowledge) -> _Knowledge:
+        """Let the client choose a server anew, unless an operation of another history may go on."""
+        others = known.open_histories - {event.history}
+        server = known.server if others and self._sees_nesting else None
+        open_histories = others | {event.history} if is_invocation(event) else others
+        return replace(known, server=server, open_histories=open_histories)
 
     def _send(self, request: Sending, known: _Knowledge) -> _Knowledge:
         """Let the first request of an operation choose its server. A later one must go there too."""
@@ -278,7 +293,10 @@ def _forget_locals(statement: s.Statement, known: _Knowledge) -> _Knowledge:
 
 
 def _note_sender(pattern: s.Pattern | None, known: _Knowledge) -> _Knowledge:
-    """An answer comes from the server that was asked, or from one that this server could reach."""
+    """An answer comes from the server that was asked, or from one that this server could reach.
+
+    The proof is not used for a client that gets other messages than answers.
+    """
     if pattern is None or known.server is None:
         return known
     sender = _normalise(x.Local(pattern.sender, pattern.sender_type))

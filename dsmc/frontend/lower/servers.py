@@ -42,7 +42,11 @@ def choose_split(program: Program, topology: Topology) -> ServerSplit:
 
 
 def find_cap_topology(
-    program: Program, one_way: Container[str] | None = None, *, as_in_0_8: bool = False
+    program: Program,
+    one_way: Container[str] | None = None,
+    *,
+    as_in_0_8: bool = False,
+    as_in_0_9: bool = False,
 ) -> Topology:
     """Return the servers, clients and bystanders of a program that still has all its properties.
 
@@ -61,7 +65,7 @@ def find_cap_topology(
 
     histories = {required.promise.history for required in decisive if required.promise}
     conditions = [condition for prop in properties for condition in of_property(prop)]
-    return find_topology(program, histories, conditions, as_in_0_8=as_in_0_8)
+    return find_topology(program, histories, conditions, as_in_0_8=as_in_0_8, as_in_0_9=as_in_0_9)
 
 
 def _list_evidently_one_way(program: Program) -> list[str]:

@@ -6,6 +6,7 @@ bystander. The remaining role is the server.
 
 These rules infer the author's intent, so reports list the result. A client that waits for answers may
 reach both sides of a partition only if `contacts.py` proves that it needs one server for each operation.
+Any other is on one side, and keeps only the links of `faults/kept_links.py`.
 """
 
 from __future__ import annotations
@@ -77,10 +78,12 @@ def find_topology(
     conditions: Iterable[x.Expr] = (),
     *,
     as_in_0_8: bool = False,
+    as_in_0_9: bool = False,
 ) -> Topology:
     """Return the topology with respect to the events of some histories and to some state predicates.
 
     `as_in_0_8` selects the rule of that release, which placed a client only if it named a whole role.
+    With `as_in_0_9`, no client keeps a link, and the proof ignores unsolicited messages and nesting.
     """
     routines = Routines(program)
     observed = set(routines.list_reads(conditions))
@@ -98,10 +101,14 @@ def find_topology(
     for client in clients:
         used = {role for role in servers if roles.addresses_all(client, role)}
         waits = roles.may_wait(client) and _needs_answers(program, client, histories, observed)
+        requests: frozenset[str] = frozenset()
         if waits and not as_in_0_8:
-            used.update(roles.list_jointly_needed(client, servers))
+            used.update(roles.list_jointly_needed(client, servers, as_in_0_9=as_in_0_9))
+            if not as_in_0_9:
+                requests = roles.list_tracked_kinds(client, servers, used)
         if used:
-            quorum_clients.append(QuorumClient(client, tuple(sorted(used, key=servers.index))))
+            ordered = tuple(sorted(used, key=servers.index))
+            quorum_clients.append(QuorumClient(client, ordered, requests))
     bystanders = tuple(role for role in program.roles if role not in involved)
     return Topology(servers, tuple(clients), bystanders, tuple(quorum_clients))
 
@@ -173,22 +180,62 @@ class _Roles:
         """Return whether a client may wait for a server, instead of only injecting requests."""
         return self._receives(client) or bool(self._list_events(client))
 
-    def list_jointly_needed(self, client: t.Role, servers: Collection[t.Role]) -> list[t.Role]:
+    def list_jointly_needed(
+        self, client: t.Role, servers: Collection[t.Role], *, as_in_0_9: bool = False
+    ) -> list[t.Role]:
         """Return the roles that a client asks, unless it provably needs one node for each operation."""
         own = self.list_routines(client)
+        requests = self._map_requests(client, servers)
+        gets_unsolicited = not as_in_0_9 and self._gets_unsolicited(client, servers)
+        may_hear_several = gets_unsolicited or any(routine.awaits_quorum for routine in own)
+        proof = ContactProof(
+            self._routines, own, requests, self._histories, sees_nesting=not as_in_0_9
+        )
+        if not may_hear_several and proof.uses_one_server():
+            return []
+        asked = {role for roles in requests.values() for role in roles}
+        return [role for role in servers if role in asked] or list(servers)
+
+    def list_tracked_kinds(
+        self, client: t.Role, servers: Collection[t.Role], used: Collection[t.Role]
+    ) -> frozenset[str]:
+        """Return the kinds of a client's requests, unless each goes to all nodes of the `used` roles.
+
+        The client's side has one of those nodes, so it then needs no further link.
+        """
+        requests = self._map_requests(client, servers)
+        bodies = [routine.body for routine in self.list_routines(client)]
+        for role in used:
+            to_all = {send for body in bodies for send in _list_sends_to_all(body, role)}
+            if not to_all.issuperset(requests):
+                return frozenset(kind for send in requests for kind in list_kinds(send.message))
+        return frozenset()
+
+    def _map_requests(
+        self, client: t.Role, servers: Collection[t.Role]
+    ) -> dict[Sending, set[t.Role | None]]:
+        """Return the sends of a client that may be answered, each with the roles that receive it."""
         serving = [routine for routine in self._relevant if routine.role in servers]
-        answering = _list_answering(serving, own)
-        requests = []
-        asked = set()
+        answering = _list_answering(serving, self.list_routines(client))
+        requests = {}
         for send in self._list_sends(client):
             if roles := {routine.role for routine in answering if routine.accepts(send)}:
-                requests.append(send)
-                asked |= roles
+                requests[send] = roles
+        return requests
 
-        proof = ContactProof(self._routines, own, requests, self._histories)
-        if not any(routine.awaits_quorum for routine in own) and proof.uses_one_server():
-            return []
-        return [role for role in servers if role in asked] or list(servers)
+    def _gets_unsolicited(self, client: t.Role, servers: Collection[t.Role]) -> bool:
+        """Return whether a client may receive a server's message that none of its own has caused."""
+        own = self.list_routines(client)
+        others = [routine for routine in self._relevant if routine.role != client]
+        unsolicited = [(routine, send) for routine in others for send in _list_initiatives(routine)]
+        for sender, send in unsolicited:  # the list grows meanwhile
+            is_pushed = sender.role in servers and not sender.is_reply(send)
+            if is_pushed and any(routine.accepts(send) for routine in own):
+                return True
+            for receiver in [routine for routine in others if routine.accepts(send)]:
+                others.remove(receiver)
+                unsolicited += [(receiver, caused) for caused in receiver.sends]
+        return False
 
     def _list_events(self, role: t.Role) -> list[s.Event]:
         events = [event for routine in self.list_routines(role) for event in routine.events]
@@ -267,6 +314,17 @@ def _list_initiatives(routine: Routine) -> Iterator[Sending]:
             return
         if isinstance(statement, Sending):
             yield statement
+
+
+def _list_sends_to_all(block: s.Block, role: t.Role) -> Iterator[Sending]:
+    """Yield the broadcasts to a whole role, and the sends of the loops that do nothing else."""
+    for statement in s.walk(block):
+        match statement:
+            case s.Broadcast(_, _, to) if is_whole(to, role):
+                yield statement
+            case s.For(name, _, domain, (s.Send() as send,)) if is_whole(domain, role):
+                if send.to == x.Local(name, role):
+                    yield send
 
 
 def _sends_to_all(block: s.Block, role: t.Role, *, only_whole: bool) -> bool:

@@ -2,10 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Mapping
+
+from dsmc.ir.names import FIRST_ASKED
+from dsmc.ir.types import Value
 from dsmc.traces.record.data import Cut, Lane
 from dsmc.traces.record.phrases import Phrase, fill, join
 
 Pairs = frozenset[tuple[int, int]]
+
+
+def omit_kept_links(pairs: Collection[tuple[int, int]], state: Mapping[str, Value]) -> Pairs:
+    """Return the pairs of a cut, without the links that clients keep for their first requests."""
+    blocked = set(pairs)
+    for client, sessions in enumerate(state.get(FIRST_ASKED, ())):
+        for asked in sessions:
+            links = [{(client, server), (server, client)} for server in asked]
+            if not any(link.isdisjoint(pairs) for link in links):
+                blocked.difference_update(*links)
+    return frozenset(blocked)
 
 
 def cut(lanes: tuple[Lane, ...], pairs: Pairs) -> Cut:

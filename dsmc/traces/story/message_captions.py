@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
+from dsmc.traces.record.cuts import omit_kept_links
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import (
@@ -102,11 +103,12 @@ def _name_fate(trace: TraceData, message: Message) -> str:
 def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Caption]:
     """Yield the messages in flight that could have avoided the violation."""
     cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
+    blocked = omit_kept_links(cut, trace.states[-1] if trace.states else {})
     for number in dict.fromkeys((*trace.missed, *trace.awaited)):
         message = texts.messages[number]
         if message.ended is not None:
             continue
-        fate = "cut off" if (message.source, message.receiver) in cut else "still in flight"
+        fate = "cut off" if (message.source, message.receiver) in blocked else "still in flight"
         moved = lanes.move_message(message)
         sender = lanes.tracks[moved.source].name
         receiver = lanes.tracks[moved.receiver].name

@@ -16,6 +16,7 @@ from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.changes import list_down
 from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.record.code import write_statement
+from dsmc.traces.record.cuts import omit_kept_links
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.messages import arrives_in_cycle, takes_message
 from dsmc.traces.record.phrases import Part, Phrase, StepRef, equate, fill, join, quote
@@ -235,7 +236,8 @@ def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, roun
 
 
 def _are_apart(message: Message, state: dict[str, Value]) -> bool:
-    return (message.sender, message.receiver) in {(a, b) for _, a, b in state.get(CUT, ())}
+    pairs = {(a, b) for _, a, b in state.get(CUT, ())}
+    return (message.sender, message.receiver) in omit_kept_links(pairs, state)
 
 
 def _acts(told: ReplayedLasso, lane: Lane) -> bool:

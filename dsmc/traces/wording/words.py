@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir.faults import BYZANTINE
+from dsmc.ir.names import FIRST_ASKED
 from dsmc.traces.record.data import Change, Lane, Message, Step, TraceData
 from dsmc.traces.record.phrases import (
     Contrast,
@@ -148,7 +149,18 @@ def marks(trace: TraceData, step: Step, *, has_bars: bool = False) -> list[str]:
         cut_off = {n for group in step.cut.groups for n in group}
         free = [lane.name for n, lane in enumerate(trace.lanes) if n not in cut_off]
         found += [Phrase(join(", ", free), " can still reach every node")] if free else []
+    if _crosses_partition(trace, step):
+        found.append("the client keeps its link to the server that it asked first")
     return found
+
+
+def _crosses_partition(trace: TraceData, step: Step) -> bool:
+    """Return whether a step receives a message from the other side of a partition."""
+    if not trace.states or FIRST_ASKED not in trace.states[0]:
+        return False
+    cuts = [earlier.cut for earlier in trace.steps[: step.number] if earlier.cut is not None]
+    routes = {(message.source, message.receiver) for message in map(trace.message, step.received)}
+    return bool(cuts) and not routes.isdisjoint(cuts[-1].pairs)
 
 
 def _describe_unsynced(trace: TraceData, write: Change, lane: int | None) -> str:

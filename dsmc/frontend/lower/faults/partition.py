@@ -11,10 +11,11 @@ from collections.abc import Iterable
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, names_of, node_type, unique
+from dsmc.frontend.lower.faults.kept_links import KeptLinks
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, conj, internal, lit, read
+from dsmc.ir.build import apply, assign, conj, disj, internal, lit, read
 from dsmc.ir.faults import FLAP, SEPARATING, number_nodes, separated
 from dsmc.ir.names import CUT, FROM, TO, own
 from dsmc.ir.ops import Op
@@ -34,6 +35,11 @@ def partition(program: Program) -> Program:
     cut = internal(CUT, t.Set(pair), None, Purpose.PARTITION)
     ends = x.Make(pair, (x.Local(FROM, nodes), x.Local(TO, nodes)))
     passes = x.negation(apply(Op.IN, ends, read(cut)))
+    if links := _find_kept_links(program, faults):
+        program = links.track_requests()
+        sender, receiver = ends.args
+        is_kept = disj(links.is_kept(cut, sender, receiver), links.is_kept(cut, receiver, sender))
+        passes = apply(Op.OR, passes, is_kept)
     lasting = _Lasting(faults)
     budgets: list[Variable] = [*lasting.variables]
     taken, counted = names_of(program.steps), names_of(program.variables)
@@ -49,6 +55,15 @@ def partition(program: Program) -> Program:
         program, variables=(*program.variables, cut, *budgets), steps=tuple(steps),
         delivery=conj(program.delivery, passes),
     )  # fmt: skip
+
+
+def _find_kept_links(program: Program, faults: list[Fault]) -> KeptLinks | None:
+    """Return the links that clients keep, unless some partition is meant to cut clients off."""
+    split = program.server_split
+    if split is None or not any(client.requests for client in split.quorum_clients):
+        return None
+    possible = [fault for fault in faults if fault.limit != 0]
+    return KeptLinks(program, split) if possible and all(map(program.get_split, possible)) else None
 
 
 def must_heal(fault: Fault) -> bool:

@@ -27,10 +27,11 @@ def asks_all(text, request):
 
 
 def write_store(rng):
-    return f"{write_faultless_store(rng)}faults {{ {rng.choice(_FAULTS)} }}\n"
+    text = write_faultless_store(rng, has_fallback=rng.random() < 0.3)
+    return f"{text}faults {{ {rng.choice(_FAULTS)} }}\n"
 
 
-def write_faultless_store(rng):
+def write_faultless_store(rng, has_fallback=False):
     """A writer and a reader each ask one replica or all, and a replica may wait for its peer."""
     size = rng.choice((1, 2, 2, 2, 2, 2))
     on_put = ["reply Stored"] * 2
@@ -44,6 +45,13 @@ def write_faultless_store(rng):
 
     put = ask("Put")
     acknowledgements = rng.randint(1, size) if asks_all(put, "Put") else 1
+    store = rng.choice(on_put)
+    read = f"on start {{ begin h.read; {ask('Get')} }}"
+    if has_fallback and size > 1:
+        home, other = rng.sample((1, 2), 2)
+        read = f"""var may_retry: bool = false
+  on start {{ begin h.read; may_retry := true; send Get to Replica.{home} }}
+  timeout retry when may_retry and not done {{ may_retry := false; send Get to Replica.{other} }}"""
     return f"""spec store
 message Put
 message Copy
@@ -58,13 +66,13 @@ role Writer {{
 }}
 role Replica[{size}] {{
   var value: 0..1 = 0
-  on Put {{ value := 1; {rng.choice(on_put)} }}
+  on Put {{ value := 1; {store} }}
   on Copy {{ value := 1; send Stored to Writer }}
   on Get {{ reply Got(value) }}
 }}
 role Reader {{
   var done: bool = false
-  on start {{ begin h.read; {ask("Get")} }}
+  {read}
   on Got(v) when not done {{ done := true; end h.read -> v }}
 }}
 guarantee linearizable(h)

@@ -179,6 +179,12 @@ def are_connected(scene, names):
     return not any(run.is_cut(one, other, scene.number) for one in names for other in run.nodes)
 
 
+@MARK("the client keeps its link to the server that it asked first")
+def crosses_partition(scene):
+    receipts = scene.run.list_transfers(scene.number, "receive")
+    return any(scene.run.is_cut(one.sender, one.receiver, scene.number) for one in receipts)
+
+
 @MARK("the crash erases this step's write to volatile {name+}")
 def erases(scene, names):
     run = scene.run
