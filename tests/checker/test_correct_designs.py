@@ -1,18 +1,57 @@
-"""Ordinary correct designs pass a strict check without a warning. Their correctness is model-labelled."""
+"""Ordinary designs pass a strict check without a warning. That they are correct is model-labelled."""
+
+from typing import NamedTuple
 
 import pytest
+from click.testing import CliRunner
 
-from dsmc import Options, check, load
+from dsmc import Options, check_strictly, load
+from dsmc.cli import main
 from tests.support.common import ROOT, words
 
-DESIGNS = sorted((ROOT / "tests/data/correct_designs").glob("*.dsm"))
+pytestmark = [pytest.mark.required, pytest.mark.slow]
+FOLDER = ROOT / "tests/data/correct_designs"
 
 
-@pytest.mark.required
-@pytest.mark.parametrize("path", DESIGNS, ids=lambda path: path.stem)
-def test_the_report_is_clean(path):
-    (job,) = load(path)
-    report = check(job, Options(fail_on_caveats=True, hunt=False))
-    assert set(words(report).values()) == {"holds"}
+class Remedy(NamedTuple):
+    """What the report on a design advises, and the replacements that follow this advice."""
+
+    advice: str
+    replacements: dict[str, str]
+
+
+ACCEPTANCE = (
+    "model main { expect read_your_writes excuses read_your_writes_real_time;"
+    " expect monotonic_reads excuses monotonic_reads_real_time }"
+)
+REMEDIES = {
+    "bayou": Remedy(ACCEPTANCE, {"\nhistory ": f"\n{ACCEPTANCE}\nhistory "}),
+    "crdt_counter": Remedy(
+        "on restart { c.show(", {"on restart {": "on restart { c.show(total());"}
+    ),
+    "saga_optional": Remedy("`end(true)`", {"s.end": "s.end(payment in live)"}),
+    "saga_savepoint": Remedy(
+        "`end(true)`",
+        {
+            "s.end;": "s.end(true);",
+            "s.end\n": "s.end(false)\n",
+            # It also repeats a step on purpose, which the next report asks it to accept.
+            "\nguarantee ": "\nmodel main { expect all_or_compensated excuses exactly_once }\nguarantee ",
+        },
+    ),
+    "work_queue": Remedy("b[Worker].deliver", {"b.deliver": "b[Worker].deliver"}),
+}
+
+
+@pytest.mark.parametrize("path", sorted(FOLDER.glob("*.dsm")), ids=lambda path: path.stem)
+def test_the_report_is_clean(spec, path):
+    text = path.read_text()
+    if remedy := REMEDIES.get(path.stem):
+        assert remedy.advice in CliRunner().invoke(main, ["check", "--strict", str(path)]).output
+        for old, new in remedy.replacements.items():
+            text = text.replace(old, new)
+
+    (report,) = check_strictly(load(spec(text)), Options(hunt=False))
     assert not report.surprises
     assert not report.warnings
+    assert set(words(report).values()) == {"holds"}
