@@ -5,6 +5,8 @@ from bench.planted.edits import Edit, Fault, Skip
 _RULE = "search/test_backlogs.py::test_"
 _STAYS = f"{_RULE}a_real_cycle_stays"
 _LADDER = "checker/test_endless_retries.py::test_"
+_BLOCKS = "checker/test_queues_at_rest.py::test_a_blocked_queue_gets_no_proof"
+_QUEUES = "reduce.protocol.blocked_queues"
 _FLOWS = "backends.flows"
 _LOWERING = "frontend.lower.backlogs"
 _VARIANTS = "checker.plan.variants"
@@ -88,6 +90,15 @@ FAULTS = {
     "ladder: a run of the unordered network is dropped": Fault(
         f"{_LADDER}a_growing_queue_is_tried_as_unordered",
         Edit(_VARIANTS, " - other.ledger.with_run", ""),
+    ),
+    "queues: the guard of the head is the weakest": Fault(
+        f"{_BLOCKS}[guard]", Edit(_QUEUES, "is_weakest and ", "")
+    ),
+    "queues: the head may have any content": Fault(
+        f"{_BLOCKS}[content]", Edit(_QUEUES, "reads_fields or ", "")
+    ),
+    "queues: the body cannot refuse the head": Fault(
+        f"{_BLOCKS}[require]", Edit(_QUEUES, " or may_block(step.body)", "")
     ),
 }
 

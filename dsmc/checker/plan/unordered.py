@@ -36,6 +36,17 @@ def collects_from_queues(program: Program) -> bool:
     return any(pattern.kind in queued for pattern in patterns)
 
 
+def list_preserved(program: Program, system: y.System) -> tuple[type, ...]:
+    """Return the kinds of property whose proofs carry over from the program `without_order`."""
+    from dsmc.reduce.protocol.blocked_queues import may_block_queue
+    from dsmc.reduce.protocol.network import Network
+
+    # A bag would still have work to do: a repeated vote that a queue discards, or a blocked message.
+    if collects_from_queues(program) or may_block_queue(Network(system)):
+        return PRESERVED
+    return (*PRESERVED, *y.AT_REST)
+
+
 def without_order(program: Program, system: y.System) -> Program | None:
     """Return the program without FIFO links, or None if that might remove a run of its `system`."""
     from dsmc.reduce.protocol.network import Network

@@ -202,7 +202,8 @@ def _prove_growing_queues(original: Variant, decision: Decision, confirm: Confir
     ):
         return decision
 
-    claims = [prop.name for prop in decision.list_open() if isinstance(prop, unordered.PRESERVED)]
+    preserved = unordered.list_preserved(original.program, system)
+    claims = [prop.name for prop in decision.list_open() if isinstance(prop, preserved)]
     bags = unordered.without_order(original.program, system) if claims else None
     if bags is None or not confirm(system, bags.select_properties(claims)):
         return decision
@@ -214,7 +215,7 @@ def _prove_growing_queues(original: Variant, decision: Decision, confirm: Confir
     proved: list[str] = []
     while claims and not decision.is_interrupted:
         other = yield from _decide(replace(whole.select(claims), wanted=frozenset(claims)))
-        proofs = _list_unordered_proofs(other, system)
+        proofs = _list_unordered_proofs(other, system, preserved)
         decision = decision.adopt(other.select(proofs), relation)
         still_open = {prop.name for prop in decision.list_open()}
         proved += [name for name in claims if name not in still_open]
@@ -230,7 +231,9 @@ def _prove_growing_queues(original: Variant, decision: Decision, confirm: Confir
     return decision.remark(f"{', '.join(proved)}: {_UNORDERED}") if proved else decision
 
 
-def _list_unordered_proofs(other: Decision, original: System) -> list[int]:
+def _list_unordered_proofs(
+    other: Decision, original: System, preserved: tuple[type, ...]
+) -> list[int]:
     """Return the entries for the unordered network that are valid for FIFO links. No run is."""
     system = other.evidence.system
     has_all_observers = len(system.observers) == len(original.observers)
@@ -239,6 +242,6 @@ def _list_unordered_proofs(other: Decision, original: System) -> list[int]:
         prop = system.properties[number]
         if isinstance(prop, NoError) and not has_all_observers:
             continue  # the observer of another property may fail
-        if isinstance(prop, unordered.PRESERVED):
+        if isinstance(prop, preserved):
             proofs.append(number)
     return proofs
