@@ -8,6 +8,7 @@ from click.testing import CliRunner
 
 from dsmc import Limits, Options, Overrides, check, load
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job
 from dsmc.cli import main
@@ -230,3 +231,25 @@ def test_its_words_stay_names(decide):
     text = "var never: bool\nvar stuck: bool\naction a { never := stuck }\nnever stuck to { not never }\n"
     assert decide(text).word == "holds"
     assert format_source("s.dsm", text.replace("never stuck to {", "never   stuck  to{")) == text
+
+
+@pytest.mark.parametrize(
+    ("line", "is_about_form"),
+    [
+        ("never stuck { true }", True),
+        ("never stuck done: true", True),
+        ("never stuck reliable(b)", True),
+        ("never stuk done { true }", True),
+        ("never_stuck done { true }", True),
+        ("not stuck done { true }", True),
+        ("quiescent done { true } never stuck", True),
+        ("guarantee reliable(b) never", True),
+        ("guarantee reliable(b) never_stuck", True),
+        ("never stuck done { true true }", False),
+    ],
+)
+def test_a_malformed_declaration_shows_both_forms(decide, line, is_about_form):
+    with pytest.raises(Mistakes) as caught:
+        decide(line + "\n")
+    (error,) = caught.value.diagnostics
+    assert ("`never stuck name { condition }`" in error.help) == is_about_form

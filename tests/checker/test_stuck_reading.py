@@ -167,3 +167,14 @@ def test_a_timed_retry_is_reported_in_any_unit(run, ticks, name):
       deadline retry when rest == 0 and not paid {{ rest := {ticks}; paid := not blocked }} }}
     quiescent settled {{ Shop.paid }}"""
     assert [excuse.name for excuse in list_excuses(run(text))] == [name]
+
+
+def test_an_excuse_names_effects_before_branches(run):
+    text = """role A {
+      var done: bool; var lamp: bool
+      process { loop { if done { stop }; if done and lamp { stop }; lamp := not lamp } }
+    }
+    quiescent ends { A.done }
+    """
+    (excuse,) = list_excuses(run(text))
+    assert "repeats `A: lamp := not lamp`" in excuse.run

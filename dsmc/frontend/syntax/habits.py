@@ -21,6 +21,7 @@ _CONSTANT = "write `const N = 3`"
 _FUNCTION = "write `fun f(a: T): R = e`, or `proc p(a: T) { … }` for statements"
 _VARIABLE = "write `var x: 0..9 = 0`, or `let x = e` in a block"
 _IMPORT = 'write `import "other.dsm"`; sets, sequences and numbers need no import'
+_NEVER_STUCK = "write `never stuck name { condition }`, or `guarantee g(h) never stuck`"
 #: The argument of a method, from an anonymous function to the end of the line.
 _LAMBDA = r" *[({] *(?:\(?[\w, ]+\)? *(?:=>|->)|\|\w+\||lambda\b).*"
 _BRACES = "put the block in braces, without a colon: `{ … }`"
@@ -205,6 +206,13 @@ _HABITS = (
     (r"\b(0[xX]\w*[g-zG-Z]\w*|0[xX])\b", "the digits after `0x` are 0 to 9 and a to f"),
     (r"^[^{]*(?:\{[^{]*)?[\w)] *(\|) *[\w(](?!.*(?: in |=>))", INSTEAD_OF_BAR),
     # dsmc's own forms, incomplete
+    (rf"{_START}(never +stuck(?: +\w+)?)\b(?! *\w)(?:(?<= stuck)|(?! *\{{)).*", _NEVER_STUCK),
+    (
+        rf"{_START}(never_?stuck(?= +\w)|(?:no|not) +stuck|never +(?!stuck\b)\w+)[\w ]*\{{",
+        _NEVER_STUCK,
+    ),
+    (r"(\} *never +stuck)\b", _NEVER_STUCK),
+    (r"\bguarantee\b.*\) *(never_?stuck|never(?! +stuck\b)|(?:not +)?stuck)\b", _NEVER_STUCK),
     (
         r"\b(?:exists|forall|the|choose|for|pick) *(\( *\w+(?: *, *\w+)+ *\)) *in\b.*",
         "bind one name, as in `t in S`, and read the components as `t.0` and `t.1`",
