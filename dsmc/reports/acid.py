@@ -5,9 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from dsmc.checker.results import Result
+from dsmc.checker.review.unseen_rows import list_unseen_rows
 from dsmc.engine.outcome import WORST_FIRST
 from dsmc.ir.system import Invariant, Quiescent, System
 from dsmc.reports.document import brief
+
+#: The released name.
+describe_unseen_rows = list_unseen_rows
 
 _ASSUMED = "assumed by the component `Database`"
 

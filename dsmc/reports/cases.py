@@ -118,6 +118,8 @@ class Case(Frozen):
     statistics: Statistics | None = None
     cached: bool = False
     interrupted: bool = False
+    #: This and `excused` are kept for programs. The reports use the `findings`.
+    vacuous: tuple[str, ...] = ()
     updates: tuple[Update, ...] = ()
     data: dict[str, Any] | None = None
     report: Report | None = None
@@ -125,6 +127,7 @@ class Case(Frozen):
     basis: Basis | None = None
     settled: Settled | None = None
     settled_class: Settled | None = None
+    excused: tuple[str, ...] = ()
     settled_excuses: Settled | None = None
     summary: ModelSummary | None = None
 

@@ -152,6 +152,8 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
             findings.append(_describe_uncovered(job, result))
     findings += [_describe_diagnostic(job, warning) for warning in report.warnings]
     findings += list_caveat_findings(report)
+    vacuous = [caveat for caveat in report.caveats if caveat.kind is CaveatKind.VACUITY]
+    excused = [caveat for caveat in report.caveats if caveat.kind is CaveatKind.EXCUSE]
 
     return Case(
         job.path,
@@ -164,6 +166,8 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         statistics=report.statistics,
         cached=report.cached,
         interrupted=report.interrupted,
+        vacuous=tuple(vacuous),
+        excused=tuple(caveat for caveat in excused if not caveat.warning),
         summary=summarise_model(report),
         updates=find_updates(report) if settings.with_updates else (),
         data=as_data(report) if settings.with_data else None,
