@@ -17,7 +17,7 @@ quiescent paid { Till.cash == 1 }
 MODEL = "model m { expect all hold }"
 WARNINGS = "dsmc.checker.review.warnings._generate"
 EXCUSES = "dsmc.checker.excuses.review._Review.adopt_warnings"
-DEAD_CODE = "dsmc.checker.strict.suite.SuiteReview._find_dead_code"
+DEAD_CODE = "dsmc.checker.strict.suite.SuiteReview._search"
 HANDLERS = "dsmc.checker.api.find_unused_handlers"
 
 

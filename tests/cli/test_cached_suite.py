@@ -37,7 +37,7 @@ def test_a_second_run_reports_the_same_without_a_check(form, tmp_path, monkeypat
     run(f"{files} {form} --sarif first")
     monkeypatch.chdir(shutil.copytree(".", tmp_path / "another checkout"))
     monkeypatch.delattr(api, "_dispatch")
-    monkeypatch.delattr(dead_code, "find_dead_code")
+    monkeypatch.delattr(dead_code, "_Search")
 
     second = run(f"{files} {form} --sarif second --max-time 500")
     assert len(re.findall(r'  cached|"cached": true', second.stdout)) == 4
@@ -56,6 +56,7 @@ def test_a_second_run_reports_the_same_without_a_check(form, tmp_path, monkeypat
 def test_an_edit_to_any_file_is_noticed(name, old, new):
     models = 'model a of "shop.dsm" {}\nmodel b of "shop.dsm" { const STOCK = 0 }'
     Path("models.dsm").write_text(models)
+    Path("two_models.dsm").unlink()  # otherwise the run would leave out models of the spec
     assert run("models.dsm --strict").exit_code == 0
     edit(name, old, new)
     assert run("models.dsm --strict").exit_code == 1

@@ -148,6 +148,26 @@ def test_an_accepted_excuse_hides_no_other():
     assert advice == ["expect all_or_compensated excuses skipped_steps"]
 
 
+@pytest.mark.parametrize(("refunds", "code"), [(1, 0), (2, 1)])
+def test_an_expected_violation_at_rest_hides_no_excuse(refunds, code):
+    write(f"""
+    history s: saga<1..2>
+    role Flow {{
+      on start {{
+        s[self].step(1)
+        either {{ skip }} or {{ for n in 1..{refunds} {{ s[self].compensate(1) }}; s[self].end }}
+      }}
+    }}
+    guarantee all_or_compensated(s)
+    model m {{ expect all_or_compensated holds; expect all_or_compensated_at_rest violated }}
+    """)
+    result = run("test spec.dsm --strict")
+    assert result.exit_code == code
+    assert ("excuses a run" in run("test spec.dsm").output) == bool(code)
+    add_to_last_model("spec.dsm", list_advice(result.output))
+    assert run("test spec.dsm --strict").exit_code == 0
+
+
 def test_a_strict_reading_has_no_budget(monkeypatch):
     def refuse_budget(_):
         raise AssertionError
@@ -278,6 +298,36 @@ def test_a_bug_model_counts_only_for_the_code_that_it_switches_on(guard, setting
     assert run("test spec.dsm --strict").exit_code == 0
 
 
+def test_a_needless_line_fails_in_a_bug_model_too():
+    write(f"""{COUNTER}
+    const BUG = false
+    model real {{ expect small violated }}
+    model broken {{ const BUG = true; expect small violated; expect up unused }}
+    """)
+    for _ in ("cold", "cached"):
+        result = run("test spec.dsm --strict")
+        assert result.exit_code == 1
+        assert "expected: up unused; found: it runs" in result.output
+
+
+def test_a_limit_does_not_let_a_bug_model_keep_code_alive():
+    write("""
+    const BUG = false
+    var x: 0..300
+    var broken: bool = BUG
+    action up when x < 300 { x += 1 }
+    action toggle when x == 300 { broken := BUG }
+    action repair when broken { broken := false }
+    reachable moves { x == 1 }
+    invariant whole { not broken }
+    model real { expect whole unknown; expect toggle unused }
+    model bug { const BUG = true; expect whole violated }
+    """)
+    result = run("test spec.dsm --strict --max-states 50 --no-reductions")
+    assert result.exit_code == 3, result.output
+    assert list_advice(result.output) == ["expect repair unused"]
+
+
 def test_code_beyond_the_random_walks_is_found_by_a_search():
     write("""
     var x: 0..300
@@ -313,6 +363,43 @@ def test_a_partial_run_says_that_it_does_not_judge_dead_code(command):
     result = run(f"{command} dead_handler.dsm --strict")
     assert result.exit_code == 0
     assert "not judged" in result.output
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_naming_only_some_model_files_is_a_partial_run(command):
+    write('model empty of "vacuous_2.dsm" { const STOCK = 0 }')
+    result = run(f"{command} vacuous_2.dsm --strict")
+    assert result.exit_code == 0
+    assert "not judged: whether fair_refusal" in result.output
+    assert "spec.dsm::empty" in result.output
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'import "dead_handler.dsm"',
+        'import "dead_handler.dsm"; invariant other { true }; model m {}',
+        'model m of "dead_handler.dsm" { const }',
+        'model m of "shop.dsm" {} # unlike dead_handler.dsm',
+    ],
+)
+def test_a_neighbour_without_a_model_of_the_spec_changes_nothing(text):
+    write(text)
+    assert run("test dead_handler.dsm --strict").exit_code == 1
+
+
+def test_python_does_not_judge_some_models_of_a_file():
+    (report,) = dsmc.check_strictly(dsmc.load("dead_handler.dsm")[:1])
+    assert not report.unmet_expectations
+    assert "not judged" in str(report)
+
+
+def test_a_case_keeps_its_released_fields():
+    from dsmc.cli.suite.cases import Settings, run_case
+
+    settings = Settings(dsmc.Options(), use_cache=False)
+    assert "exactly_once" in run_case(settings, dsmc.load("free_refund.dsm")[0]).excused[0]
+    assert "replicated holds" in run_case(settings, dsmc.load("vacuous.dsm")[0]).vacuous[0]
 
 
 def test_a_selection_judges_the_specs_whose_models_all_run():

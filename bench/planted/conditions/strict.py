@@ -12,6 +12,10 @@ FAULTS = {
         f"{_STRICT}an_accepted_excuse_hides_no_other",
         Edit("checker.strict.model", "if excuse.name not in accepted:", "if not accepted:"),
     ),
+    "strict: giving up progress accepts the excuses of safety": Fault(
+        f"{_STRICT}an_expected_violation_at_rest_hides_no_excuse",
+        Edit("checker.excuses.review", "elif self._relies_only_on_safety(parts):", "elif False:"),
+    ),
     "strict: an undecided reading passes": Fault(
         f"{_STRICT}an_undecided_reading_is_unknown",
         Edit("checker.strict.model", "doubt in result.undecided_readings:", "doubt in ():"),

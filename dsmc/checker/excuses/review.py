@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from dsmc.base.caching import cached_property
@@ -39,6 +39,7 @@ from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import (
+    find_parts,
     has_quiescent_part,
     list_events,
     list_properties,
@@ -201,16 +202,34 @@ class _Review:
             parts = [result for result in self.results if result.name in names]
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
-                self._check_guarantee(promise, parts[0])
+                self._check_guarantee(promise, parts[0], find_readings(self._program, promise))
+            elif self._relies_only_on_safety(parts):
+                readings = filter(self._is_safety_reading, find_readings(self._program, promise))
+                self._check_guarantee(promise, parts[0], readings)
 
-    def _check_guarantee(self, promise: Promise, result: Result) -> None:
-        """Check the readings of one guarantee. `result` is that of its first part."""
+    def _relies_only_on_safety(self, parts: list[Result]) -> bool:
+        """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""
+        match parts:
+            case [safety, progress] if safety.verdict is Verdict.HOLDS:
+                is_given_up = not should_hold(self._job, progress, self.results)
+                return is_given_up and should_hold(self._job, safety, self.results)
+        return False
+
+    def _is_safety_reading(self, stated: StatedReading) -> bool:
+        if stated.reading.premise is Premise.UNDECLARED_STEPS:
+            return True  # only its safety part is checked
+        return not any(part.progress for part in find_parts(self._program, stated.promise))
+
+    def _check_guarantee(
+        self, promise: Promise, result: Result, readings: Iterable[StatedReading]
+    ) -> None:
+        """Check some readings of one guarantee. `result` is that of its first part."""
         accepted = list_accepted_excuses(self._job, result.name)
         # One excuse is enough for a warning. But an accepted one must not hide the others.
         needs_all = self._is_strict(result) or bool(accepted)
 
         skipped: set[StatedReading] = set()
-        for stated in find_readings(self._program, promise):
+        for stated in readings:
             if stated in skipped:
                 continue
             skipped.add(stated)

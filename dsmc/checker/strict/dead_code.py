@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.frozen import replace
@@ -61,6 +61,10 @@ class CheckedModel(NamedTuple):
     options: Options
     statistics: Statistics
 
+    def with_budget(self) -> CheckedModel:
+        """Return the model for a search that may stop early, even in a strict run."""
+        return self._replace(options=replace(self.options, fail_on_caveats=False))
+
 
 class DeadCode(NamedTuple):
     """Code that no run was found to pass. With a `doubt`, some search stopped early."""
@@ -69,6 +73,9 @@ class DeadCode(NamedTuple):
     doubt: str = ""
     #: Whether it does run in a bug model.
     needs_bug: bool = False
+
+
+DeadCodeSearch: TypeAlias = Callable[[Sequence[CheckedModel], Container[str]], list[DeadCode]]
 
 
 class _MarkedModel(NamedTuple):
@@ -98,6 +105,26 @@ def find_dead_code(models: Sequence[CheckedModel], files: Container[str]) -> lis
         group.append(_MarkedModel(model, marked))
     found = _Search(points).run(ordinary)
     return _consult_bug_models(found, ordinary, with_bug) if found and with_bug else found
+
+
+def list_deferred_acceptances(job: Job) -> list[AcceptUnused]:
+    """Return the `unused` lines that need all models, as a bug model may accept code that only it runs."""
+    return _list_acceptances(job) if _expects_violation(job) else []
+
+
+def find_accepted_code(models: Sequence[CheckedModel], files: Container[str]) -> list[DeadCode]:
+    """Return the code of the deferred acceptances that is not found to run outside the bug models."""
+    sought = []
+    ordinary = []
+    for model in models:
+        marked = _mark(model.job)
+        names = {line.name for line in list_deferred_acceptances(model.job)}
+        for point in marked.points:
+            if point.name in names and Place.from_span(point.span).file in files:
+                sought.append(point)
+        if not _is_bug_model(model.job, models):
+            ordinary.append(_MarkedModel(model.with_budget(), marked))
+    return _Search(sought).run(ordinary)
 
 
 def _is_bug_model(job: Job, models: Sequence[CheckedModel]) -> bool:
@@ -134,7 +161,7 @@ def _consult_bug_models(
     for dead in found:
         if dead.point in doubts:
             remaining.append(dead._replace(doubt=dead.doubt or doubts[dead.point]))
-        elif Place.from_span(dead.point.span) in switched_on and not dead.doubt:
+        elif Place.from_span(dead.point.span) in switched_on:
             remaining.append(dead._replace(needs_bug=True))
     return remaining
 
@@ -148,20 +175,20 @@ def _list_switched_on(marked: Marked) -> list[Place]:
 
 
 def recall_dead_code(
-    cache: Cache, models: Sequence[CheckedModel], files: Container[str]
+    cache: Cache, search: DeadCodeSearch, models: Sequence[CheckedModel], files: Container[str]
 ) -> list[DeadCode]:
-    """Like `find_dead_code`, but search only if a file has changed, or the last search was stopped."""
+    """Return the result of a search, which is repeated only if a file has changed or it was stopped."""
     from dsmc.checker.cache.key import key_of
     from dsmc.checker.cache.records import identify_check, load_record, store_record
 
     checks = tuple(identify_check(model.job, model.options) for model in models)
     names = (parsed.source.name for model in models for parsed in model.job.files)
     judged = frozenset(name for name in names if os.path.realpath(name) in files)
-    key = key_of("dead code", checks, judged)
+    key = key_of(search.__name__, checks, judged)
     if isinstance(known := load_record(cache.answers, key), list):
         return known
 
-    found = find_dead_code(models, files)
+    found = search(models, files)
     if all(not dead.doubt or cause_of(dead.doubt) is Cause.STATE_LIMIT for dead in found):
         store_record(cache.answers, key, found)
     return found
@@ -184,12 +211,12 @@ def refuse_unknown_code(job: Job) -> None:
 def compare_unused(model: CheckedModel) -> Iterator[Surprise]:
     """Yield each `expect … unused` of code that does run in the model."""
     lines = {line.name: line for line in _list_acceptances(model.job)}
-    if not lines or _expects_violation(model.job):
-        return  # a bug model may accept code that only it runs
+    if not lines or list_deferred_acceptances(model.job):
+        return
     marked = _mark(model.job)
     sought = [point for point in marked.points if point.name in lines]
-    lenient = model._replace(options=replace(model.options, fail_on_caveats=False))
-    unused = {dead.point.name for dead in _Search(sought).run([_MarkedModel(lenient, marked)])}
+    left = _Search(sought).run([_MarkedModel(model.with_budget(), marked)])
+    unused = {dead.point.name for dead in left}
     for name, line in lines.items():
         if name not in unused:
             yield Surprise(f"{name} unused", "it runs", span=line.span)

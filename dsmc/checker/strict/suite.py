@@ -26,12 +26,15 @@ from dsmc.checker.results import Surprise, Vacuous
 from dsmc.checker.strict.dead_code import (
     CheckedModel,
     DeadCode,
+    DeadCodeSearch,
     Place,
+    find_accepted_code,
     find_dead_code,
+    list_deferred_acceptances,
     recall_dead_code,
 )
+from dsmc.checker.strict.other_models import find_other_model, list_own_files
 from dsmc.engine.outcome import Statistics, Verdict
-from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
 from dsmc.smt.workspace import new_workspace
@@ -93,12 +96,6 @@ def summarise_model(report: Report) -> ModelSummary | None:
     return ModelSummary(report.statistics, tuple(properties))
 
 
-def list_own_files(job: Job) -> set[str]:
-    """Return the real paths of the files of a spec, without those of the library."""
-    sources = (parsed.source for parsed in job.files)
-    return {os.path.realpath(source.name) for source in sources if not is_prelude(source)}
-
-
 class SuiteReview:
     """The review of the `jobs` of one run. The files of the models that are `left_out` are not judged."""
 
@@ -143,20 +140,56 @@ class SuiteReview:
         finished = self._list_finished_files(position)
         files = set(filter(self._is_complete, finished))
         caveats = [_SKIPPED] if files != finished else []
-        failures = list(self._judge_vacuity(files))
+        is_strict = self._options.fail_on_caveats
+        failures = []
         with catch_failed_review("the search for dead code") as caught:
-            for dead in self._find_dead_code(files) if files else ():
-                caveats.append(_describe_dead_code(dead))
-                failures.append(_refuse_dead_code(dead))
+            for failure, caveat in self._list_suspects(files):
+                if other := self._find_other_model(Place.from_span(failure.span).file):
+                    caveats.append(_describe_unjudged(failure, other))
+                    continue
+                failures.append(failure)
+                if caveat:
+                    caveats.append(caveat)
+            if is_strict:
+                failures += self._compare_deferred(position)
         if caught.reason:
             text = f"the search for dead code stopped: {caught.reason}"
             caveats.append(Caveat(CaveatKind.INCOMPLETE_REVIEW, text))
             span = self.jobs[position].span
             failures.append(Surprise("all code runs", caught.reason, unknown=True, span=span))
 
-        if not self._options.fail_on_caveats:
+        if not is_strict:
             failures = []
         return SuiteFindings(tuple(caveats), tuple(failures), caught.is_interrupt)
+
+    def _list_suspects(self, files: set[str]) -> Iterator[tuple[Surprise, Caveat | None]]:
+        """Yield what the models of this run do not exercise. Vacuity is a caveat of each already."""
+        if self._options.fail_on_caveats:
+            for failure in self._judge_vacuity(files):
+                yield failure, None
+        if files:
+            for dead in self._search(find_dead_code, files):
+                yield _refuse_dead_code(dead), _describe_dead_code(dead)
+
+    def _find_other_model(self, file: str) -> Job | None:
+        return find_other_model(file, [self.jobs[user] for user in self._users[file]])
+
+    def _compare_deferred(self, position: int) -> Iterator[Surprise]:
+        """Yield the needless `unused` lines of the models whose files are now all finished."""
+        for job in self.jobs:
+            lines = list_deferred_acceptances(job)
+            if not lines:
+                continue
+            files = list_own_files(job)
+            if self._list_users(files)[-1] != position or not all(map(self._is_complete, files)):
+                continue
+
+            unused = {dead.point.name for dead in self._search(find_accepted_code, files)}
+            needless = [line for line in lines if line.name not in unused]
+            # Without the other models, a bug model would pass for the real design.
+            if needless and not any(map(self._find_other_model, files)):
+                for line in needless:
+                    yield Surprise(f"{line.name} unused", "it runs in some model", span=line.span)
 
     def _list_finished_files(self, position: int) -> set[str]:
         return {file for file, users in self._users.items() if users[-1] == position}
@@ -201,7 +234,7 @@ class SuiteReview:
     @reserve_stack
     @raised_limits()
     @new_workspace()
-    def _find_dead_code(self, files: set[str]) -> list[DeadCode]:
+    def _search(self, search: DeadCodeSearch, files: set[str]) -> list[DeadCode]:
         models = []
         for user in self._list_users(files):
             job = infer_endless_calls(self.jobs[user])
@@ -211,8 +244,8 @@ class SuiteReview:
                 options = replace(options, limits=options.limits.with_left(left))
             models.append(CheckedModel(job, options, self._get_summary(user).statistics))
         if self._cache:
-            return recall_dead_code(self._cache, models, files)
-        return find_dead_code(models, files)
+            return recall_dead_code(self._cache, search, models, files)
+        return search(models, files)
 
 
 def _refuse_vacuity(results: Sequence[PropertyVacuity]) -> Surprise:
@@ -228,6 +261,14 @@ def _refuse_vacuity(results: Sequence[PropertyVacuity]) -> Surprise:
         kind=CaveatKind.VACUITY,
         span=prop.span,
     )
+
+
+def _describe_unjudged(failure: Surprise, other: Job) -> Caveat:
+    text = (
+        f"not judged: whether {failure.expected}; no model of this run shows that,"
+        f" but it leaves out {other.path.as_posix()}::{other.name}"
+    )
+    return Caveat(CaveatKind.INCOMPLETE_REVIEW, text, span=failure.span)
 
 
 def _describe_dead_code(dead: DeadCode) -> Caveat:

@@ -7,7 +7,7 @@ from dsmc.checker.coverage.entries import mark_entries
 from dsmc.checker.coverage.points import Sort
 from dsmc.checker.options import Options
 from dsmc.checker.strict.dead_code import CheckedModel, find_dead_code
-from dsmc.checker.strict.suite import list_own_files
+from dsmc.checker.strict.other_models import list_own_files
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.variants import derive
 from dsmc.smt.workspace import new_workspace

@@ -1,0 +1,61 @@
+"""Finds models that a run leaves out because their files were not named.
+
+With `dsmc test models/quick.dsm`, a handler may seem dead although `models/slow.dsm` runs it. A project
+has no list of its models, so this looks only in the folders of those that were run.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.interpreter import raised_limits
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.project import Job, has_models, jobs_in
+from dsmc.frontend.syntax import ast
+
+
+def list_own_files(job: Job) -> set[str]:
+    """Return the real paths of the files of a spec, without those of the library."""
+    sources = (parsed.source for parsed in job.files)
+    return {os.path.realpath(source.name) for source in sources if not is_prelude(source)}
+
+
+@raised_limits()
+def find_other_model(file: str, jobs: Sequence[Job]) -> Job | None:
+    """Return a further model of the specs of some jobs, which uses a file as they do."""
+    known = {(os.path.realpath(job.path), job.name) for job in jobs}
+    specs = [_identify_spec(job) for job in jobs]
+    for other in _load_neighbours(jobs):
+        if (os.path.realpath(other.path), other.name) in known:
+            continue
+        if file in list_own_files(other) and _identify_spec(other) in specs:
+            return other
+    return None
+
+
+def _identify_spec(job: Job) -> set[str]:
+    """Return the files with declarations. A file that imports a spec and adds to it is another spec."""
+    adds_nothing = ast.SpecName | ast.ImportFile | ast.Model
+    return {
+        os.path.realpath(parsed.source.name)
+        for parsed in job.files
+        if not all(isinstance(item, adds_nothing) for item in parsed.file.items)
+    }
+
+
+def _load_neighbours(jobs: Sequence[Job]) -> Iterator[Job]:
+    """Parsing a whole folder is slow, so this skips the files that name no file of the jobs."""
+    paths = {job.path for job in jobs}
+    names = {os.fsencode(Path(file).name) for job in jobs for file in list_own_files(job)}
+    for folder in sorted({path.parent for path in paths}):
+        for path in sorted(folder.glob("*.dsm")):
+            try:
+                text = path.read_bytes() if path.is_file() else b""
+                is_related = path in paths or any(name in text for name in names)
+                if is_related and has_models(path):
+                    yield from jobs_in(path)
+            except (OSError, Mistakes):
+                continue  # a broken file is no reason to let the run pass
