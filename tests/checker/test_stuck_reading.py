@@ -132,10 +132,12 @@ def test_the_end_of_the_budget_is_reported(run, monkeypatch):
     assert doubt == "the search for stuck states was cut short: it needs a longer search"
 
 
-def test_no_graph_is_built_if_work_is_proved_to_end(run):
-    report = run(LONG.replace("(5 * n + 1) mod 4096", "n - 1").replace("= 1", "= 4095"))
+@pytest.mark.parametrize(("engine", "outcome"), [("python", "proved"), ("c", "complete")])
+def test_a_proof_that_work_ends_comes_first_unless_the_graph_is_cheap(run, engine, outcome):
+    countdown = LONG.replace("(5 * n + 1) mod 4096", "n - 1").replace("= 1", "= 4095")
+    report = run(countdown, engine=engine)
     outcomes = [entry.outcome for entry in report.attempts if entry.variant == "stuck states"]
-    assert outcomes == ["proved"]
+    assert outcomes == [outcome]
 
 
 @pytest.mark.parametrize("fixed", ["false", "true"])

@@ -5,6 +5,7 @@ from bench.planted.edits import Edit, Fault, Skip
 _TESTS = "checker/test_never_stuck.py::"
 _DEFINITION = f"{_TESTS}test_the_definition"
 _REDUCED = f"{_TESTS}test_with_reductions"
+_SUBSYSTEMS = "checker/test_stuck_subsystems.py::"
 _ABSTRACTION = "checker.stuck.abstraction"
 _SEARCH = "checker.stuck.search"
 
@@ -35,6 +36,18 @@ FAULTS = {
     "stuck: a loop has a way out within the bound": Fault(
         f"{_DEFINITION}[loop at the bound]", Edit(_SEARCH, "if shown.has_hopeless_loop", "if False")
     ),
+    "stuck: a subsystem keeps its part true": Fault(
+        f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[in turn]",
+        Edit("checker.stuck.subsystems", " and not answer.unsettled_loop", ""),
+    ),
+    "stuck: a subsystem has a way out": Fault(
+        f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[one idle]",
+        Edit("checker.stuck.subsystems", "answer.can_always_escape and ", ""),
+    ),
+    "stuck: a subsystem needs its whole graph": Fault(
+        f"{_SUBSYSTEMS}test_a_partial_graph_proves_nothing",
+        Edit(_SEARCH, "found.statistics.complete and can_settle", "can_settle"),
+    ),
     "stuck: loops keep their order": Fault(
         f"{_REDUCED}[fixed order]",
         Edit(
@@ -64,6 +77,7 @@ FAULTS = {
 }
 
 UNCAUGHT = {
+    "stuck: monitors are deterministic": "no spec is known with a sampling monitor and independent subsystems",
     "stuck: a merged send is work that does not end": "the same step can also send, which defeats the proof",
     "stuck: only work is fair": "no construct gives a fault or a plain action a fairness constraint",
 }

@@ -53,15 +53,20 @@ class Counterexample(NamedTuple):
 
 
 def make_subject(job: Job, system: y.System, names: Collection[str]) -> Subject:
-    """Return a system with only the named properties, as `never stuck`, and its machine."""
+    """Return the system of `select_goals` with its machine."""
+    system = select_goals(system, names)
+    return Subject(job, system, Probed(system, asked={}, untold={}), build_machine(system))
+
+
+def select_goals(system: y.System, names: Collection[str]) -> y.System:
+    """Return a system with only the named properties, as `never stuck`."""
     properties: list[y.Property] = []
     for prop in system.properties:
         if isinstance(prop, y.Quiescent) and prop.name in names:
             properties.append(replace(prop, is_never_stuck=True))
         elif isinstance(prop, y.NoError | y.Assertion):
             properties.append(prop)
-    system = replace(system, properties=tuple(properties))
-    return Subject(job, system, Probed(system, asked={}, untold={}), build_machine(system))
+    return replace(system, properties=tuple(properties))
 
 
 def confirm_stuck(

@@ -2,10 +2,12 @@
 
 1. The graph of the first states decides a small system.
 2. If work always comes to rest, the check at rest has said everything. A large system begins with this.
-3. The whole graph is searched, with the reductions that preserve stuck states.
-4. `always eventually` implies that nothing is stuck, and has abstractions for FIFO links and delay bounds.
+3. Independent subsystems are examined one at a time.
+4. The whole graph is searched, with the reductions that preserve stuck states.
+5. `always eventually` implies that nothing is stuck, and has abstractions for FIFO links and delay bounds.
 
-Either of the second and the third can be far cheaper than the other, so each gets a short turn first.
+Either of the second and the fourth can be far cheaper than the other, so each gets a short turn first.
+If the check at rest has shown that the whole graph is cheap, that comes before all others.
 """
 
 from __future__ import annotations
@@ -15,6 +17,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.enumeration import is_too_wide
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import no_overtime
 from dsmc.base.phases import phase
@@ -28,8 +31,14 @@ from dsmc.checker.run.incidents import warn
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.checker.stuck import proofs
 from dsmc.checker.stuck.abstraction import Abstraction
-from dsmc.checker.stuck.counterexamples import Counterexample, confirm_stuck, make_subject
+from dsmc.checker.stuck.counterexamples import (
+    Counterexample,
+    confirm_stuck,
+    make_subject,
+    select_goals,
+)
 from dsmc.checker.stuck.graphs import TOO_WIDE, GraphResult, GraphSearch, estimate_state_work
+from dsmc.checker.stuck.subsystems import can_settle, focus_on_subsystem
 from dsmc.engine.doubts import ReductionError, blame
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import GROWS, Cause, catch_stop, cause_of
@@ -42,9 +51,12 @@ from dsmc.reduce.interface import Reduced, list_switches
 
 #: The label of its attempts in the log.
 LABEL = "stuck states"
+_GRAPH = "state graph"
 #: The work for the first try at a proof of termination, and at the whole graph.
 _FIRST_PROOF_WORK = 0.3
 _FIRST_GRAPH_WORK = 1.0
+#: A graph of this size takes about as long as the first try at a proof.
+_CHEAP_STATES = 100_000
 #: The most work for the solver in one analysis.
 _SOLVER_WORK = 10.0
 #: Unless a loop of work has been seen, only this share of a budget is used.
@@ -156,15 +168,18 @@ class _Search:
         self._abstraction = self._abstraction.merge(question.growing) or self._abstraction
 
         statistics = question.statistics
+        if statistics and _has_cheap_graph(statistics) and not question.growing:
+            self._search_whole_graph(_FIRST_GRAPH_WORK)
         is_large = statistics and (statistics.applied or statistics.states > PYTHON_STATES)
         begins_with_proof = is_large and not question.growing
         if begins_with_proof:
             self._prove_termination(_FIRST_PROOF_WORK)
         reduces_at_once = options.reductions.any and not options.reductions.after
-        if options.engine != "c" and not reduces_at_once:
+        if options.engine != "c" and not (reduces_at_once or self._has_whole_graph):
             self._search_graphs(self._search_nearest)
         if not (begins_with_proof or self._seems_endless):
             self._prove_termination(_FIRST_PROOF_WORK)
+        self._search_subsystems()
         self._search_whole_graph(math.inf if self._seems_endless else _FIRST_GRAPH_WORK)
 
         if self._can_afford_more:
@@ -182,14 +197,14 @@ class _Search:
         if is_too_wide(self._abstraction.system):
             self.set_doubt(self.open, TOO_WIDE)
         else:
-            self._search_graphs(lambda graphs: self._search_fully(graphs, work))
+            self._search_graphs(lambda graphs: self._search_fully(graphs, work, _GRAPH))
 
     def _search_graphs(self, search: Callable[[GraphSearch], GraphResult]) -> None:
         """Search, and again while merging messages or refining the abstraction may help."""
         while self.open:
             abstraction = self._abstraction
             subject = make_subject(self._check.job, abstraction.system, self.open)
-            goals = [prop for prop in subject.system.properties if isinstance(prop, y.Quiescent)]
+            goals = _list_goals(subject.system)
             found = search(GraphSearch(self._check, subject.machine, goals))
             self._has_whole_graph = found.statistics.complete
             self._has_seen_loop |= found.has_work_loop
@@ -207,10 +222,10 @@ class _Search:
     def _search_nearest(self, graphs: GraphSearch) -> GraphResult:
         began = measure_cost()
         found = graphs.search_nearest()
-        self._log_graph(began, Reduced(graphs.labelled), found.statistics)
+        self._log_graph(_GRAPH, began, Reduced(graphs.labelled), found.statistics)
         return found
 
-    def _search_fully(self, graphs: GraphSearch, work: float) -> GraphResult:
+    def _search_fully(self, graphs: GraphSearch, work: float, description: str) -> GraphResult:
         """Search with reductions, and without if one of them turns out to be defective."""
         work = min(work, self._work_left)
         began = measure_cost()
@@ -225,7 +240,7 @@ class _Search:
             self._check.runner.add_warning(warn(error.doubt))
             part = Reduced(graphs.labelled)
             found = graphs.search_fully(part, work)
-        self._log_graph(began, part, found.statistics)
+        self._log_graph(description, began, part, found.statistics)
         return found
 
     def _record(self, name: str, found: GraphResult, counterexample: Counterexample | None) -> None:
@@ -239,6 +254,52 @@ class _Search:
             failing_loop=failing or earlier.failing_loop,
             unsettled_loop=_list_titles(found, shown.unsettled_loop),
         )
+
+    # ------------------------------------------------------------ subsystems
+
+    def _search_subsystems(self) -> None:
+        """Try a proof for one subsystem at a time. The whole graph keeps its budget, to find a bug."""
+        if self._has_whole_graph or not self.open or is_too_wide(self._abstraction.system):
+            return
+        spent_before = self._spent
+        self._spent = 0.0
+        abstraction: Abstraction | None = self._abstraction
+        try:
+            while abstraction and self.open and self._work_left > 0:
+                abstraction = self._search_focused(abstraction)
+        except ReductionError as error:
+            self._check.runner.add_warning(warn(error.doubt))
+        self._spent = spent_before
+
+    def _search_focused(self, abstraction: Abstraction) -> Abstraction | None:
+        """Search the graph in which one subsystem moves. Return the abstraction to try next, if any."""
+        if not abstraction.can_ignore_copies():
+            return None
+        system = select_goals(abstraction.system, self.open)
+        focused = focus_on_subsystem(system, self._check.options.reductions)
+        if focused is None:
+            return None
+        self._audit(system, list_switches(focused.applied), PendingClaims(), focused)
+
+        graphs = GraphSearch(
+            self._check, PythonMachine(focused.system), _list_goals(focused.system)
+        )
+        found = self._search_fully(graphs, math.inf, "state graph of one subsystem")
+        self._has_seen_loop |= found.has_work_loop
+        for name, shown in found.answers.items():
+            if found.statistics.complete and can_settle(shown):
+                is_endless = self._has_seen_loop or shown.can_fail_forever
+                self.answers[name] = StuckAnswer(is_endless=is_endless)
+            elif shown.stuck_path and shown.failing_loop:
+                # The whole graph may be too large to reach this loop, which deserves a warning.
+                loop = _list_titles(found, shown.failing_loop)
+                self.answers[name] = replace(self.answers[name], failing_loop=loop)
+
+        if found.growing:
+            self._spent = 0.0  # an infinite graph uses up any budget
+            return abstraction.merge(found.growing)
+        can_escape = all(shown.can_always_escape for shown in found.answers.values())
+        return None if can_escape else abstraction.refine()
 
     # ------------------------------------------------------------ proofs
 
@@ -292,10 +353,12 @@ class _Search:
 
     # ------------------------------------------------------------ the log
 
-    def _log_graph(self, began: Cost, part: Reduced, statistics: Statistics) -> None:
+    def _log_graph(
+        self, description: str, began: Cost, part: Reduced, statistics: Statistics
+    ) -> None:
         cost = measure_cost(began)
         searching = statistics.states * estimate_state_work(part, statistics.engine.name)
-        self._log("state graph", Cost(cost.seconds, cost.work + searching), statistics=statistics)
+        self._log(description, Cost(cost.seconds, cost.work + searching), statistics=statistics)
 
     def _log(
         self, description: str, cost: Cost, outcome: str = "", statistics: Statistics | None = None
@@ -304,6 +367,17 @@ class _Search:
         self._check.runner.log.append(
             LogEntry("stuck", description, LABEL, cost.seconds, statistics, outcome, work=cost.work)
         )
+
+
+def _has_cheap_graph(statistics: Statistics) -> bool:
+    """Return whether the check at rest has shown that C builds the graph sooner than a proof is found."""
+    is_exact = statistics.complete and not statistics.applied
+    is_medium = PYTHON_STATES < statistics.states <= _CHEAP_STATES
+    return is_exact and is_medium and statistics.engine.name == "c"
+
+
+def _list_goals(system: y.System) -> list[y.Quiescent]:
+    return [prop for prop in system.properties if isinstance(prop, y.Quiescent)]
 
 
 def _find_doubt(name: str, found: GraphResult, abstraction: Abstraction) -> str:
