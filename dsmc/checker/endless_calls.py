@@ -58,10 +58,23 @@ def infer_endless_calls(job: Job, system: System | None = None) -> Job:
 
 def restart_if_exceeded(job: Job, result: Result) -> None:
     """Raise `CallsExceeded` if a result shows that an instance needs `ENDLESS`."""
-    if result.verdict is Verdict.VIOLATED and limits_calls(result.prop):
-        exceeded = [i for i in _list_candidates(job) if _is_limit_of(result.prop, i)]
-        if exceeded:
-            raise CallsExceeded(_make_endless(job, exceeded))
+    if result.verdict is Verdict.VIOLATED:
+        endless = lift_call_limits(job, [result.prop])
+        if endless is not job:
+            raise CallsExceeded(endless)
+
+
+def lift_call_limits(job: Job, violated: Iterable[Property]) -> Job:
+    """Return the job with `ENDLESS` wherever a violated property shows that `CALLS` is exceeded."""
+    limits = [prop for prop in violated if limits_calls(prop)]
+    if not limits:
+        return job
+    exceeded = [
+        instance
+        for instance in _list_candidates(job)
+        if any(_is_limit_of(prop, instance) for prop in limits)
+    ]
+    return _make_endless(job, exceeded) if exceeded else job
 
 
 def _list_candidates(job: Job) -> list[CallInstance]:

@@ -1,6 +1,8 @@
 """The analyses that compile a job themselves number its remote calls as a check does."""
 
-from dsmc import Limits, Options, Overrides, load
+import pytest
+
+from dsmc import Limits, Options, Overrides, check_logs, load
 from dsmc.analyses.state_graph import draw
 from dsmc.analyses.views.state_machine import find_state_machine
 from dsmc.checker.api import check_strictly
@@ -37,3 +39,14 @@ def test_the_state_graph_is_that_of_the_highlighted_run(spec):
     (inferred,) = load(spec(LOOP))
     (explicit,) = load(spec(LOOP), Overrides(("api.ENDLESS=true",)))
     assert draw(inferred, "answered", 30) == draw(explicit, "answered", 30)
+
+
+@pytest.mark.parametrize(("constants", "violations"), [((), 0), (("api.CALLS=15",), 1)])
+def test_a_log_exceeds_only_a_limit_of_calls_that_is_set(spec, tmp_path, constants, violations):
+    text = LOOP.replace("!= none }", "!= none; emit polled }") + "event polled"
+    (job,) = load(spec(text), Overrides(constants))
+    log = tmp_path / "client.jsonl"
+    log.write_text('{"node": "Client", "event": "polled"}\n' * 20)
+    report = check_logs(job, log)
+    assert report.conforms
+    assert len(report.violations) == violations

@@ -23,6 +23,7 @@ from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE
 from dsmc.checker.configuration import Configuration, evaluate_configuration
+from dsmc.checker.endless_calls import lift_call_limits
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import Cause, Stop, catch_stop, cause_of, stop_of
 from dsmc.frontend.compile import load
@@ -80,9 +81,12 @@ class LogChecker:
     """A spec, compiled for checking logs. Raises `Mistakes`."""
 
     def __init__(self, job: Job, *, complete: bool = False) -> None:
-        self._job = job
         self._complete = complete
-        self._checker, self._refusals = choose_checker(job, complete=complete)
+        self._compile(job)
+
+    def _compile(self, job: Job) -> None:
+        self._checker, self._refusals = choose_checker(job, complete=self._complete)
+        self._job = job
         self._system = self._checker.system
 
     def evaluate_configuration(self) -> Configuration:
@@ -113,10 +117,26 @@ class LogChecker:
             raise Mistakes(tuple(map(self._explain_id_limit, error.diagnostics))) from None
 
         report = self._check_file_orders(logs, skew, max_states)
+        with catch_stop() as caught:
+            while self._lift_call_limits(report):
+                report = self._check_file_orders(logs, skew, max_states)
+        if caught.reason:
+            report = replace(report, violations=()).retract(caught.reason)
+
         if report.reason == NO_EVENTS and not rules:
             report = replace(report, reason=f"{NO_EVENTS}; map lines to events with `--rules`")
         sharing = next((refusal.text for refusal in self._refusals if refusal.is_notable), "")
         return replace(report, sharing=report.sharing or sharing, seconds=time.monotonic() - began)
+
+    def _lift_call_limits(self, report: LogReport) -> bool:
+        """Turn `ENDLESS` on where the logs need more than the default `CALLS`. Return whether they do."""
+        names = {violation.name for violation in report.violations}
+        violated = [prop for prop in self._system.properties if prop.name in names]
+        endless = lift_call_limits(self._job, violated)
+        if endless is self._job:
+            return False
+        self._compile(endless)
+        return True
 
     def _check_file_orders(
         self, logs: Logs, skew: float | None, max_states: int | None

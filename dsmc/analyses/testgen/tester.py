@@ -25,6 +25,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.base.plurals import many
 from dsmc.checker.coverage.points import Point
+from dsmc.checker.endless_calls import infer_endless_calls
 from dsmc.checker.fault_lines import FaultLine, list_fault_lines, list_loss_lines
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.project import Job
@@ -147,21 +148,17 @@ class Tester:
         finishes_work: bool = False,
         saved: SavedRun | None = None,
     ) -> None:
-        program = _keep_faults(job, faults)
-        prober = Prober(program, roles)
-        self._walker = Walker(prober.program, plan, finishes_work=finishes_work)
-        self._saved: list[PassingRun] = []
-        if saved:
+        errors = []
+        for program in _list_programs(job, faults):
+            prober = Prober(program, roles)
+            self._walker = Walker(prober.program, plan, finishes_work=finishes_work)
             try:
-                self._saved = find_runs(self._walker.cued, prober.probes, saved)
+                self._saved = find_runs(self._walker.cued, prober.probes, saved) if saved else []
+                break
             except Mistakes as error:
-                # Earlier releases made fewer choices, as in a crash. Their runs are still valid.
-                program = replace(program, lowered_as=Release.V0_6)
-                self._walker = Walker(replace(prober.program, lowered_as=Release.V0_6), plan)
-                try:
-                    self._saved = find_runs(self._walker.cued, prober.probes, saved)
-                except Mistakes:
-                    raise error from None
+                errors.append(error)
+        else:
+            raise errors[0]
 
         self._machine = self._walker.machine
         self._driven = NOTHING_DRIVEN
@@ -378,6 +375,16 @@ class Tester:
 def list_faults(job: Job) -> list[FaultLine]:
     """Return the job's fault lines, and a `lose` line for each `lossy` message. Raises `Mistakes`."""
     return [*list_fault_lines(job), *list_loss_lines(job)]
+
+
+def _list_programs(job: Job, faults: Sequence[FaultLine]) -> Iterator[Program]:
+    """Yield the program to test, and then those of earlier releases, whose saved runs are still valid."""
+    endless = infer_endless_calls(job)
+    if endless is not job:
+        yield _keep_faults(endless, faults)
+    program = _keep_faults(job, faults)
+    yield program
+    yield replace(program, lowered_as=Release.V0_6)  # it made fewer choices, as in a crash
 
 
 def _keep_faults(job: Job, lines: Sequence[FaultLine]) -> Program:

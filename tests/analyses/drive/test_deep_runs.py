@@ -226,3 +226,26 @@ role A {{
     }
     with pytest.raises(CodeMismatch, match="charged"):
         check(text, methods, seed=seed)
+
+
+CALL_LOOP = """import "std/rpc.dsm"
+use api: RemoteCall<Client, Server, bool, bool> %s
+role Client { process { loop { api.call_and_wait(Server, true) } } }
+role Server { on api.serve(_, _) { return true } }"""
+FAILS_AT_CALL = """
+def step(r):
+    global calls
+    calls = 0 if r["op"] == "create" else calls + 1
+    return {"result": calls < %d} if calls else None
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("settings", "call"), [("", 17), ("{ const ENDLESS = false }", 3)])
+def test_a_loop_of_calls_is_not_limited_and_replays_either_numbering(
+    drive, tmp_path, settings, call
+):
+    saved = tmp_path / "mismatch.json"
+    code = FAILS_AT_CALL % call
+    assert drive(CALL_LOOP % settings, code, "--role", "Server", "--save", saved).exit_code == 1
+    assert drive(CALL_LOOP % "", code, "--role", "Server", "--replay", saved).exit_code == 1
