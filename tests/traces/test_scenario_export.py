@@ -190,3 +190,20 @@ def test_only_a_fix_passes_and_not_a_kinder_environment(spec, tmp_path, text, ol
     run("check", spec(text), "--save-scenarios", tmp_path / "saved")
     assert run("check", spec(text.replace(old, new))).exit_code == 0
     assert run("test", tmp_path / "saved").exit_code == code
+
+
+@pytest.mark.parametrize("network", ["", "network unordered delay at most 2"])
+def test_remote_calls_keep_only_a_network_that_affects_them(spec, tmp_path, network):
+    path = spec(f"""import "std/rpc.dsm"
+    {network}
+    use api: RemoteCall<Client, Server, bool, bool>
+    role Client {{ process {{ api.call_and_wait(Server, true) }} }}
+    role Server {{ var asked: bool; on api.serve(_, _) {{ asked := true; return true }} }}
+    invariant idle {{ not Server.asked }}""")
+    run("check", path, "--save-scenarios", tmp_path / "saved")
+    (saved,) = (tmp_path / "saved").glob("*.dsm")
+    assert ("network unordered" in saved.read_text()) == bool(network)
+
+    result = run("test", saved)
+    assert result.exit_code == 1
+    assert "D840" not in result.output

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dsmc.base.diagnostics import Diagnostic, Problems
 from dsmc.base.frozen import Node
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.hosts import list_arguments
@@ -98,13 +99,16 @@ def _check_messages(nodes: Sequence[Node], network: ast.Network | None) -> Itera
                 help = "each message runs one plain handler; a quorum is `on 2 of M { … }`"
                 yield report_ineffective("`counted`", option.span, reason, help)
 
-    if network and not any(_depends_on(message, network) for message in messages):
+    if network and not any(depends_on_network(message, network) for message in messages):
         reason = "every message has a network of its own" if messages else "there is no message"
         yield report_ineffective("this network", network.span, reason)
 
 
-def _depends_on(message: ast.Message, network: ast.Network) -> bool:
-    inherits_delay = network.delay is not None and message.delay is None
+def depends_on_network(message: ast.Message, network: ast.Network) -> bool:
+    """Return whether a message may take its ordering or its delay bound from a network."""
+    # The bound of a standard component may be 0, which leaves that of the network.
+    has_own_delay = message.delay is not None and not is_prelude(message.span.source)
+    inherits_delay = network.delay is not None and not has_own_delay
     return inherits_delay or not list_networks(message)
 
 

@@ -18,7 +18,8 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses, quote_qualified
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
-from dsmc.frontend.typecheck.expansion.networks import get_imported_network
+from dsmc.frontend.typecheck.expansion.networks import UNORDERED, get_imported_network
+from dsmc.frontend.typecheck.ineffective import depends_on_network
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import types as t
@@ -79,9 +80,10 @@ def _write_network(job: Job, items: list[ast.Declaration]) -> list[str]:
     if job.instance.network:
         return [job.instance.network.span.text]
     messages = [item for item in items if isinstance(item, ast.Message)]
-    if not messages:
-        return []
     if any(get_imported_network(message, None) for message in messages):
         return []  # the network of a model would replace those of the imports too
-    declared = [quote_qualified(item) for item in items if isinstance(item, ast.Network)]
-    return declared[-1:] or ["network unordered"]
+    declared = [item for item in items if isinstance(item, ast.Network)]
+    network = declared[-1] if declared else UNORDERED
+    if not any(depends_on_network(message, network) for message in messages):
+        return []  # the line would have no effect, and draw a warning
+    return [quote_qualified(network) if declared else "network unordered"]
