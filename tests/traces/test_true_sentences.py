@@ -232,3 +232,11 @@ def test_a_timeout_is_not_said_to_run_whatever_its_guard(arm, effect):
     role W { var n: 0..1 = 0; process { receive { Ack { n := 1 } timeout after 2 %s } } }"""
     line = f" after 2 ticks of this wait, `timeout after 2` {effect}\n"
     assert line in explain(text % arm, "no_deadlock")
+
+
+def test_the_guard_of_a_receive_that_is_over_is_not_blamed():
+    text = """message In(v: 0..2) synchronous
+    role A { var y: 0..2; process { receive { In(1) { y := 1 } In(v) when v != y { skip } } } }
+    role B { on start { send In(1) to A; send In(2) to A } }
+    no deadlock"""
+    assert "): A does not accept the synchronous In(v: 2)\n" in explain(text, "no_deadlock")

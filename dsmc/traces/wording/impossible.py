@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import takewhile
 
 from dsmc.backends.python.events import Received, Sent
 from dsmc.base.source import Span
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
-from dsmc.ir.evaluate import World
+from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.execute import Ends
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, System
@@ -72,6 +74,8 @@ def _explain_block(
     *_, last = name_receivers(system, action.origin, (*at.accesses, last))
     is_code = bool(span.text) if is_pick else is_quotable(span)
     assert last.evaluation is not None
+    if last.evaluation.receiver and not is_pick:
+        is_code = is_code and any(_reaches_guard(system, tested[0], path) for path in paths)
     if last.evaluation.receiver or not is_code:
         yield from _describe_refusal(at, last.evaluation.receiver)
     if not is_code:
@@ -85,6 +89,13 @@ def _explain_block(
         yield Phrase(quote(write_span(span)), " has no value to choose")
     else:
         yield Phrase("its body blocks on ", quote(write_span(span)))
+
+
+def _reaches_guard(system: System, condition: x.Expr, at: Path) -> bool:
+    """Return whether a path passes the tests that lowering puts before a guard, as that a thread waits."""
+    world = make_step_world(system.functions_by_name, at.state)
+    added = takewhile(lambda test: not test.span.text, x.conjuncts(condition))
+    return all(evaluate(test, world, at.names) for test in added)
 
 
 def _describe_refusal(at: Path, receiver: str) -> Iterator[str]:
