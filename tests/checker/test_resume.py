@@ -10,6 +10,7 @@ from dsmc import Limits, Mistakes, Options, Reductions, check, load
 from dsmc.backends import observing
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
+from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.checkpoints import checkpointing
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce import passes
@@ -235,3 +236,13 @@ def test_a_saved_search_is_exact_and_breadth_first(spec, tmp_path, fields):
 def test_threads_and_workers_may_be_left_open(spec, count):
     (job,) = load(spec("var x: 0..3\naction up when x < 3 { x += 1 }"))
     assert check(job, Options(threads=count, workers=count, engine="c")).statistics.states == 4
+
+
+def test_a_cached_verdict_does_not_blame_the_saved_proof(spec, tmp_path):
+    (job,) = load(spec(SYMMETRIC.replace("[4]", "[1]")))
+    options = replace(OPTIONS, checkpoint="saved", resume=True)
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    check(job, options, cache=cache)
+    again = check(job, options, cache=cache)
+    assert again.cached
+    assert not [note for note in again.notes if "not used" in note]

@@ -245,6 +245,10 @@ class CheckFolder:
         generation = work.choose_generation(system)
         self._label = replace(self._label, generation=generation, is_corrected=bool(self._errors))
 
+    def note_cache_hit(self) -> None:
+        """Record that the cache has replaced a search, so that its saved proof is never asked for."""
+        self._unused = {path for path in self._unused if not self._work.results[path].is_ours}
+
     def has_inherited_work(self) -> bool:
         """Return whether another version of dsmc has done some of the saved work."""
         results = self._work.results.values()

@@ -99,7 +99,10 @@ class PlanStep(NamedTuple):
 
     def decide(self, check: Check, policy: Policy) -> CheckedVariant:
         """See `NestedVariant`."""
-        return _check_variant(check, self)
+        done = _check_variant(check, self)
+        if done.checked.is_cached and check.runner.folder:
+            check.runner.folder.note_cache_hit()
+        return done
 
 
 def expects_counts(job: Job) -> bool:
