@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
+from typing import Any, Protocol, TypeAlias
 
-if TYPE_CHECKING:
-    from dsmc.engine.outcome import Pump
+from dsmc.engine.outcome import Pump, State
 
-#: A state as a back end keeps it: it can be compared and hashed, and is never looked into.
-State: TypeAlias = Hashable
+__all__ = ["Form", "Machine", "State"]
+
 #: Maps a state to a canonical form, which exactly the states symmetric to it share.
 Form: TypeAlias = Callable[[Any], Hashable]
 

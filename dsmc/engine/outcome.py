@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from typing import Any, Self, TypeAlias
 
 from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.resources import resident_bytes
-from dsmc.engine.machine import State
 from dsmc.engine.stop import Cause, cause_of
+
+#: A state as a back end keeps it: it can be compared and hashed, and is never looked into.
+State: TypeAlias = Hashable
 
 
 class Verdict(enum.Enum):

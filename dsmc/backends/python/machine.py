@@ -293,6 +293,11 @@ class PythonMachine:
         action = self.system.actions[self._numbers[key.action]]
         return [step for step in self.steps_from(state, [action]) if step.labels == key.labels]
 
+    def repeat_step(self, source: State, target: State, state: State) -> list[State]:
+        """Return where a step from `source` to `target` may lead if it is taken from `state`."""
+        key = self.list_steps_between(source, target)[0].key
+        return [step.target for step in self.follow_key(state, key) if step.target is not None]
+
     def choices(self, state: State, found: list[Any] | None = None) -> list[Choice]:
         """See `Walkable`."""
         steps = self.list_raw_steps(state, found)

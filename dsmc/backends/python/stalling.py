@@ -10,19 +10,17 @@ from __future__ import annotations
 import functools
 from collections import defaultdict
 from itertools import pairwise
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from dsmc.base.limits import poll
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import is_within
-from dsmc.engine.machine import State
+from dsmc.engine.machine import Machine, State
 from dsmc.engine.outcome import Pump, Run
 from dsmc.engine.sampling import sample_successors
 from dsmc.engine.splitmix import SplitMix
-from dsmc.ir.system import Purpose
-
-if TYPE_CHECKING:
-    from dsmc.backends.python.machine import PythonMachine
+from dsmc.ir.system import Purpose, System
+from dsmc.ir.types import Value
 
 #: How many successors a walk tries in order to stall.
 _DRAWS = 8
@@ -31,10 +29,24 @@ _WALKS = 8
 _STEPS = 200
 
 
+class WalkedMachine(Machine, Protocol):
+    """What a walk needs of a `PythonMachine`."""
+
+    @property
+    def system(self) -> System:
+        """The system that it runs."""
+
+    def decode(self, state: State) -> dict[str, Value]:
+        """Return the plain values of the variables."""
+
+    def repeat_step(self, source: State, target: State, state: State) -> list[State]:
+        """Return where a step from `source` to `target` may lead if it is taken from `state`."""
+
+
 class Walker:
     """Takes seeded random steps, and collects the assertions that they have `violated`."""
 
-    def __init__(self, machine: PythonMachine) -> None:
+    def __init__(self, machine: WalkedMachine) -> None:
         self._machine = machine
         system = machine.system
         declared = Purpose.DECLARED.select(system.variables).values()
@@ -87,12 +99,9 @@ class Walker:
         machine = self._machine
         second = [path[-1]]
         for source, target in pairwise(path[start:]):
-            key = machine.list_steps_between(source, target)[0].key
-            targets = (step.target for step in machine.follow_key(second[-1], key))
+            targets = machine.repeat_step(source, target, second[-1])
             expected = _get_fixed_variables(target)
-            alike = [
-                state for state in targets if state and _get_fixed_variables(state) == expected
-            ]
+            alike = [state for state in targets if _get_fixed_variables(state) == expected]
             if not alike:
                 break
             second.append(alike[0])

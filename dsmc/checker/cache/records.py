@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import base64
 import enum
-import importlib
 import io
 import os
 import pickle
@@ -50,7 +49,15 @@ def load_record(store: Store, key: str) -> object:
         return None
     try:
         return _RecordUnpickler(io.BytesIO(zlib.decompress(base64.b64decode(text)))).load()
-    except (pickle.UnpicklingError, zlib.error, ValueError, TypeError, EOFError, ImportError):
+    except (
+        pickle.UnpicklingError,
+        zlib.error,
+        ValueError,
+        TypeError,
+        EOFError,
+        ImportError,
+        AttributeError,
+    ):
         return None
 
 
@@ -65,8 +72,10 @@ class _RecordUnpickler(pickle.Unpickler):
     """Loads only data, because the cache directory may be shared."""
 
     def find_class(self, module: str, name: str) -> Any:
-        if module.partition(".")[0] in ("dsmc", "pathlib") and not module.endswith("__main__"):
-            found = getattr(importlib.import_module(module), name, None)
+        is_ours = module.partition(".")[0] in ("dsmc", "pathlib")
+        # A dotted name could lead into any module that this one imports.
+        if is_ours and not module.endswith("__main__") and "." not in name:
+            found = super().find_class(module, name)
             is_data = isinstance(found, type) and issubclass(found, _DATA_TYPES)
             if is_data or found is NOWHERE or found is NOWHERE.source:
                 return found
