@@ -137,13 +137,13 @@ def add_details(report: Report, detailed: tuple[Result, ...]) -> Report:
     return replace(report, results=detailed)
 
 
-def needs_explanation(job: Job, options: Options, prop: Property) -> bool:
+def needs_explanation(job: Job, options: Options, prop: Property, verdict: Verdict) -> bool:
     """Return whether to find the causes of a property's run. A test shows only those of a failure."""
     if not options.minimise:
         return False
     if options.explain_expected or expects_length(job, prop.name):
         return True  # the analysis of faults may also shorten the run
-    is_required = should_hold(job, Result(prop, Verdict.VIOLATED), ())
+    is_required = should_hold(job, Result(prop, verdict), ())
     return not is_required if is_witness(prop) else is_required
 
 
@@ -413,7 +413,7 @@ class Evidence:
         from dsmc.checker.explaining import explain_run
         from dsmc.checker.hints import find_hint
 
-        tests_causes = needs_explanation(self._job, self._options, prop)
+        tests_causes = needs_explanation(self._job, self._options, prop, verdict)
         explain = partial(explain_run, self._job, self._machine, number, tests_causes=tests_causes)
         try:
             found = explain(run)

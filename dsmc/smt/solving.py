@@ -29,10 +29,14 @@ class GaveUp(Exception):
 
 
 class Clock:
-    """How much time is left; without `seconds` there is no end of it."""
+    """How much time is left; without `seconds` there is no end of it.
 
-    def __init__(self, seconds: float | None = None) -> None:
+    If the seconds are the rest of a longer limit, messages name the one that was `given`.
+    """
+
+    def __init__(self, seconds: float | None = None, given: float | None = None) -> None:
         self._seconds = seconds
+        self._given = given
         self._began = time.perf_counter()
 
     @property
@@ -45,7 +49,7 @@ class Clock:
         if self._seconds is None:
             return None
         if self.gone >= self._seconds:
-            raise GaveUp(f"the limit of {self._seconds:g} seconds")
+            raise GaveUp(f"the limit of {self._given or self._seconds:g} seconds")
         return self._seconds - self.gone
 
     def limit_work(self, work: float) -> float:

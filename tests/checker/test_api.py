@@ -174,7 +174,8 @@ def test_unknown_gives_advice_even_without_time_to_sample(spec, monkeypatch):
 def test_a_limit_in_the_cycle_search_is_not_taken_for_a_spurious_lasso(spec, monkeypatch):
     monkeypatch.setattr("dsmc.search.temporal.api.find_violation", exceed_time)
     text = COUNTERS.replace("[5]", "[3]") + "eventually done { forall a in A: a.n == 9 }\n"
-    report = check(load(spec(text))[0], Options(reductions=Reductions(after=0, quiescence=False)))
+    reductions = Reductions(after=0, quiescence=False, subsystems=False)
+    report = check(load(spec(text))[0], Options(reductions=reductions))
     assert [r.word for r in report.results] == ["holds", "unknown"]
     assert (report.statistics.states, report.statistics.stopped) == (220, "the limit of 60 seconds")
 

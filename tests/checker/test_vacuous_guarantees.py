@@ -5,9 +5,10 @@ import json
 import pytest
 from click.testing import CliRunner
 
-from dsmc.checker.api import Options, check, load
+from dsmc.checker.api import Options, check, check_variant, load
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
+from dsmc.frontend.variants import derive
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
 #: `stuck` never changes, but only a search shows that.
@@ -119,7 +120,6 @@ CASES = [
     (BROADCAST, "available", OWN, ""),
     (BROADCAST, "available", f"h.send({ME}, to: others)", "no node sends a message to itself"),
     (BROADCAST, "reliable", f"h.send({ME})", "no message is delivered"),
-    (BROADCAST, "reliable", OWN + TICKS, "no run with `h.deliver` reaches a quiescent state"),
     ("commit<N>", "atomic_commit", "h.vote(true)", "no node decides"),
     ("commit<N>", "atomic_commit", "h.vote(false); h.decide(false)", ""),
     ("saga", "all_or_compensated", "h.end", "no step takes effect"),
@@ -235,3 +235,15 @@ def test_every_route_reports_the_same(spec, tmp_path):
         run = CliRunner().invoke(main, ["test", str(path), "--vacuity", policy])
         assert run.exit_code == exit_code
         assert "no transaction commits" in run.output
+
+
+@pytest.mark.required
+def test_a_guarantee_that_is_never_judged_at_rest_is_stuck_or_vacuous(spec):
+    path = write(spec, BROADCAST, "reliable", OWN + TICKS)
+    (reviewed,) = list_guarantees(path)
+    assert [excuse.name for excuse in reviewed.excuses] == ["stuck"]
+
+    # An analysis does not look for stuck states.
+    (unreviewed,) = check_variant(derive(load(path)[0]), WAYS["plain"]).results
+    assert unreviewed.vacuity.whole
+    assert "no run with `h.deliver` reaches a quiescent state" in unreviewed.vacuity.reasons[0]

@@ -138,7 +138,11 @@ def _search_clauses(check: Check, system: System, wholes: list[Result]) -> dict[
 
     if check.options.first:
         return give_up(FIRST_FOUND)
-    shown = (whole for whole in wholes if needs_explanation(check.job, check.options, whole.prop))
+    shown = (
+        whole
+        for whole in wholes
+        if needs_explanation(check.job, check.options, whole.prop, whole.verdict)
+    )
     if not any(may_hide_worse(system, whole) for whole in shown):
         # No further run can lead the report, and explaining one can cost more than finding it.
         check = replace(check, options=replace(check.options, minimise=False))

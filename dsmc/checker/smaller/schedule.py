@@ -131,8 +131,8 @@ class Schedule:
         self._has_ended = True
 
         grace = _LATE_SECONDS
-        if limits.seconds and not runner.interrupted:
-            grace = max(grace, _LATE_SHARE * limits.seconds)
+        if limits.all_seconds and not runner.interrupted:
+            grace = max(grace, _LATE_SHARE * limits.all_seconds)
         is_late = runner.interrupted or (left is not None and left < grace)
         seconds: float | None = None
         if is_late:

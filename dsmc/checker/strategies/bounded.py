@@ -53,7 +53,7 @@ def check(
     refuse_unknown(job, whole, options.properties)
     on_compiled(whole)
     system = drop_observers(job, whole)
-    clock = Clock(options.limits.seconds)
+    clock = Clock(options.limits.seconds, options.limits.given)
     search = Bounded(system, asked(system), Solver(clock))
     machine, known = PythonMachine(system), dict[int, Result]()
 

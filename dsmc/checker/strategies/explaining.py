@@ -6,6 +6,7 @@ The verdicts are known by then. So a limit or Ctrl-C costs only the explanation,
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import NamedTuple, TypeAlias, TypeVar
 
 from dsmc.base.defects import contain_defect
@@ -22,7 +23,7 @@ from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.caching import VariantCache
 from dsmc.checker.subject import Subject
 from dsmc.checker.verdicts import Evidence, collect_evidence, needs_explanation
-from dsmc.engine.outcome import Run
+from dsmc.engine.outcome import Run, Verdict
 from dsmc.engine.stop import (
     catch_stop,
     stop_of,
@@ -112,7 +113,8 @@ def _analyse_faults(
     violated = citation.numbers.intersection(violations(findings, target.system))
     unexplained = violated - findings.needs.keys()
     properties = (target.system.properties[number] for number in unexplained)
-    if not any(needs_explanation(check.job, check.options, prop) for prop in properties):
+    is_shown = partial(needs_explanation, check.job, check.options, verdict=Verdict.VIOLATED)
+    if not any(map(is_shown, properties)):
         return ""
 
     effort = min(1 + visited // _STATES_PER_EFFORT, _MOST_EFFORT)

@@ -10,7 +10,6 @@ import textwrap
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from pathlib import PurePath
 from typing import Any
 
 import click
@@ -120,8 +119,14 @@ def _print_caveats(cases: Sequence[Case]) -> None:
     for note in merge_caveats(cases, "note"):
         if note.subject not in in_table:
             click.echo(wrap_lines(f"{note.message}\n", width), nl=False)
+
+    titles = {
+        str(finding.span): case.title.removesuffix(f": {case.model}")
+        for case in cases
+        for finding in case.findings
+    }
     for warning in merge_caveats(cases, "warning"):
-        line = f"{PurePath(warning.span.source.name).stem}: {warning.message}\n"
+        line = f"{titles[str(warning.span)]}: {warning.message}\n"
         click.echo(click.style(wrap_lines(line, width).rstrip(), fg="yellow"))
 
 

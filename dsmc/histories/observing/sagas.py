@@ -37,6 +37,8 @@ _MISSING = "missing compensation"
 _OUT_OF_ORDER = "out-of-order compensation"
 _DURING_COMPENSATION = "step during compensation"
 _STATE_OUTCOME = "state success with `end(true)` and failure with `end(false)`."
+#: The values of an `end` that states no outcome.
+_NO_ARGUMENTS = (None, ())
 
 
 class Saga(Frozen):
@@ -188,7 +190,7 @@ class AllOrCompensated:
         active = saga.cite("step", *saga.active)
         is_undone = bool(saga.active) if event.method == "cancel" else event.value in saga.active
         match event.method:
-            case "end" if event.value is not None:
+            case "end" if event.value not in _NO_ARGUMENTS:
                 return _check_stated_outcome(saga, event.value)
             case "cancel" if self._is_unused(saga, event.value):
                 return None
@@ -216,7 +218,7 @@ class AllOrCompensated:
     def advise(self, state: ObserverState, event: HistoryEvent) -> str:
         """Return how to record a saga that does on purpose what a violating event shows, or ""."""
         saga = self._find_saga(state, event)
-        if event.method == "end" and event.value is None and not saga.has_failed:
+        if event.method == "end" and event.value in _NO_ARGUMENTS and not saga.has_failed:
             return f"If a step is optional, {_STATE_OUTCOME}"
         if event.method == "end" and event.value is True:
             return "If another step replaces it, name those that success needs: `end(true, steps)`."
@@ -274,7 +276,7 @@ class SagaEffects(AllOrCompensated):
         return super()._check_order(saga, event) if self._is_ordered else None
 
     def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
-        if event.method == "end" and event.value is not None:
+        if event.method == "end" and event.value not in _NO_ARGUMENTS:
             return _check_stated_outcome(saga, event.value)
         if event.method == "end":
             return self._check_end(saga)

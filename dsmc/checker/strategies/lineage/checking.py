@@ -121,7 +121,7 @@ class _Checking:
     def __init__(self, job: Job, options: Options, machine: PythonMachine) -> None:
         self._job, self._options, self._machine = job, options, machine
         self._system = machine.system
-        self._clock = Clock(options.limits.seconds)
+        self._clock = Clock(options.limits.seconds, options.limits.given)
         schedule = Schedule(machine, options.rounds, options.fault_rounds)
         self._search = Search(schedule, self._clock)
         self._runner = Runner(options.limits)
