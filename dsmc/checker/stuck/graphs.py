@@ -112,7 +112,7 @@ class GraphSearch:
     def _watch(self, now: Progress) -> None:
         runner = self._check.runner
         if runner.watch is not None:
-            runner.watch(replace(now, note="looking for stuck states", find_run=None))
+            runner.watch(replace(now, note="", find_run=None))
         runner.raise_if_stopped()
 
     def _build_in_python(self, machine: PythonMachine, limits: Limits) -> _OpenGraph:

@@ -55,8 +55,6 @@ _GRAPH = "state graph"
 #: The work for the first try at a proof of termination, and at the whole graph.
 _FIRST_PROOF_WORK = 0.3
 _FIRST_GRAPH_WORK = 1.0
-#: A graph of this size takes about as long as the first try at a proof.
-_CHEAP_STATES = 100_000
 #: The most work for the solver in one analysis.
 _SOLVER_WORK = 10.0
 #: Unless a loop of work has been seen, only this share of a budget is used.
@@ -167,9 +165,10 @@ class _Search:
         question = self._question
         self._abstraction = self._abstraction.merge(question.growing) or self._abstraction
 
-        statistics = question.statistics
-        if statistics and _has_cheap_graph(statistics) and not question.growing:
+        if _has_cheap_graph(question):
             self._search_whole_graph(_FIRST_GRAPH_WORK)
+
+        statistics = question.statistics
         is_large = statistics and (statistics.applied or statistics.states > PYTHON_STATES)
         begins_with_proof = is_large and not question.growing
         if begins_with_proof:
@@ -369,11 +368,17 @@ class _Search:
         )
 
 
-def _has_cheap_graph(statistics: Statistics) -> bool:
-    """Return whether the check at rest has shown that C builds the graph sooner than a proof is found."""
-    is_exact = statistics.complete and not statistics.applied
-    is_medium = PYTHON_STATES < statistics.states <= _CHEAP_STATES
-    return is_exact and is_medium and statistics.engine.name == "c"
+def _has_cheap_graph(question: StuckQuestion) -> bool:
+    """Return whether the check at rest has shown that C can build the whole graph at the first try."""
+    statistics = question.statistics
+    if statistics is None or not statistics.complete or question.growing:
+        return False
+    needs_c = statistics.engine.name == "c" and statistics.states > PYTHON_STATES
+    has_same_states = set(statistics.applied) <= set(proofs.PRESERVING)
+    if not (needs_c and has_same_states):
+        return False
+    work = statistics.states * estimate_state_work(Reduced(question.system), "c")
+    return work <= _FIRST_GRAPH_WORK
 
 
 def _list_goals(system: y.System) -> list[y.Quiescent]:
