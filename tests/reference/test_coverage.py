@@ -38,6 +38,7 @@ def list_words(rule):
     """Return the alternatives of a rule of the grammar that keeps its words."""
     body = re.search(rf"^!{rule}:(.*(?:\n\s+\|.*)*)", GRAMMAR, re.MULTILINE)[1]
     terminals = dict(re.findall(r'^([A-Z_]+): "(.*)"$', GRAMMAR, re.MULTILINE))
+    terminals |= {"NEVER": "never", "STUCK": "stuck"}  # the lexer makes them from names
     parts = (re.findall(r'"([^"]+)"|\b([A-Z_]+)\b', choice) for choice in body.split("|"))
     return {
         " ".join(word or terminals.get(name, "") for word, name in one).strip() for one in parts
