@@ -197,7 +197,8 @@ def build_event(
         return HistoryEvent(kind, (node, thread), value=build_database_event(method, types, told))
     if method == RECOVER and kind in ("does", "rest"):
         rows = _list_rows(history, types[2], told[2])
-        return HistoryEvent(kind, (node, thread), None, method, rows)
+        mirrors = _list_mirror_rows(history, types[3:], told[3:])
+        return HistoryEvent(kind, (node, thread), None, method, rows, mirrors=mirrors)
     said = (
         Typed
         if history.definition is not None
@@ -215,6 +216,17 @@ def build_event(
         of, *values = values
     value = values[0] if len(values) == 1 else tuple(values) or None
     return HistoryEvent(kind, (node, thread), of, method, value)
+
+
+def _list_mirror_rows(
+    history: History, types: Sequence[Type], maps: Sequence[t.Value]
+) -> tuple[tuple[Value, Rows], ...]:
+    """Return each mirror with its rows, given a map from nodes to rows for each role."""
+    rows: list[Rows] = []
+    for map_type, by_node in zip(types, maps, strict=True):
+        _, rows_type = t.parts(map_type)
+        rows += [_list_rows(history, rows_type, stored) for stored in by_node]
+    return tuple(zip(map(Name, history.list_mirrors()), rows, strict=False))
 
 
 def _list_rows(history: History, of: Type, recovered: t.Value) -> Rows:
@@ -417,7 +429,7 @@ def _observe_recoveries(observer: Observer, guarantee: type[Atomicity | Durabili
     outcomes = OutcomeObserver(
         guarantee(initial), methods, has_shards=has_shards, is_delegated=is_delegated
     )
-    mirrors = [Name(mirror) for mirror in observer.history.mirrors]
+    mirrors = [Name(mirror) for mirror in observer.history.list_mirrors()]
     return Mirrors(outcomes, mirrors) if mirrors else outcomes
 
 

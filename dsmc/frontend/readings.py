@@ -17,14 +17,12 @@ from dsmc.frontend.guarantees import (
 )
 from dsmc.frontend.lower.faults.partition import must_heal
 from dsmc.frontend.lower.recorders import list_recorders
-from dsmc.frontend.mirrors import build_live_rows, find_mirrors
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.typecheck.objects import anomalies, guarantees
 from dsmc.histories.declarations import list_implied, list_parts, list_readings
 from dsmc.histories.declarations.model import Premise, Reading, Subject
 from dsmc.ir.history import ANY_ORDER, PER_KEY, READY, RECOVER, History, Promise, RowsPromise
 from dsmc.ir.protocol import Program
-from dsmc.ir.show import node_name
 
 #: The name of a reading's property. No spec can declare it.
 _NAME = "stricter reading"
@@ -48,9 +46,7 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
             continue
         if not _is_met(reading.premise, program, history):
             continue
-        if reading.premise is Premise.MIRRORS:
-            yield from _state_for_mirrors(program, promise, reading)
-        elif reading.premise is Premise.UNNAMED_KEYS:
+        if reading.premise is Premise.UNNAMED_KEYS:
             renamed = replace(promise, property=_NAME, stated_by="")
             yield StatedReading(replace(reading, edit=f"{history.name}.ready(keys)"), renamed)
         elif reading.premise in (Premise.HEALING, Premise.UNDECLARED_STEPS):
@@ -89,28 +85,8 @@ def _is_met(premise: Premise, program: Program, history: History) -> bool:
             ready = [event for event in list_events(program, history.name) if event.method == READY]
             names_keys = bool(ready) and all(event.args for event in ready)
             return isinstance(_find_judged_store(program, history), RowsPromise) and not names_keys
-        case Premise.MIRRORS:
-            return bool(history.mirrors)
         case Premise.HEALING:
             return any(must_heal(fault) for fault in program.faults if fault.limit != 0)
-
-
-def _state_for_mirrors(
-    program: Program, promise: Promise, reading: Reading
-) -> Iterator[StatedReading]:
-    """Yield a reading with the rows of each mirror that can restart."""
-    name = promise.stated_by or reading.guarantee
-    for role, rows in find_mirrors(program, find_history(program, promise)).items():
-        if role not in list_restarting(program):
-            continue
-        for number in range(role.size):
-            live_rows = build_live_rows(rows, role, number)
-            stricter = RowsPromise(_NAME, reading.guarantee, promise.history, rows=live_rows)
-            node = node_name(role, number)
-            written = rows.span.text
-            argument = f"{node}.{written}" if written.isidentifier() else f"<the rows of {node}>"
-            statement = f"guarantee {name}({promise.history}, {argument})"
-            yield StatedReading(replace(reading, edit=statement), stricter.at(promise.span))
 
 
 def _find_judged_store(program: Program, history: History) -> Promise | None:

@@ -93,6 +93,14 @@ class Definition(Frozen):
     functions: tuple[Function, ...] = ()
 
 
+class MirrorRole(Node):
+    """A role whose nodes each store a copy of all rows."""
+
+    role: Role
+    #: The argument of its `tx.recover`, as an expression over `self`.
+    rows: Expr
+
+
 class History(Node):
     """What clients ask of an object, or what nodes do. `start` is what the object holds first (None:
     nothing), of `type`; `of` the role whose nodes commit; `definition` that of a declared object.
@@ -112,7 +120,7 @@ class History(Node):
     #: Whether a server may record an event of a transaction after its abort.
     has_late_events: bool = False
     #: The stores whose recovery may lack a transaction that is still being copied to them.
-    mirrors: tuple[str, ...] = ()
+    mirrors: tuple[MirrorRole, ...] = ()
     #: The roles of several nodes that count as one receiver of a broadcast: `b[Worker].deliver(m)`.
     pools: tuple[Role, ...] = ()
     #: Whether some `end` of a saga states success or failure.
@@ -132,6 +140,11 @@ class History(Node):
     def method(self, name: str) -> Method | None:
         """The method of that name."""
         return next((m for m in self.methods if m.name == name), None)
+
+    def list_mirrors(self) -> list[str]:
+        """Return the names of the nodes that are mirrors, role by role."""
+        roles = [mirror.role for mirror in self.mirrors]
+        return [node_name(role, number) for role in roles for number in range(role.size)]
 
     def map_workers(self) -> dict[str, str]:
         """Return the name of the pool for the name of each node that is in one."""
@@ -169,12 +182,11 @@ class Promise(Node):
     taken: frozenset[str] = frozenset()
     #: The guarantee in the spec that stands for this one and others, such as `acid`.
     stated_by: str = ""
+    progress: ProgressForm = ProgressForm.QUIESCENT
 
     def compares_shapes(self) -> bool:
         """Return whether it is one of the searches for a half transaction."""
         return WHOLE in self.words or KNOWN_SHAPES in self.words
-
-    progress: ProgressForm = ProgressForm.QUIESCENT
 
     def name_quiescent_part(self) -> str:
         """Return the name of the property for what the guarantee requires of quiescent states."""
@@ -216,7 +228,8 @@ def list_required_steps(history: History, promise: Promise) -> tuple[Value, ...]
 class Occasion(Frozen):
     """A sort of event: `begin`, `end`, `refused`, `unknown` or `does` of a method, or `crash`, with the
     types of what it is about: the node and the thread of the client, then arguments or answer; or
-    `rest`: nothing is left to do. A `rest` of the method `recover` is about the rows of a `RowsPromise`.
+    `rest`: nothing is left to do. A `rest` of the method `recover` is about the rows of a `RowsPromise`,
+    and then those of each `MirrorRole`.
     """
 
     kind: str

@@ -61,8 +61,37 @@ def check_declaration(graph, code):
         )
         if word in OF_RECOVERIES and find_rows(code):
             found = add_rows_at_rest(graph, code, word, found)
+        if word == "atomicity" and histories.find_recorder(code).kind == "transactions":
+            found = add_mirrors_at_rest(graph, code, found)
         verdicts |= found
     return verdicts
+
+
+def add_mirrors_at_rest(graph, code, verdicts):
+    """Return the verdicts of atomicity, given those that let a mirror lag forever."""
+    recorder = histories.find_recorder(code)
+    mirrors = recorder.list_mirrors()
+    if not mirrors:
+        return verdicts
+    initial = recorder.find_initial(recorder.has_options)
+
+    def is_stale(state, mirror):
+        scope, written = histories.find_mirrored_rows(mirror.group)
+        rows = evaluate(written, Context(scope, state, mirror))
+        record = recorder.add_recovery(recorder.get(state), None, rows)
+        return outcomes.is_stale(dict(record.logs)[None], initial, mirrors, mirror)
+
+    def judge(state):
+        live = set(list_correct(recorder, state, ["recovered"])).intersection(mirrors)
+        if any(is_stale(state, mirror) for mirror in live):
+            return False
+        return check_transactions(recorder, recorder.get(state), "atomicity")
+
+    *_, name = verdicts
+    at_rest = combine_verdicts(graph.judge_at_rest(judge, is_never_stuck=code.node.is_never_stuck))
+    if not find_rows(code):
+        return verdicts | {f"{name}_at_rest": at_rest}
+    return verdicts | {name: at_rest} if at_rest == "violated" else verdicts
 
 
 def add_rows_at_rest(graph, code, word, of_recoveries):

@@ -458,8 +458,12 @@ class Events(Recorder):
 
     def list_mirrors(self):
         """Return the stores that recover a whole map, which one of their handlers or processes assigns."""
+        own = [code for code in self.spec.properties if isinstance(code.node, ast.Guarantee)]
+        stated = {code.node.name for code in own if find_recorder(code) is self}
+        if "durability" in stated and stated.isdisjoint(("atomicity", "acid")):
+            return []
         stores = self.list_nodes("recover")
-        return [store for store in stores if len(stores) > 1 and can_catch_up(store.group)]
+        return [store for store in stores if len(stores) > 1 and find_mirrored_rows(store.group)]
 
     def add_to_transaction(self, record, owner, name, values):
         if name == "ready":
@@ -538,8 +542,9 @@ class Events(Recorder):
         return record.add(owner, event)
 
 
-def can_catch_up(role):
-    recovered, assigned = set(), set()
+def find_mirrored_rows(role):
+    """Return the scope and the argument of a `recover` whose rows a copy can still change."""
+    recovered, assigned = {}, set()
     for routine in role.routines:
         receives = isinstance(routine.node, ast.Handler | ast.Process)
         for part in routine.parts:
@@ -547,8 +552,12 @@ def can_catch_up(role):
                 assigned.add(re.match(r"\w*", part.span.text)[0])
             elif isinstance(part, ast.CallStatement) and (event := split_event(part.call)):
                 _, _, name, arguments = event
-                recovered |= {scopes.spell(rows) for rows in arguments if name == "recover"}
-    return bool(recovered & assigned)
+                recovered |= {
+                    scopes.spell(rows): (routine.scope, rows)
+                    for rows in arguments
+                    if name == "recover"
+                }
+    return next((recovered[name] for name in recovered if name in assigned), None)
 
 
 def map_last_events(record):

@@ -328,6 +328,10 @@ FAULTS |= {
     "observers, mirrors: each keeps what it has shown": Fault(
         _LAG, Edit("histories.observing.mirrors", "views.get(node) is not None", "True")
     ),
+    "observers, mirrors: a lag must end": Fault(
+        "checker/test_recorded_transactions.py::test_a_mirror_must_catch_up",
+        Edit("histories.observing.mirrors", "lagging |= {node}", "pass"),
+    ),
     "observers, mirrors: the owner decides": Fault(
         _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")
     ),

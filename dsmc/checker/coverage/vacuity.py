@@ -22,7 +22,7 @@ from dsmc.checker.coverage.antecedents import (
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.build import any_of
-from dsmc.ir.history import UNDECIDED, RowsPromise
+from dsmc.ir.history import RECOVER, UNDECIDED
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Observer
 from dsmc.ir.temporal import Not
@@ -147,7 +147,8 @@ class _Prober:
                 asked[number] = tuple(self._triggers(prop, claim) for claim in nested)
         for number, observer in guarantees.items():
             prop = self._system.properties[number]
-            if isinstance(prop, y.Quiescent) and isinstance(observer.promise, RowsPromise):
+            sees_rows = any(occasion.method == RECOVER for occasion in observer.occasions)
+            if isinstance(prop, y.Quiescent) and sees_rows:
                 untold[number] = self._probe_undecided_rows(prop)
         properties = (*self._system.properties, *self._probes)
         return Probed(replace(self._system, properties=properties), asked, untold)

@@ -69,7 +69,6 @@ _CHANGED_MODELS = {
     Premise.HEALING: "lasting_partition",
     Premise.UNDECLARED_STEPS: "skipped_steps",
     Premise.UNNAMED_KEYS: "half_transaction",
-    Premise.MIRRORS: "stale_mirror",
 }
 
 

@@ -10,11 +10,13 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import (
     compares_recoveries,
+    find_history,
     find_parts,
     has_quiescent_part,
     is_recovery,
     is_temporal,
     is_update_request,
+    judges_mirrors,
     sees_crashes,
 )
 from dsmc.frontend.lower.available import Availability
@@ -25,11 +27,12 @@ from dsmc.frontend.lower.occurrences import Occurrence, OccurrenceFlags
 from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.frontend.lower.related_messages import RelatedMessages
 from dsmc.frontend.lower.work_steps import restate_as_recurring
+from dsmc.frontend.mirrors import map_live_rows
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, internal, lit, read
+from dsmc.ir.build import apply, assign, default, internal, lit, read
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import (
     BROKEN,
@@ -163,12 +166,13 @@ class _Histories:
 
     def _observe_rest(self, promise: Promise, variable: Variable) -> x.Expr:
         """Return the state of an observer if the run ends here."""
+        rows = _list_rows_at_rest(self._program, promise)
         method = ""
         about: tuple[x.Expr, ...] = ()
-        if isinstance(promise, RowsPromise):
+        if rows:
             no_client = (x.number(0), x.number(0))
             method = RECOVER
-            about = (*no_client, promise.rows)
+            about = (*no_client, *rows)
         rest = self._number(promise, Occasion("rest", method, tuple(e.type for e in about)))
         return x.Observe(variable.name, rest, (read(variable), *about), _NUMBER)
 
@@ -231,6 +235,17 @@ class _Histories:
         number = self._number(promise, occasion)
         now = x.Observe(variable.name, number, (read(variable), *about), _NUMBER)
         return assign(variable, now.at(event.span))
+
+
+def _list_rows_at_rest(program: Program, promise: Promise) -> list[x.Expr]:
+    """Return the rows that a guarantee judges at quiescence: its own, and then those of mirrors."""
+    history = find_history(program, promise)
+    stated = [promise.rows] if isinstance(promise, RowsPromise) else []
+    if not judges_mirrors(history, promise):
+        return stated
+    if not stated:
+        stated = [default(t.partial_map(*history.get_row_types()))]
+    return [*stated, *(map_live_rows(program, mirror) for mirror in history.mirrors)]
 
 
 def _types(event: s.Event, of: History) -> tuple[t.Type, ...]:

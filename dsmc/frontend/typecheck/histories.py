@@ -34,7 +34,6 @@ from dsmc.ir.history import (
     RowsPromise,
 )
 from dsmc.ir.protocol import Program
-from dsmc.ir.show import node_name
 from dsmc.ir.types import Type
 
 _ASSUMED_OF_DATABASES = {
@@ -161,8 +160,7 @@ def note_servers(program: Program) -> Program:
         if of.object != "transactions" or of.definition is not None:
             return of
         has_aborts = any(event.method == "abort" for event in list_events(program, of.name))
-        roles = find_mirrors(program, of)
-        mirrors = tuple(node_name(role, number) for role in roles for number in range(role.size))
+        mirrors = find_mirrors(program, of)
         return replace(of, has_late_events=of.delegated and has_aborts, mirrors=mirrors)
 
     return replace(program, histories=tuple(map(complete, program.histories)))

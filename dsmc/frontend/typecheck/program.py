@@ -198,8 +198,10 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         ),
         declared=declared, label_tests=frozenset(scope.label_tests),
     )  # fmt: skip
+    if not scope.problems:
+        program = histories.note_servers(program)
     check_modifiers(scope, program)
-    return program if scope.problems else histories.note_servers(program)
+    return program
 
 
 def _name(items: Items) -> str:

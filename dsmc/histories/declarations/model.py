@@ -88,8 +88,6 @@ class Premise(Enum):
     NO_ATOMICITY = "no `atomicity` whose recoveries or rows decide an unfinished transaction"
     UNANSWERED_READS = "reads, and recoveries or rows that `atomicity` judges"
     UNNAMED_KEYS = "rows, and transactions that need not name their keys in `ready`"
-    #: Such a reading is checked with the rows of each mirror.
-    MIRRORS = "a mirror that restarts"
     NO_SAGA_OUTCOME = "no form of `all_or_compensated`"
     PREDICATE_READS = "a `read_where`"
     #: Such a reading is checked under a partition that may last forever.

@@ -266,10 +266,7 @@ DECLARATIONS = (
         "atomicity",
         "The stores have all or none of each transaction's writes, and none of one that was rolled back",
         needs=(_RECOVERY, _WRITE, _RECOVERY_AFTER_WRITE),
-        stricter=(
-            Reading("half a transaction takes effect", premise=Premise.UNNAMED_KEYS),
-            Reading("a mirror never catches up", "durability", premise=Premise.MIRRORS),
-        ),
+        stricter=(Reading("half a transaction takes effect", premise=Premise.UNNAMED_KEYS),),
     ),
     _recovery(
         "durability",

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
 from typing import NamedTuple
 
+from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, SERIALIZABLE_EFFECTS
 from dsmc.histories.model import Status, Value
@@ -76,6 +77,17 @@ def name_breach(
     # If values recur, no single transaction need be to blame.
     clause = "no choice of one outcome for each transaction explains the whole run"
     return next(breaches, Breach("conflicting outcomes", clause, is_specific=False))
+
+
+def name_stale_mirror(events: Sequence[RecordedEvent], initial_value: Value, mirror: str) -> Breach:
+    """Return what was wrong with the last recovery of a mirror that has not caught up at rest."""
+    last = max(
+        position
+        for position, event in enumerate(events)
+        if event.method == "recover" and event.node == mirror
+    )
+    breach = name_breach("atomicity", events[: last + 1], initial_value)
+    return replace(breach, clause=f"{breach.clause}; {mirror} never catches up")
 
 
 def depends_on_order(events: Sequence[RecordedEvent], initial_value: Value) -> bool:

@@ -292,9 +292,8 @@ class HalfTransactions(_Completeness):
         return state if is_recovery else super().step(state, event)
 
     def _write(self, state: _State, tx: _Transaction, key: Value, value: Value) -> _State:
-        unready = tx._replace(
-            is_ready=False
-        )  # an earlier `ready` does not show that this write is the last
+        # An earlier `ready` does not show that this write is the last.
+        unready = tx._replace(is_ready=False)
         return super()._write(state.update(tx, unready), unready, key, value)
 
     def _list_gaps(self, tx: _Transaction) -> set[_Gap]:

@@ -9,7 +9,8 @@ A mirror's recovery that contradicts the other stores is ignored, provided that:
 2. it shows no transaction that was rolled back;
 3. the mirror has no interrupted transaction of its own, which the recovery would decide.
 
-A stricter reading checks that the mirror catches up (`frontend/mirrors.py`).
+This only postpones the verdict. At quiescence no copy is on its way, so the rows of such a mirror must fit
+the other stores by then.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from dsmc.base.frozen import replace
 from dsmc.histories.model import Value
 from dsmc.histories.observing.observers import (
     UNDECIDED,
@@ -32,6 +34,8 @@ class _State(NamedTuple):
     joint: OutcomeState
     #: For each mirror, the state without the recoveries of other stores. None if it has no explanation.
     views: frozenset[tuple[Value, OutcomeState | None]]
+    #: The mirrors whose latest recovery was ignored.
+    lagging: frozenset[Value] = frozenset()
 
 
 class Mirrors(Wrapper):
@@ -46,6 +50,9 @@ class Mirrors(Wrapper):
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
         """See `Observer`."""
         assert isinstance(state, _State)
+        if event.kind == "rest":
+            return self._judge_rest(state, event)
+
         node, _ = event.client
         is_recovery = event.method == "recover"
         joint = self._outcomes.step(state.joint, event)
@@ -55,14 +62,29 @@ class Mirrors(Wrapper):
             if view is not None and (mirror == node or not is_recovery):
                 views[mirror] = _keep_if_explained(self._outcomes.step(view, event))
 
+        lagging = state.lagging - {node} if is_recovery else state.lagging
         is_contradiction = is_recovery and _keep_if_explained(joint) is None
         fits_own_view = views.get(node) is not None
         if is_contradiction and fits_own_view and self._outcomes.may_lag(state.joint, event):
             joint = state.joint
+            lagging |= {node}
         if joint in (VIOLATED, UNDECIDED):
             return joint
         assert isinstance(joint, OutcomeState)
-        return _State(joint, frozenset(views.items()))
+        return _State(joint, frozenset(views.items()), lagging)
+
+    def _judge_rest(self, state: _State, rest: HistoryEvent) -> ObserverState:
+        """Judge the rows of the guarantee, and those of each mirror that has lagged."""
+        answers = [self._outcomes.step(state.joint, rest)]
+        for mirror, rows in rest.mirrors:
+            # Without explanations, durability is already violated, and no rows would fit.
+            if mirror in state.lagging and state.joint.explanations:
+                after = self._outcomes.step(state.joint, replace(rest, value=rows))
+                is_stale = isinstance(after, OutcomeState) and not after.explanations
+                answers.append(VIOLATED if is_stale else after)
+        if VIOLATED in answers:
+            return VIOLATED
+        return UNDECIDED if UNDECIDED in answers else state
 
 
 def _keep_if_explained(state: ObserverState) -> OutcomeState | None:

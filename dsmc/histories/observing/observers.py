@@ -30,6 +30,8 @@ class HistoryEvent(Frozen):
     value: Value = None
     #: The nodes that a `send` names, if it names any.
     destinations: frozenset[Value] | None = None
+    #: At `rest`, each mirror of a store with its rows.
+    mirrors: tuple[tuple[Value, Value], ...] = ()
 
 
 class MisuseError(Exception):

@@ -157,6 +157,18 @@ def omit_lagging(events, initial, mirrors):
     return kept
 
 
+def is_stale(events, initial, mirrors, mirror):
+    """Return whether a mirror's last recovery lagged, and its rows at rest, the last event, still do."""
+    before, at_rest = events[:-1], events[-1]
+    own = [place for place, event in enumerate(before) if event[:2] == ((mirror, 0), "recover")]
+    if not own:
+        return False
+    earlier = omit_lagging(before[: own[-1]], initial, mirrors)
+    has_lagged = omit_lagging(before[: own[-1] + 1], initial, mirrors) == earlier
+    kept = omit_lagging(before, initial, mirrors)
+    return has_lagged and list_worlds(kept, initial) and not list_worlds((*kept, at_rest), initial)
+
+
 def holds(guarantee, events, initial, *, has_shards=True):
     """Return whether some events satisfy atomicity or durability."""
     if not recovery.holds(guarantee, events, initial):

@@ -103,9 +103,8 @@ def check_excuses(subject, _):
     for promise in program.promises:
         results = [r for r in subject.ordinary_report.results if r.name in promise.list_names()]
         excuses = [excuse for r in results for excuse in r.excuses]
-        # These two ask for an edit of the code or of the guarantee, and not for a further line.
-        edits = ("half_transaction", "stale_mirror")
-        lines = [e.statement for e in excuses if e.statement and e.name not in edits]
+        # That excuse asks for an edit of the code, and not for a further line.
+        lines = [e.statement for e in excuses if e.statement and e.name != "half_transaction"]
         for line in lines:
             yield confirm("violated", _judge_line(subject, promise, line), line)
         if all(result.word == "holds" and not result.is_qualified for result in results):

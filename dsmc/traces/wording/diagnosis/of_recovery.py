@@ -7,13 +7,20 @@ from collections.abc import Sequence
 from dsmc.backends.observing import build_event, find_initial_value
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
+from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
-from dsmc.histories.naming.outcomes import RecordedEvent, depends_on_order, name_breach
+from dsmc.histories.naming.outcomes import (
+    RecordedEvent,
+    depends_on_order,
+    name_breach,
+    name_stale_mirror,
+)
 from dsmc.histories.naming.recording_order import advise_on_order
 from dsmc.histories.observing.completeness import HalfTransactions
 from dsmc.histories.observing.endings import unwrap_endings
-from dsmc.histories.observing.observers import HistoryEvent, ObserverState
+from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
+from dsmc.histories.observing.observers import Observer as Checker
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.history import READY, RECOVER, History
@@ -96,10 +103,24 @@ def _name_violation(
 
     history = observer.history
     initial = find_initial_value(history)
+    if mirror := _find_stale_mirror(checker, memory, violating):
+        breach = name_stale_mirror(events, initial, mirror)
+        return breach, Diagnosis(breach.name, breach.sentence)
+
     needs_ready = history.method(READY) is not None
     breach = name_breach(observer.promise.guarantee, events, initial, needs_ready=needs_ready)
     details = (advise_on_order(history.name),) if depends_on_order(events, initial) else ()
     return breach, Diagnosis(breach.name, breach.sentence, details)
+
+
+def _find_stale_mirror(checker: Checker, memory: ObserverState, event: HistoryEvent) -> str:
+    """Return the name of a mirror whose rows at rest are the only reason for a violation, or ""."""
+    if checker.step(memory, replace(event, mirrors=())) is VIOLATED:
+        return ""
+    for mirror, rows in event.mirrors:
+        if checker.step(memory, replace(event, mirrors=((mirror, rows),))) is VIOLATED:
+            return words.value(mirror)
+    return ""
 
 
 def _find_owners(

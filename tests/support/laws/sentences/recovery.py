@@ -140,6 +140,16 @@ def has_two_outcomes(history, wrote, first, second):
     return (vanishes or returns) and is_before(first[1], second[1])
 
 
+@ANOMALY("{wrote}, and {recovered}, but then {recovered}; {client} never catches up")
+def stays_stale(history, wrote, first, second, mirror):
+    is_at_rest = isinstance(history.run.prop, Quiescent)
+    return (
+        is_at_rest
+        and has_two_outcomes(history, wrote, first, second)
+        and history.find(mirror, "recover")
+    )
+
+
 @ANOMALY("{wrote}, and {client} read {key} = {value} and <committed|took effect>, but {recovered}")
 @_with_true_parts
 def rests_on_lost_write(history, wrote, reader, key, text, verb, recovered):
