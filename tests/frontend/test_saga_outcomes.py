@@ -58,7 +58,7 @@ def test_observers_and_monitors_follow_the_definition(saga):
     [
         (".step(a); .end(true)", None, ""),
         (".step(a); .compensate(a); .step(b); .end(true, {b})", None, ""),
-        (".step(a); .end", "missing compensation", "end(true)"),
+        (".step(a); .end", "missing compensation", "end(true, steps)"),
         (".step(a); .step(b); .end(false)", "missing compensation", ""),
         (".step(a); .compensate(a); .step(b); .end(true)", "false success", "end(true, steps)"),
         (".step(a); .end(true, Step)", "false success", ""),

@@ -219,7 +219,10 @@ class AllOrCompensated:
         """Return how to record a saga that does on purpose what a violating event shows, or ""."""
         saga = self._find_saga(state, event)
         if event.method == "end" and event.value in _NO_ARGUMENTS and not saga.has_failed:
-            return f"If a step is optional, {_STATE_OUTCOME}"
+            return (
+                f"If a step is optional, {_STATE_OUTCOME}"
+                " `end(true, steps)` also checks that the required steps are in effect."
+            )
         if event.method == "end" and event.value is True:
             return "If another step replaces it, name those that success needs: `end(true, steps)`."
         breach = self._check(saga, event)

@@ -287,7 +287,8 @@ def contradicts_outcome(history, saga, outcome, steps):
 
 @REASON(
     "If <a step is optional|the saga may go on after a compensation>, state success with `end(true)`"
-    " and failure with `end(false)`.",
+    " and failure with `end(false)`."
+    "[ `end(true, steps)` also checks that the required steps are in effect.]",
     "If <another step replaces it>, name those that success needs: `end(true, steps)`.",
 )
 def fits_advice(scene, case):
