@@ -135,7 +135,8 @@ invariant low { sum(a.n for a in A) < 46 }
 def test_safety_is_reduced_beside_liveness(spec, engine):
     text = COUNTERS.replace("[5]", "[3]") + "eventually done { A.1.n == 9 }\n"
     (job,) = load(spec(text + "invariant early { exists a in A: a.n < 9 }\n"))
-    options = Options(engine=engine, reductions=Reductions(after=10, quiescence=False))
+    reductions = Reductions(after=10, quiescence=False, subsystems=False)
+    options = Options(engine=engine, reductions=reductions)
     found = [(r.word, r.steps) for r in check(job, options).results]
     assert found == [("holds", None), ("holds", None), ("violated", 27)]
     limited = check(job, replace(options, limits=Limits(300)))

@@ -146,6 +146,7 @@ ALLOWED = (
     # Brute-force definitions, which use no observer.
     "tests.support.definitions.operations",
     "tests.support.definitions.outcomes",
+    "tests.support.definitions.readiness",
     "tests.support.definitions.recovery",
 )
 #: These follow the histories of dsmc's own searches.
