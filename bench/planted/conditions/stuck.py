@@ -77,7 +77,7 @@ FAULTS = {
 }
 
 UNCAUGHT = {
-    "stuck: monitors are deterministic": "no spec is known with a sampling monitor and independent subsystems",
+    "stuck: monitors are deterministic": "no known spec has a sampling monitor and independent subsystems",
     "stuck: a merged send is work that does not end": "the same step can also send, which defeats the proof",
     "stuck: only work is fair": "no construct gives a fault or a plain action a fairness constraint",
 }
