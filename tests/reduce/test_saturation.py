@@ -212,7 +212,8 @@ quiescent p {{ forall q in P: q.is_asked }}
 
 def test_it_is_tried_when_a_channel_grows():
     report = decide(cancel(), replace(SATURATED, after=0, saturating=10**6))
-    assert (words(report), report.attempts[-2].reason) == ({"p": "holds"}, "saturation")
+    own = [attempt for attempt in report.attempts if not attempt.variant.startswith("stuck")]
+    assert (words(report), own[-2].reason) == ({"p": "holds"}, "saturation")
 
 
 def test_a_message_that_is_counted_stays_exact():

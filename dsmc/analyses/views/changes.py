@@ -45,7 +45,7 @@ def report_changes(
     for action in system.actions:
         # A receipt that leaves a duplicate in flight is the same edge as the one that does not.
         origin = action.origin
-        if plain := consuming.get(replace(origin, whole="")):
+        if plain := consuming.get(replace(origin, whole="", copy_of=None)):
             origin = replace(origin, kind=plain.kind, fault=plain.fault)
         instrumented = _instrument(replace(action, origin=origin), projection, names, report)
         actions.append(replace(action, body=instrumented.body))
