@@ -91,6 +91,13 @@ CORNERS = [
         "holds",
     ),
     ("var s: set<0..1>\nvar k: 0..2 = 2\naction a { s -= k }", "no_range_error", "violated"),
+    (
+        """role A { stable x: 0..1 = 0; on restart { here: x := 1; await x == 0 } }
+        faults { restart A at most 1 }
+        transition t { A.1.at(here) implies old(A.1.up) }""",
+        "t",
+        "holds",
+    ),
 ]
 
 

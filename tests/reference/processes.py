@@ -291,7 +291,7 @@ def takes_step(run, frame):
         return is_step(run, frame.code, frame.data)
     elif frame.kind == "hook":
         return frame.code.node.when is not None
-    elif frame.kind in ("for", "invoke"):  # a `for` tests whether elements remain
+    elif frame.kind in ("for", "invoke", "launch"):  # a `for` tests whether elements remain
         return True
     return frame.kind == "lock" or (frame.kind == "label" and frame.data.is_fresh)
 
@@ -648,6 +648,12 @@ def start_hook(run, frame):
     else:
         run.has_begun = True
     return [run]
+
+
+@FRAMES("launch")
+def launch_hook(run, frame):
+    """Take the step that starts the thread of an `on restart`. Its guard has been tested."""
+    return [run.push("routine", frame.code).enter(frame.code.node.body, frame.code.scope)]
 
 
 @FRAMES("jump")

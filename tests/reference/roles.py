@@ -207,7 +207,11 @@ def run_restart_hook(run, hook):
             return [run]
     except RangeError:
         return [run.fork(has_failed=True)]
-    return begin(run.fork(), hook, next(iter(hook.threads), None), {})
+    if not hook.threads:
+        return begin(run.fork(), hook, None, {})
+    stack = (Frame("launch", hook.scope.locate(hook.node)),)
+    runs = advance(run.fork(thread=hook.threads[0], has_acted=True, stack=stack, locals=()))
+    return [one.fork(thread=None, stack=(), locals=()) for one in runs]
 
 
 def list_action_runs(run, action):
