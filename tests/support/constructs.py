@@ -77,7 +77,6 @@ DECLARATIONS = [
     "transition a { old(i) <= i or i == 0 }",
     "quiescent a { b }",
     "never stuck a { b }",
-    "guarantee reliable(b) never stuck",
     "reachable a { i == 0 }",
     "action go { i := 1 }\nreachable a by action go",
     "law a(x in 0..3, y in 0..3) { x + y == y + x }",
@@ -299,7 +298,7 @@ MEMBERS = [
     ),
     (
         "on M(v) from s { b.send(v); b.deliver(v) }",
-        "history b: broadcast<0..3>\nguarantee causal_order(b)\nguarantee reliable(b)",
+        "history b: broadcast<0..3>\nguarantee causal_order(b)\nguarantee reliable(b) never stuck",
     ),
     (
         "action go { k.vote(true); k.decide(false) }",
