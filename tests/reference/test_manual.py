@@ -16,6 +16,7 @@ VERDICTS = {"possible": "reachable", "impossible": "holds"} | {
 #: The first has no end, and the others take seconds.
 LARGE = {"heartbeats.late", "certified.verifying", "certified.trusting", "certified.outvoted"}
 LARGE |= {"signup.bug", "signup.fixed"}
+LARGE |= {"put_once.lost_answer"}  # it has no end either
 
 
 def list_models():

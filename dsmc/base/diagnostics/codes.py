@@ -1337,7 +1337,7 @@ CODES: dict[str, Page] = {
         "the system has no work left. For a run that stays busy, dsmc asks whether work can still make "
         "the condition true. It warns if the condition keeps turning false again, or if the question "
         "is undecided. `never stuck` requires only that the condition can become true, and its search "
-        "has no budget. See `dsmc manual properties stuck`.",
+        "has no budget. See `dsmc manual properties stuck-states`.",
         "var locked: bool\nfair action sweep { locked := not locked }\nquiescent free { not locked }",
         "var locked: bool\nfair action sweep { locked := not locked }\nnever stuck free { not locked }",
     ),
