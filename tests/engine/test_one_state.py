@@ -174,12 +174,14 @@ invariant ever { true or bits[0] }
 """.replace("SET", SET.replace("for", "\n for", 1))
 
 
-@pytest.mark.parametrize("resource", ["time", "memory"])
+@pytest.mark.parametrize("limit", ["time", "memory"])
 @pytest.mark.usefixtures("second_worker")
-def test_a_state_of_another_worker(resource: str) -> None:
+def test_a_state_of_another_worker(limit: str) -> None:
     """The first worker asks while it waits."""
+    # This builds the runtime, which would otherwise use up the time limit.
+    in_c(PythonMachine(system_of(WIDE)), frozenset({0}), manner=SearchConfig(1), limits=Limits(1))
     memory = resident_bytes() + (200 << 20)  # earlier tests have made the process grow
-    limits = Limits(seconds=1.0) if resource == "time" else Limits(memory=memory)
+    limits = Limits(seconds=1.0) if limit == "time" else Limits(memory=memory)
     began = time.process_time()
     found = in_c(
         PythonMachine(system_of(WIDE)), frozenset({0}), manner=SearchConfig(2), limits=limits
