@@ -159,10 +159,10 @@ def read_events(step, group):
     return events
 
 
-def is_well_formed(history, setting):
+def is_well_formed(history, is_safe=definitions.is_safe_broadcast):
     """Is each message delivered only once, and only after it has been sent to the node?"""
     prefixes = (history[:end] for end in range(1, len(history) + 1))
-    return all(setting.is_safe(one, range(3), "exactly_once", ()) for one in prefixes)
+    return all(is_safe(one, range(3), "exactly_once", ()) for one in prefixes)
 
 
 @pytest.mark.slow
@@ -205,7 +205,7 @@ def test_observers_and_monitors_follow_the_definitions(name):
             events = read_events(step, group)
             longer = history + events
             sent = [event.value for event in longer if event.name == "send"]
-            is_regular = "broadcast<" not in setting.text or is_well_formed(longer, setting)
+            is_regular = "broadcast<" not in setting.text or is_well_formed(longer, setting.is_safe)
             if step.target is None or len(set(sent)) < len(sent) or (is_tame and not is_regular):
                 continue
             if events and is_unsafe(longer, focus) and rng.random() < 0.9:
