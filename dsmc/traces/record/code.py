@@ -35,6 +35,11 @@ def is_quotable(span: Span) -> bool:
     return syntax is not None and not isinstance(syntax, ast.Assign | ast.Ident | ast.Pattern)
 
 
+def is_quotable_statement(span: Span) -> bool:
+    """Is it a statement of the spec? One of a component has the span of a name or a pattern instead."""
+    return is_written(span) and not isinstance(find_expression(span), ast.Ident | ast.Pattern)
+
+
 def write_span(span: Span) -> str:
     """Return the code of a span as a phrase, on one line."""
     return Phrase(Code(span)) if span.text else ""

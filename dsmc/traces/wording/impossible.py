@@ -18,7 +18,7 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, System
 from dsmc.traces.explanation.why import Fact, Names, Why
 from dsmc.traces.record.accesses import Access, Evaluation, Path, Tracer, make_step_world
-from dsmc.traces.record.code import is_quotable, write_span, write_statement
+from dsmc.traces.record.code import is_quotable, is_quotable_statement, write_span, write_statement
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, fill, quote
 from dsmc.traces.record.receivers import name_receivers
@@ -72,7 +72,7 @@ def _explain_block(
     span = statement.span if is_pick else tested[0].span
     last = Access(frozenset(), evaluation=Evaluation(tested[0], at.state, at.names))
     *_, last = name_receivers(system, action.origin, (*at.accesses, last))
-    is_code = bool(span.text) if is_pick else is_quotable(span)
+    is_code = is_quotable_statement(span) if is_pick else is_quotable(span)
     assert last.evaluation is not None
     if last.evaluation.receiver and not is_pick:
         is_code = is_code and any(_reaches_guard(system, tested[0], path) for path in paths)
