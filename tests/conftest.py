@@ -11,12 +11,14 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner, Result
 from hypothesis import HealthCheck, settings
 
 from dsmc.backends.c.toolchain import build, selftest
 from dsmc.backends.c.toolchain.build import CompileError
 from dsmc.base.interpreter import raise_interpreter_limits, reserve_stack
 from dsmc.checker.api import Options, Report, check, compile_job, load
+from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job, Overrides
 from dsmc.ir.system import System
@@ -105,6 +107,20 @@ def spec(tmp_path: Path) -> Callable[[str], Path]:
         return path
 
     return write
+
+
+@pytest.fixture(scope="session")
+def run_dsmc() -> Callable[..., Result]:
+    """Runs a command in this process, as in `run_dsmc("check", path, "--threads", 1)`.
+
+    Options such as `input` and `env` go to Click's `CliRunner.invoke`. An uncaught exception gives
+    exit code 1, as a violation does. Pass `catch_exceptions=False` to have it raised instead.
+    """
+
+    def run(*arguments, **options):
+        return CliRunner().invoke(main, [str(argument) for argument in arguments], **options)
+
+    return run
 
 
 def _check_text(
