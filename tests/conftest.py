@@ -23,7 +23,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job, Overrides
 from dsmc.ir.system import System
 from tests.support import verify
-from tests.support.common import LazyJob, is_evening
+from tests.support.common import LazyJob, is_many_profile
 from tests.support.miniature import ScriptedRuntime, count_shared_states, use_runtime
 from tests.support.tiers import (  # noqa: F401 - hooks
     pytest_addoption,
@@ -143,7 +143,7 @@ def explained(spec: Callable[[str], Path]) -> Callable[..., Report]:
 @pytest.fixture
 def checked(spec: Callable[[str], Path], request: pytest.FixtureRequest) -> Callable[..., Report]:
     """Like `explained`, but a test marked `verdicts` skips the explanations unless there is time."""
-    is_brief = request.node.get_closest_marker("verdicts") and not is_evening()
+    is_brief = request.node.get_closest_marker("verdicts") and not is_many_profile()
     return functools.partial(_check_text, find_verdicts if is_brief else check, spec)
 
 

@@ -21,7 +21,7 @@ from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.variants import derive
 from dsmc.ir.system import System
-from tests.support.common import SPECS, is_evening
+from tests.support.common import SPECS, is_many_profile
 
 COUNTER = """spec counter
 const N = 3
@@ -135,7 +135,7 @@ def test_mutations_of_every_spec_can_be_made(path: Path) -> None:
     found = list_mutations(job)
     assert len(set(found)) == len(found) > 0
     program = program_of(job)
-    for mutation in found if is_evening() else {m.edit: m for m in found}.values():
+    for mutation in found if is_many_profile() else {m.edit: m for m in found}.values():
         mutant = derive(apply_mutation(job, mutation))
         assert mutant.program != program, mutation
         assert not mutation.span.source.name.startswith("prelude/")

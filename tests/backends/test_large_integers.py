@@ -19,7 +19,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from tests.support import agreement, encoding
-from tests.support.common import is_evening, system_of, words
+from tests.support.common import is_many_profile, system_of, words
 from tests.support.engines import FINDERS, PROVERS, get_engine, list_found, run_engine
 from tests.support.generator.shapes.amounts import write_words
 from tests.support.meaning.compare import compare
@@ -306,7 +306,7 @@ def test_a_result_has_a_limit(lowered):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(300 if is_evening() else 12))
+@pytest.mark.parametrize("seed", range(300 if is_many_profile() else 12))
 def test_generated_arithmetic_on_machine_words(seed):
     text = write_words(Random(seed))
     with open_text(text) as sample:

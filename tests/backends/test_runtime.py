@@ -21,7 +21,7 @@ from dsmc.engine.simulate import SCHEDULERS, Plan, simulate
 from dsmc.ir.system import APART, NoError, System
 from dsmc.released.search import explore
 from dsmc.search.native.binding import HitKind
-from tests.support.common import ROOT, is_evening, system_of
+from tests.support.common import ROOT, is_many_profile, system_of
 from tests.support.miniature import THRESHOLDS
 
 FOLDER = Path(str(RUNTIME))
@@ -175,7 +175,7 @@ THREADED = {"one word", "bags and sequences", "many successors"}
     ("sanitizer", "name"),
     [
         (sanitizer, name) for sanitizer in SANITIZERS for name in SYSTEMS
-        if sanitizer != "thread" or name in THREADED or is_evening()
+        if sanitizer != "thread" or name in THREADED or is_many_profile()
     ],
 )  # fmt: skip
 def test_sanitizers(name: str, sanitizer: str, tmp_path: Path, build_objects) -> None:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.common import MODELS, ROOT, is_evening
+from tests.support.common import MODELS, ROOT, is_many_profile
 
 #: Every parameter has bounds from each of those chosen after it.
 MANY = """spec many
@@ -45,7 +45,7 @@ def printed(seed: str, files: list[str]) -> str:
 def test_same_text_whatever_the_order_of_sets(tmp_path: Path) -> None:
     spec = tmp_path / "many.dsm"
     spec.write_text(MANY)
-    files = [str(spec), *map(str, MODELS[:: 4 if is_evening() else 16])]
+    files = [str(spec), *map(str, MODELS[:: 4 if is_many_profile() else 16])]
     assert printed("1", files) == printed("2", files)
 
 

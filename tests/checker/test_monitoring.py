@@ -15,7 +15,7 @@ from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.traces.runs.validate import decides
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 from tests.support.generator.shapes.histories import write_history
 
 MONITORS = replace(NO_REDUCTIONS, monitors=True)
@@ -56,7 +56,7 @@ def compare(seed):
 
 @pytest.mark.slow
 def test_random_protocols():
-    results = [compare(seed) for seed in range(30_000 if is_evening() else 10)]
+    results = [compare(seed) for seed in range(30_000 if is_many_profile() else 10)]
     assert {} in results
     assert any(results)
 

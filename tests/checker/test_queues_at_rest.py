@@ -9,7 +9,7 @@ from dsmc.checker.api import Options, check, program_of
 from dsmc.checker.plan.unordered import list_preserved, without_order
 from dsmc.frontend.lower import lower
 from dsmc.ir.system import Quiescent, Storage
-from tests.support.common import is_evening, words
+from tests.support.common import is_many_profile, words
 from tests.support.generator import load_text
 
 WINDOW = """spec window
@@ -96,7 +96,7 @@ def test_a_blocked_queue_gets_no_proof(name):
     assert not allows_proof(program)
 
 
-@pytest.mark.parametrize("seed", range(300 if is_evening() else 5))
+@pytest.mark.parametrize("seed", range(300 if is_many_profile() else 5))
 def test_the_unordered_network_has_every_state_at_rest(seed):
     rng = Random(seed)
     while True:

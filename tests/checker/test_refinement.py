@@ -15,7 +15,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.traces.page.trace_view import view_trace
-from tests.support.common import ROOT, is_evening
+from tests.support.common import ROOT, is_many_profile
 from tests.support.refinements import draw_pair, find_shortest_violation
 
 DATA = ROOT / "tests/data/refinement"
@@ -90,7 +90,7 @@ def test_known_verdicts(write, tmp_path, spec, constants, faults, declaration, s
     assert ("safety refinement" in result.note) == (steps is None)
 
 
-@pytest.mark.parametrize("seed", range(1_000 if is_evening() else 36))
+@pytest.mark.parametrize("seed", range(1_000 if is_many_profile() else 36))
 def test_random_pairs_agree_with_brute_force(write, seed):
     pair = draw_pair(seed)
     steps, job = (

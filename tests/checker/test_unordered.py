@@ -14,7 +14,7 @@ from dsmc.engine.stop import time_limit
 from dsmc.frontend.lower import lower
 from dsmc.ir.system import Storage
 from dsmc.reduce.plan import Reductions, at_once
-from tests.support.common import is_evening, words
+from tests.support.common import is_many_profile, words
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.generator import generate, load_text
 
@@ -105,6 +105,6 @@ def compare_states(text):
     return bool(unordered)
 
 
-@pytest.mark.parametrize("seed", range(2_000 if is_evening() else 2))
+@pytest.mark.parametrize("seed", range(2_000 if is_many_profile() else 2))
 def test_the_unordered_network_reaches_every_state(seed):
     compare_states(generate(seed, ["queued voting"]).text)

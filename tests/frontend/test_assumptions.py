@@ -9,14 +9,16 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.ir.print import print_system
 from tests.support.agreement import assert_agree, assert_c_agrees, by_reference
 from tests.support.assumptions import CASES, count_states
-from tests.support.common import is_evening, system_of, words
+from tests.support.common import is_many_profile, system_of, words
 from tests.support.manual import read_page
 from tests.support.reduced import EAGER, assert_same_answers
 
 pytestmark = pytest.mark.verdicts
 
 SAMPLE = (
-    list(CASES) if is_evening() else ["unordered delay", "fifo drift", "equal values", "cascade"]
+    list(CASES)
+    if is_many_profile()
+    else ["unordered delay", "fifo drift", "equal values", "cascade"]
 )
 
 

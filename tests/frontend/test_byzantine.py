@@ -18,7 +18,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import Reductions, at_once
 from tests.support import protocols
 from tests.support.agreement import by_reference
-from tests.support.common import TooLarge, is_evening, system_of, words
+from tests.support.common import TooLarge, is_many_profile, system_of, words
 from tests.support.generator.shapes.modelled import draw_plain, draw_voting
 
 Checked = Callable[..., Report]
@@ -240,7 +240,7 @@ def test_a_node_that_starts_correct_stays_so(checked, flags, verdict):
 @pytest.mark.parametrize("flags", ["from start", "replaying", "replaying from start"])
 def test_the_independent_semantics_has_as_many_states(flags):
     compared = 0
-    for seed in range(200 if is_evening() else 12):
+    for seed in range(200 if is_many_profile() else 12):
         rng = Random(f"{flags} {seed}")
         protocol = (draw_plain if seed % 2 else draw_voting)(rng)
         liars = protocols.Fault("byzantine", rng.choice("AB"), rng.choice((1, 2)), flags=flags)

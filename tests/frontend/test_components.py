@@ -13,7 +13,7 @@ from dsmc.frontend.syntax.parser import parse
 from dsmc.ir.print import print_system
 from dsmc.traces.scenarios.export import export_scenario
 from tests.support.agreement import assert_c_agrees, by_reference
-from tests.support.common import ROOT, is_evening, system_of, words
+from tests.support.common import ROOT, is_many_profile, system_of, words
 from tests.support.generator import generate
 from tests.support.generator.shapes import SHAPES
 
@@ -261,7 +261,7 @@ def compile_both(text):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(300 if is_evening() else 8))
+@pytest.mark.parametrize("seed", range(300 if is_many_profile() else 8))
 def test_a_named_import_changes_only_names(seed):
     spec = generate(seed)
     plain, imported = compile_both(spec.text)

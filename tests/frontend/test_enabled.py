@@ -12,7 +12,7 @@ from dsmc.ir.faults import FAULTS, MUTATE, Takes
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Purpose
 from tests.support.agreement import assert_c_agrees
-from tests.support.common import is_evening, system_of, words
+from tests.support.common import is_many_profile, system_of, words
 from tests.support.generator import draw_draft, forms, load_text
 from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
@@ -102,7 +102,7 @@ def test_it_is_true_where_the_action_has_a_successor(name, faults):
 @pytest.mark.slow
 def test_generated_actions():
     answers = set()
-    for seed in range(600 if is_evening() else 25):
+    for seed in range(600 if is_many_profile() else 25):
         rng = Random(seed)
         draft = draw_draft(rng, rng.choice(list(SHAPES)))
         with suppress(Unavailable, Mistakes):

@@ -9,14 +9,14 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.traces.render.text import render
 from tests.support import random_forms
 from tests.support.agreement import assert_agree, assert_c_agrees
-from tests.support.common import is_evening, size, system_of, words
+from tests.support.common import is_many_profile, size, system_of, words
 from tests.support.laws.termination import explore_graph
 from tests.support.reduced import EAGER, assert_same_answers
 
 pytestmark = pytest.mark.verdicts
 
 
-@pytest.mark.parametrize("seed", range(50 if is_evening() else 2))
+@pytest.mark.parametrize("seed", range(50 if is_many_profile() else 2))
 @pytest.mark.parametrize("style", ["action run when not done", "process"])
 def test_random_programs_agree_with_python(style, seed):
     code = random_forms.generate(Random(seed), 5 if style == "process" else 20)

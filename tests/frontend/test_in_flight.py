@@ -6,7 +6,7 @@ import pytest
 
 from dsmc.ir.access import find_observed_channels
 from tests.support.agreement import assert_c_agrees, by_reference
-from tests.support.common import is_evening, size, system_of, words
+from tests.support.common import is_many_profile, size, system_of, words
 from tests.support.protocols import Code, Fault, Meaning, Protocol, Quorum, Role
 from tests.support.reduced import EAGER, assert_same_answers
 
@@ -63,7 +63,7 @@ def test_queries_agree_with_the_independent_semantics(network, fault):
     assert by_reference(system).decided == expected
     if fault[0] == "lose":
         assert_c_agrees(system)
-    for one in Random(fault[0]).sample(properties, 6 if is_evening() else 1):
+    for one in Random(fault[0]).sample(properties, 6 if is_many_profile() else 1):
         assert_same_answers(system_of(protocol.text() + one), EAGER)
 
 

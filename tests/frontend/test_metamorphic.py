@@ -6,9 +6,9 @@ from random import Random
 import pytest
 
 from tests.support import agreement
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 
-SEEDS = range(12 if is_evening() else 1)
+SEEDS = range(12 if is_many_profile() else 1)
 
 
 def violations(text):
@@ -217,7 +217,7 @@ FAMILIES = {
 }
 
 
-@pytest.mark.parametrize("seed", range(40 if is_evening() else 6))
+@pytest.mark.parametrize("seed", range(40 if is_many_profile() else 6))
 @pytest.mark.parametrize("family", FAMILIES)
 def test_a_guarantee_agrees_with_its_ghost_equivalent(family, seed):
     """Two nodes run random scripts. Both forms must be violated at the same depth, or not at all."""

@@ -24,7 +24,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.parser import Parsed, parse, tokenize
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import check_spec
-from tests.support.common import MODELS, ROOT, SPECS, is_evening
+from tests.support.common import MODELS, ROOT, SPECS, is_many_profile
 
 #: How many of each spec (one of each kind), and of each file of models: these say less.
 OF_A_SPEC, OF_MODELS = 12, 6
@@ -118,7 +118,7 @@ def mutants(text: str, count: int) -> Iterator[str]:
     r = random.Random(7)
     trivia = ("SPACE", "COMMENT", "DOC", "NEWLINE")
     tokens = [t for t in tokenize(Source("", text)) if t.type not in trivia]
-    for number in range(count * EVENING if is_evening() else count):
+    for number in range(count * EVENING if is_many_profile() else count):
         yield MUTATIONS[number % len(MUTATIONS)](r, text, tokens)
 
 

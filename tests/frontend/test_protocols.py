@@ -9,7 +9,7 @@ from hypothesis import event, given
 from hypothesis import strategies as st
 
 from tests.support import agreement, oracle, protocols, random_systems
-from tests.support.common import TooLarge, is_evening, system_of, unless_too_large
+from tests.support.common import TooLarge, is_many_profile, system_of, unless_too_large
 from tests.support.generator.shapes.modelled import draw_voting
 
 
@@ -31,7 +31,7 @@ def test_random_protocols(data: st.DataObject) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("network", ["unordered", "fifo", "synchronous"])
 def test_quorums_processes_and_partitions(network):
-    seeds, compared = range(150 if is_evening() else 20), 0
+    seeds, compared = range(150 if is_many_profile() else 20), 0
     for seed in seeds:
         protocol = draw_voting(Random(f"{network} {seed}"), network)
         try:

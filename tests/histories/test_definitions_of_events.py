@@ -14,10 +14,10 @@ from dsmc.ir.system import Quiescent
 from dsmc.reduce.monitors.rewrite import add_monitors
 from tests.reduce.test_monitors import ground, violated
 from tests.support import event_definitions as definitions
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 from tests.support.event_definitions import Event
 
-WALKS = 2_000 if is_evening() else 80
+WALKS = 2_000 if is_many_profile() else 80
 
 
 class Setting(NamedTuple):

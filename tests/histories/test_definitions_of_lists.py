@@ -5,13 +5,13 @@ import random
 import pytest
 
 from dsmc.histories.model import Append, ReadList, Status, Transaction, Transactions
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 from tests.support.definitions import lists, transactions
 from tests.support.definitions.driving import Tally, decide, read_verdict
 
 pytestmark = pytest.mark.quick
 
-HISTORIES = 5_000 if is_evening() else 120
+HISTORIES = 5_000 if is_many_profile() else 120
 STATUSES = {"ok": Status.OK, "fail": Status.FAIL, "info": Status.INFO}
 #: Transactions in sessions of their own. `x+1` appends 1 to x, and `x=12` reads [1, 2].
 KNOWN = {

@@ -9,7 +9,7 @@ from dsmc.histories.budget import Budget
 from dsmc.histories.check import check
 from dsmc.histories.model import PENDING, Operation, Operations, Status
 from dsmc.histories.objects import SPECIFICATIONS
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 from tests.support.definitions.driving import Driver, Tally, read_verdict
 from tests.support.definitions.operations import (
     OF_ANY_OBJECT,
@@ -22,7 +22,7 @@ from tests.support.definitions.operations import (
 
 pytestmark = pytest.mark.quick
 
-HISTORIES = 2_000 if is_evening() else 60
+HISTORIES = 2_000 if is_many_profile() else 60
 POOL = """object pool {
   var items: set<0..3> = {}
   fun add(v: 0..3) = items union {v}

@@ -7,7 +7,7 @@ import pytest
 
 from dsmc.histories.formats.registers import apply_initial
 from dsmc.histories.model import Read, Status, Transaction, Transactions, Write
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 from tests.support.definitions.driving import Driver, Tally, decide, read_verdict
 from tests.support.definitions.transactions import (
     ANOMALIES,
@@ -19,10 +19,10 @@ from tests.support.definitions.transactions import (
     find_violated,
 )
 
-HISTORIES = 2_000 if is_evening() else 60
+HISTORIES = 2_000 if is_many_profile() else 60
 #: Compiling monitors is slow, and the other guarantees share those of these.
 MONITORED = {"strict_serializable", "snapshot_isolation", "read_committed", "lost_update"}
-MONITORED |= {*OF_MODELS, *ANOMALIES} if is_evening() else set()
+MONITORED |= {*OF_MODELS, *ANOMALIES} if is_many_profile() else set()
 PREDICATE = frozenset({1, 2})
 STATEMENTS = {
     "b": "h.begin",

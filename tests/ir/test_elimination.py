@@ -10,7 +10,7 @@ from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.width import is_wide_domain
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 from tests.support.generator.shapes.amounts import TESTED_STATE, write_test_of_choice
 
 NARROW = 8
@@ -86,7 +86,7 @@ def test_another_quantifier_stays_as_it_is(body):
 
 @pytest.mark.slow
 def test_generated_conditions():
-    seeds, count = range(2000 if is_evening() else 80), 0
+    seeds, count = range(2000 if is_many_profile() else 80), 0
     for rng in map(Random, seeds):
         head = (
             f"{rng.choice(('exists', 'forall'))} v in {rng.choice(('Amount', 'x..y', 'x..HIGH'))}"

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 from tests.support.meaning.__main__ import COMMAND
 from tests.support.meaning.trial import INTERPRETER, run_trial
 
@@ -15,7 +15,7 @@ def list_batches(quick, slow):
     """Return the first seed of each batch. Up to `quick` seeds are in the quick tier."""
     return [
         pytest.param(first, marks=[pytest.mark.quick if first < quick else pytest.mark.slow])
-        for first in range(0, slow * (50 if is_evening() else 1), _BATCH)
+        for first in range(0, slow * (50 if is_many_profile() else 1), _BATCH)
     ]
 
 

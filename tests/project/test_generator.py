@@ -16,7 +16,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.faults import FAULTS
 from dsmc.smt.values import Unsupported
-from tests.support.common import ROOT, is_evening
+from tests.support.common import ROOT, is_many_profile
 from tests.support.fuzz import __main__ as command
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.fuzz.coverage import find_constructs, find_reductions, list_constructs
@@ -189,7 +189,7 @@ def test_several_reductions_apply_at_once(shape, role, grafts, reductions):
     assert any(reductions <= find_applied(Random(seed)) for seed in range(40))
 
 
-@pytest.mark.parametrize("seed", range(1_000 if is_evening() else 12))
+@pytest.mark.parametrize("seed", range(1_000 if is_many_profile() else 12))
 def test_generated_specs(seed):
     trial = run_trial(seed)
     assert trial.failure is None, f"{command.COMMAND} --seed {seed} --specs 1"
@@ -339,7 +339,9 @@ def test_tiny_specs_use_the_whole_language():
 @pytest.mark.slow
 def test_tiny_specs_pair_every_two_constructs():
     """`make test-many` covers all pairs, and `make test-slow` a sample."""
-    missing = {frozenset(pair): pair for pair in tiny.list_pairs()[:: 1 if is_evening() else 80]}
+    missing = {
+        frozenset(pair): pair for pair in tiny.list_pairs()[:: 1 if is_many_profile() else 80]
+    }
     for key, pair in list(missing.items()):
         for seed in range(40):
             if key in missing and accept_tiny(spec := tiny.generate(f"{pair} {seed}", pair)):

@@ -22,7 +22,7 @@ from dsmc.reduce.protocol.echoes import find_echoes
 from dsmc.reduce.protocol.network import Network
 from dsmc.search.native.checkpoint.identity import hash_text
 from dsmc.smt.abstraction import Prover
-from tests.support.common import TooLarge, is_evening, system_of, words
+from tests.support.common import TooLarge, is_many_profile, system_of, words
 from tests.support.generator import generate
 from tests.support.reduced import assert_same_answers
 from tests.support.rewritten import reduce_whole
@@ -275,7 +275,7 @@ invariant small { not Client.1.confirmed or Server.1.total != 2999990 }
 @pytest.mark.slow
 def test_generated_specs_keep_their_states():
     counts = Counter()
-    for seed in range(200 if is_evening() else 5):
+    for seed in range(200 if is_many_profile() else 5):
         system = generate(seed, ("abandoned calls",), (("safety",),)).system
         try:
             if count_merged(system):

@@ -10,7 +10,7 @@ from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order, symmetry
 from dsmc.reports.commands.check import report_text
 from tests.support.automorphisms import assert_symmetric
-from tests.support.common import is_evening, system_of, words
+from tests.support.common import is_many_profile, system_of, words
 
 STATIC = Reductions(after=0, nonblocking=False)
 
@@ -206,7 +206,7 @@ def draw(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(20_000 if is_evening() else 2))
+@pytest.mark.parametrize("seed", range(20_000 if is_many_profile() else 2))
 def test_random_specs(spec, seed):
     compare(spec(draw(seed)))
 

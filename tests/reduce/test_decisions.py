@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc.base.frozen import replace
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 from tests.support.rewritten import PROTOCOL, compare, compare_shape, get_rewriting, reduce_whole
 
 _REPEAT = "action repeat when not again and log != none { again := true; send Decide(log?) to P.1 }"
@@ -82,7 +82,7 @@ reachable agreed { P.1.state == 1 }
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(500 if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(500 if is_many_profile() else 1))
 def test_random_protocols(batch):
     seeds = range(10 * batch, 10 * batch + 10)
     counts = [compare_shape(seed, "decisions", dead_values=seed % 2 == 0) for seed in seeds]

@@ -16,7 +16,7 @@ from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.released.search import explore
-from tests.support.common import ROOT, is_evening, system_of
+from tests.support.common import ROOT, is_many_profile, system_of
 from tests.support.generator.shapes.transactions import write_late_commits
 
 MERGED = replace(NO_REDUCTIONS, monitors=True, local_steps=True)
@@ -42,7 +42,7 @@ def compare(text, false_alarms):
 
 @pytest.mark.slow
 def test_random_protocols(record_property):
-    counts, wanted = Counter(), 300 if is_evening() else 10
+    counts, wanted = Counter(), 300 if is_many_profile() else 10
     for seed in count():
         counts[compare(write_late_commits(Random(seed)), 1 + seed % 2)] += 1
         if counts.total() - counts["declined"] >= wanted:

@@ -17,9 +17,9 @@ from dsmc.ir.history import BROKEN, UNDECIDED
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.monitors.transactions import TransactionMonitor
 from dsmc.released.search import explore
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 
-WALKS = 1_000 if is_evening() else 8
+WALKS = 1_000 if is_many_profile() else 8
 
 BROADCAST = """history h: broadcast<0..2>
 role Peer[2] {

@@ -14,13 +14,13 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.smt import abstraction
-from tests.support.common import TooLarge, is_evening, system_of, words
+from tests.support.common import TooLarge, is_many_profile, system_of, words
 from tests.support.generator import generate
 from tests.support.generator.properties import SAFETY_MIXES
 from tests.support.rewritten import PROTOCOL, compare, compare_random, get_rewriting, reduce_whole
 
 BATCH = 20
-STATES = 1_000_000 if is_evening() else 150_000
+STATES = 1_000_000 if is_many_profile() else 150_000
 
 
 def rewriting_of(system):
@@ -45,7 +45,7 @@ def outcome(report):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_many_profile() else 1))
 def test_random_protocols(batch):
     """Each batch compares `BATCH` protocols to which a reduction applies."""
     counts, seed = Counter(), 1000 * batch
@@ -293,7 +293,7 @@ def test_expectations_keep_their_meaning(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_many_profile() else 1))
 def test_random_notifications_and_flagged_replies(batch):
     """The first batch goes on until both reductions have applied."""
     counts = Counter()
@@ -367,7 +367,7 @@ MORE_MUTANTS = [
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mutant", MUTANTS + MORE_MUTANTS * is_evening())
+@pytest.mark.parametrize("mutant", MUTANTS + MORE_MUTANTS * is_many_profile())
 def test_mutants_of_the_ladder(tmp_path, mutant):
     name, old, new = mutant
     text = SPECS[name].read_text()

@@ -14,7 +14,7 @@ from dsmc.ir.access import of_property, variables_in
 from dsmc.ir.build import conj
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.released.search import explore
-from tests.support.common import ROOT, TooLarge, is_evening, system_of, words
+from tests.support.common import ROOT, TooLarge, is_many_profile, system_of, words
 from tests.support.generator import generate, load_text
 from tests.support.rewritten import PROTOCOL, get_rewriting, observations, reduce_whole
 
@@ -59,7 +59,7 @@ def compare(text, reductions):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_many_profile() else 1))
 @pytest.mark.parametrize(
     ("shapes", "flag"),
     [(("crashing calls", "faulty pipeline"), "late"), (("leases", "phases"), "safe_states")],

@@ -11,7 +11,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job
 from dsmc.reduce.protocol.local import find_processes
 from dsmc.reduce.protocol.network import Network
-from tests.support.common import TooLarge, is_evening, system_of
+from tests.support.common import TooLarge, is_many_profile, system_of
 from tests.support.generator import draw_draft, load_text
 from tests.support.generator.shapes.calls import write_requests
 from tests.support.rewritten import PROTOCOL, compare
@@ -96,7 +96,7 @@ def test_a_reply_with_a_competitor_waits(text):
 
 @pytest.mark.slow
 def test_random_calls(record_property):
-    counts, wanted = Counter(), 300 if is_evening() else 5
+    counts, wanted = Counter(), 300 if is_many_profile() else 5
     for seed in count():
         rng = Random(seed)
         text = draw_draft(rng, "requests").text if seed % 4 == 0 else write_requests(rng)

@@ -18,7 +18,7 @@ from dsmc.reduce.plan import Reductions
 from dsmc.reduce.protocol.rewrite import Rewriter
 from dsmc.released.search import explore
 from dsmc.reports.commands.check import reductions_text
-from tests.support.common import ROOT, TooLarge, is_evening, system_of, words
+from tests.support.common import ROOT, TooLarge, is_many_profile, system_of, words
 from tests.support.generator import draw_draft, load_text
 from tests.support.generator.properties import list_conditions
 from tests.support.rewritten import PROTOCOL, compare, get_rewriting, reduce_whole
@@ -206,7 +206,7 @@ def test_the_clocks_of_real_protocols_are_found(name, clocks):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(60 if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(60 if is_many_profile() else 1))
 def test_five_generated_specs_to_which_it_applies(batch):
     counts = Counter()
     for seed in itertools.count(1_000 * batch):

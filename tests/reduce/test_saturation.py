@@ -15,7 +15,7 @@ from dsmc.ir import system as y
 from dsmc.reduce.declined import collect_declined
 from dsmc.reduce.interface import list_switches
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once, only
-from tests.support.common import TooLarge, is_evening, system_of, words
+from tests.support.common import TooLarge, is_many_profile, system_of, words
 from tests.support.generator import draw_draft, load_text
 from tests.support.generator.properties import list_conditions
 from tests.support.rewritten import PROTOCOL, reduce_whole
@@ -396,7 +396,7 @@ def compare_generated(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(50 if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(50 if is_many_profile() else 1))
 def test_six_generated_specs_that_it_could_prove(batch):
     agreeing = filter(compare_generated, range(1_000 * batch, 1_000 * (batch + 1)))
     assert len(list(itertools.islice(agreeing, 6))) == 6
@@ -404,7 +404,7 @@ def test_six_generated_specs_that_it_could_prove(batch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("shape", ["outbox", "resends"])
-@pytest.mark.parametrize("batch", range(25 if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(25 if is_many_profile() else 1))
 def test_three_generated_specs_with_outboxes_or_bounded_retries(shape, batch):
     seeds = range(1_000 * batch, 1_000 * (batch + 1))
     agreeing = (seed for seed in seeds if compare_generated(seed, (shape,)))

@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 from tests.support.rewritten import PROTOCOL, compare, compare_shape, reduce_whole
 
 
@@ -207,7 +207,7 @@ def test_replay_takes_a_stale_answer_from_its_queue():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(500 if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(500 if is_many_profile() else 1))
 @pytest.mark.parametrize(
     ("shape", "applied"),
     [("nacks", "rejections"), ("saved rounds", "dead"), ("numbered", "detours")],

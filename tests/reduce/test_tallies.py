@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 
 from dsmc.base.frozen import replace
-from tests.support.common import is_evening, system_of
+from tests.support.common import is_many_profile, system_of
 from tests.support.rewritten import PROTOCOL, compare, compare_shape
 
 SET = "tally: set<S> = {}"
@@ -131,7 +131,7 @@ def test_a_handler_that_another_node_can_disable_is_left_alone():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(500 if is_evening() else 1))
+@pytest.mark.parametrize("batch", range(500 if is_many_profile() else 1))
 def test_random_tallies(batch):
     counts = sum((compare_shape(10 * batch + n, "tallies") for n in range(10)), Counter())
     assert batch or counts["tallies"]

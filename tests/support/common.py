@@ -36,8 +36,8 @@ WIDE_MODELS = {
 } | {"sharded_transfer-real_amounts"}
 
 
-def is_evening() -> bool:
-    """Is there time for everything? With the profile `many` there is."""
+def is_many_profile() -> bool:
+    """Return whether the Hypothesis profile `many` is active, as in `make test-many`."""
     return settings.default.max_examples > settings.get_profile("dsmc").max_examples
 
 
@@ -109,7 +109,7 @@ def one_of_some_specs(way: str, limit: float = math.inf) -> list[Any]:
     jobs = [job for job in small_jobs(limit) if job.id not in WIDE_MODELS]
     drawn = sorted(jobs, key=lambda job: sha256(f"{way} {job.id}".encode()).digest())
     one_of_each = list({job.id.partition("-")[0]: job for job in drawn}.values())
-    return jobs if is_evening() else one_of_each[::3]
+    return jobs if is_many_profile() else one_of_each[::3]
 
 
 class TooLarge(Exception):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 
 SKEW = """spec skew
 history tx: transactions<0..1, 0..2> = 0
@@ -26,7 +26,7 @@ no lost_update(tx)
 """
 
 #: Larger models take the reference too long to be compared in every run.
-LARGE = 20_000 if is_evening() else 4_000
+LARGE = 20_000 if is_many_profile() else 4_000
 #: What is easily done wrong in C.
 HARD = {
     "the content of `none`": """symbols S[3]

@@ -9,7 +9,7 @@ from subprocess import CalledProcessError
 
 import pytest
 
-from tests.support.common import MODELS, ROOT, SPECS, LazyJob, is_evening
+from tests.support.common import MODELS, ROOT, SPECS, LazyJob, is_many_profile
 from tests.support.selection import repository
 from tests.support.selection.importance import has_quick_mark, is_always_run, is_quick
 from tests.support.selection.left_out import LeftOut
@@ -103,7 +103,7 @@ def pytest_sessionstart(session):
 
 
 def _choose_tier(config):
-    return config.option.tier or ("all" if _names_tests(config) or is_evening() else "quick")
+    return config.option.tier or ("all" if _names_tests(config) or is_many_profile() else "quick")
 
 
 def _names_tests(config):

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from dsmc.checker.api import compile_job
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.generator import load_text
 from tests.support.generator.shapes.amounts import HISTORIES, write_valued_history
@@ -149,7 +149,10 @@ def assert_no_difference(trials):
 
 @pytest.mark.parametrize(
     "seeds",
-    [range(10), pytest.param(range(10, 2_000 if is_evening() else 100), marks=pytest.mark.slow)],
+    [
+        range(10),
+        pytest.param(range(10, 2_000 if is_many_profile() else 100), marks=pytest.mark.slow),
+    ],
     ids=["few", "more"],
 )
 def test_generated_specs(seeds):
@@ -158,7 +161,7 @@ def test_generated_specs(seeds):
 
 @pytest.mark.slow
 def test_every_history():
-    seeds = enumerate(list(HISTORIES) * (20 if is_evening() else 2))
+    seeds = enumerate(list(HISTORIES) * (20 if is_many_profile() else 2))
     texts = {seed: write_valued_history(Random(seed), history=history) for seed, history in seeds}
     assert_no_difference({seed: run_trial(seed, text) for seed, text in texts.items()})
 
@@ -168,7 +171,7 @@ DECLINED_IN_C = {"models/transaction_manager"}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", SHIPPED if is_evening() else CHOOSING)
+@pytest.mark.parametrize("name", SHIPPED if is_many_profile() else CHOOSING)
 def test_shipped_models(name):
     compared = 0
     for spec in list_small_specs(name):

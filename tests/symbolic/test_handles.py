@@ -23,7 +23,7 @@ from dsmc.search.handles import guided
 from dsmc.search.handles.space import HandleSpace
 from dsmc.search.loop import explore
 from dsmc.search.space import LostTraceError
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 from tests.support.generator import load_text
 from tests.support.skips import NotCompared
 from tests.support.symbolic.compare import Mismatch, compare_handles
@@ -238,7 +238,7 @@ def test_an_operator_without_a_rule_is_declined(monkeypatch):
 
 @pytest.mark.parametrize(
     "seeds",
-    [range(6), pytest.param(range(6, 5_000 if is_evening() else 80), marks=pytest.mark.slow)],
+    [range(6), pytest.param(range(6, 5_000 if is_many_profile() else 80), marks=pytest.mark.slow)],
     ids=["few", "more"],
 )
 def test_generated_specs(seeds):

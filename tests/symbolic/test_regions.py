@@ -21,11 +21,11 @@ from dsmc.smt.linear.exclusions import exclude_solutions
 from dsmc.smt.linear.products import list_factors, number_product
 from dsmc.smt.linear.projection import project
 from dsmc.smt.linear.solver import LinearSolver
-from tests.support.common import is_evening
+from tests.support.common import is_many_profile
 from tests.support.symbolic.points import list_points
 
 VALUES = range(-3, 4)
-SEEDS = range(5_000 if is_evening() else 200)
+SEEDS = range(5_000 if is_many_profile() else 200)
 
 
 def draw_sum(rng, unknowns, weights=(0, 0, 1, 1, -1, 2, -2, 3)):

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from dsmc.checker.api import Options, check, load
-from tests.support.common import is_evening, words
+from tests.support.common import is_many_profile, words
 from tests.support.engines import run_engine
 from tests.support.generator.shapes.amounts import write_timed_amounts
 from tests.support.symbolic.trial import run_trial
@@ -100,7 +100,7 @@ def test_a_guard_without_test_points_does_not_stall_the_warnings(spec):
 
 @pytest.mark.slow
 def test_generated_specs():
-    seeds = range(500 if is_evening() else 20)
+    seeds = range(500 if is_many_profile() else 20)
     assert_no_difference({n: run_trial(n, write_timed_amounts(Random(n))) for n in seeds})
 
 
