@@ -4,11 +4,9 @@ import json
 import re
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.cap import cap
 from dsmc.checker.api import Options, check, load
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
 from dsmc.reports.commands.cap import as_data
@@ -166,18 +164,18 @@ def test_endless_reads_leave_only_the_remaining_guarantees_unknown(spec, monkeyp
 
 
 @pytest.mark.slow
-def test_each_lost_property_is_drawn(tmp_path):
+def test_each_lost_property_is_drawn(run_dsmc, tmp_path):
     path = str(ROOT / "specs/follower_reads.dsm")
-    result = CliRunner().invoke(main, ["cap", path, "--json", "--out", str(tmp_path)])
+    result = run_dsmc("cap", path, "--json", "--out", tmp_path)
     assert json.loads(result.stdout)[0]["class"] == "neither"
     assert {svg.stem for svg in tmp_path.rglob("*.svg")} == {"linearizable", "available"}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["cap", "classify"])
-def test_a_limit_of_the_model_is_named_as_unused(spec, command):
+def test_a_limit_of_the_model_is_named_as_unused(run_dsmc, spec, command):
     path = spec(LAZY + "model m { explore at most 2 states; explore at most 9 seconds }")
-    output = CliRunner().invoke(main, [command, str(path)]).output
+    output = run_dsmc(command, path).output
     assert "not used: `explore at most 2 states`, `explore at most … seconds`" in output
 
 
@@ -224,13 +222,13 @@ archived: Reader.has leads to Archive.has
 
 
 @pytest.mark.slow
-def test_check_and_cap_split_the_roles_that_decide_a_one_way_broadcast(spec):
+def test_check_and_cap_split_the_roles_that_decide_a_one_way_broadcast(run_dsmc, spec):
     path = spec(ARCHIVED_NEWS)
     servers = ["Publisher", "Reader", "Archive"]
     found = classify(path)
     assert (found["class"], found["servers"]) == ("CP", servers)
     command = ["check", str(path), "--faults", "partition servers at most 1", "--json"]
-    (report,) = json.loads(CliRunner().invoke(main, command).stdout)
+    (report,) = json.loads(run_dsmc(*command).stdout)
     assert report["partitioned_nodes"]["servers"] == servers
     assert not report["as_expected"]
 

@@ -14,7 +14,7 @@ from dsmc.checker.strategies.bounded import report_run
 from dsmc.search.invariants.api import learn_invariant
 from dsmc.search.invariants.task import Attempt
 from dsmc.smt.solving import Clock
-from tests.analyses.test_proofs import notes, run, words
+from tests.analyses.test_proofs import notes, words
 from tests.search.test_invariants import LOCK
 from tests.support.common import system_of
 from tests.support.invariants import learn, make_task, sample_briefly
@@ -178,14 +178,16 @@ def test_the_lemmas_are_invariants_of_the_spec(spec, request, is_learnt):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("_no_candidates")
-def test_the_options(spec):
+def test_the_options(run_dsmc, spec):
     path = str(spec(LOCK.replace("[3]", "[5]")))
-    (first,), (second,) = (json.loads(run(path, "--json", "--seed", n).stdout) for n in "01")
+    (first,), (second,) = (
+        json.loads(run_dsmc("prove", path, "--json", "--seed", n).stdout) for n in "01"
+    )
     assert first["proof"]["sample"] != second["proof"]["sample"]
     assert len(first["lemmas"]) == first["proof"]["lemmas"]
-    printed = run(path, "--lemmas").stdout
+    printed = run_dsmc("prove", path, "--lemmas").stdout
     assert all(one["proved"] and one["text"] in printed for one in first["lemmas"])
-    assert run(path, "--budget", "nan").exit_code == 2
+    assert run_dsmc("prove", path, "--budget", "nan").exit_code == 2
 
 
 @pytest.mark.usefixtures("_no_candidates")
@@ -212,8 +214,8 @@ def test_a_breaking_step_names_the_invariants_that_its_state_violates(spec):
     assert start.title == "a state that satisfies the lemmas so far, but not `idle`"
 
 
-def test_a_proof_without_lemmas_claims_no_learnt_invariant(spec):
+def test_a_proof_without_lemmas_claims_no_learnt_invariant(run_dsmc, spec):
     text = "var n: 0..1 = 0\nrole A { timeout t when n == 0 { n := 1 } }\nquiescent q { n == 1 }\n"
-    output = run(str(spec(text)), "--lemmas").output
+    output = run_dsmc("prove", spec(text), "--lemmas").output
     assert "and induction without lemmas" in output
     assert "no lemmas" in output

@@ -8,9 +8,7 @@ from pathlib import Path
 
 import itf_py
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from tests.support.manual import find_blocks
 
 SPEC = """spec s
@@ -29,18 +27,16 @@ final { true }
 """
 
 
-def simulate(spec, text, *options):
+def simulate(run_dsmc, spec, text, *options):
     path = spec(text)
     arguments = ["simulate", str(path), "--tests", str(path.parent), "--json", "--runs", "40"]
-    (report,) = json.loads(
-        CliRunner().invoke(main, [*arguments, "--depth=25", "--engine=python", *options]).stdout
-    )
+    (report,) = json.loads(run_dsmc(*arguments, "--depth=25", "--engine=python", *options).stdout)
     runs = [json.loads(Path(name).read_text())["states"] for name in report["tests"]["files"]]
     return report["tests"], runs
 
 
-def test_runs_cover_all_that_can_happen_and_describe_their_steps(spec):
-    tests, runs = simulate(spec, SPEC)
+def test_runs_cover_all_that_can_happen_and_describe_their_steps(run_dsmc, spec):
+    tests, runs = simulate(run_dsmc, spec, SPEC)
     assert [(point["name"], point["line"]) for point in tests["uncovered"]] == [
         ("Store on Never", 10)
     ]
@@ -54,7 +50,7 @@ def test_runs_cover_all_that_can_happen_and_describe_their_steps(spec):
         {"kind": "receive", "name": "Put", "from": "Client", "to": "Store", "fields": two},
         {"kind": "emit", "name": "stored", "node": "Store", "fields": two},
     ] in [step["events"] for step in steps]
-    assert simulate(spec, SPEC)[1] == runs
+    assert simulate(run_dsmc, spec, SPEC)[1] == runs
 
 
 @pytest.mark.parametrize(
@@ -66,18 +62,18 @@ def test_runs_cover_all_that_can_happen_and_describe_their_steps(spec):
         "explore while x != 3",
     ],
 )
-def test_no_run_violates_a_property(spec, rule):
+def test_no_run_violates_a_property(run_dsmc, spec, rule):
     text = "var x: 0..4 = 0\nfair action a when x == 0 { x := 1 }\nfair action bad when x == 1 { x := 3 }\n"
     tests, runs = simulate(
-        spec, f"{text}action fails when x == 1 {{ assert false; x := 4 }}\n{rule}"
+        run_dsmc, spec, f"{text}action fails when x == 1 {{ assert false; x := 4 }}\n{rule}"
     )
     assert {state["x"]["#bigint"] for run in runs for state in run} == {"0", "1"}
     assert [point["name"] for point in tests["uncovered"]] == ["bad", "fails"]
 
 
-def test_runs_have_their_choices_and_load_in_itf_py(spec):
+def test_runs_have_their_choices_and_load_in_itf_py(run_dsmc, spec):
     text = SPEC.replace("x := v;", "pick w in v..2; either { x := w } or { x := 0 };")
-    tests, runs = simulate(spec, text, "--trace-format=itf-py", "--runs=8")
+    tests, runs = simulate(run_dsmc, spec, text, "--trace-format=itf-py", "--runs=8")
     assert tests["files"][0].endswith("run_001.py.itf.json")
     states = [itf_py.state_from_json(state) for run in runs for state in run]
     choices = [state.meta["choices"] for state in states if state.meta["choices"]]
@@ -85,10 +81,10 @@ def test_runs_have_their_choices_and_load_in_itf_py(spec):
     assert {step[1]["value"]["#bigint"] for step in choices} == {"0", "1"}
 
 
-def test_only_the_runs_of_an_earlier_command_are_removed(spec, tmp_path):
-    assert len(simulate(spec, SPEC)[1]) > 1
+def test_only_the_runs_of_an_earlier_command_are_removed(run_dsmc, spec, tmp_path):
+    assert len(simulate(run_dsmc, spec, SPEC)[1]) > 1
     (tmp_path / "s/run_999.itf.json").write_text("{}")
-    simulate(spec, SPEC, "--runs", "1")
+    simulate(run_dsmc, spec, SPEC, "--runs", "1")
     assert sorted(path.name for path in (tmp_path / "s").iterdir()) == [
         "run_001.itf.json",
         "run_999.itf.json",
@@ -96,7 +92,7 @@ def test_only_the_runs_of_an_earlier_command_are_removed(spec, tmp_path):
 
 
 @pytest.mark.slow
-def test_the_example_in_the_manual_catches_its_planted_bug(tmp_path, monkeypatch):
+def test_the_example_in_the_manual_catches_its_planted_bug(run_dsmc, tmp_path, monkeypatch):
     def run_pytest(implementation):
         Path("commit.py").write_text(implementation)
         command = [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider"]
@@ -106,7 +102,7 @@ def test_the_example_in_the_manual_catches_its_planted_bug(tmp_path, monkeypatch
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
     line = find_blocks("drive", "sh")[0].splitlines()[0]
-    assert CliRunner().invoke(main, shlex.split(line)[1:]).exit_code == 0
+    assert run_dsmc(*shlex.split(line)[1:]).exit_code == 0
     implementation, test = find_blocks("drive", "python")
     Path("test_commit.py").write_text(test)
     assert run_pytest(implementation).returncode == 0

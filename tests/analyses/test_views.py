@@ -4,14 +4,12 @@ import shutil
 import subprocess
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.state_graph import state_graph
 from dsmc.analyses.views import state_machine
 from dsmc.analyses.views.roles import find_architecture
 from dsmc.analyses.views.state_machine import find_state_machine
 from dsmc.checker.api import Options, load
-from dsmc.cli import main
 from dsmc.reduce.plan import Reductions
 from tests.support.common import ROOT
 from tests.support.generator import generate, load_text
@@ -50,8 +48,12 @@ role Peer[2] {
 """
 
 
-def run(path, flags):
-    return CliRunner().invoke(main, ["graph", str(path), *flags.split()], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(path, flags):
+        return run_dsmc("graph", path, *flags.split(), catch_exceptions=False)
+
+    return run
 
 
 def list_links(path):
@@ -70,7 +72,7 @@ def list_edges(path, *names):
     return edges
 
 
-def test_roles_show_messages_and_only_stable_state():
+def test_roles_show_messages_and_only_stable_state(run):
     assert list_links(COMMIT) == {
         "Coordinator -> Participant: Prepare",
         "Coordinator -> Participant: Commit",
@@ -82,7 +84,7 @@ def test_roles_show_messages_and_only_stable_state():
     assert "votes" not in source
 
 
-def test_code_that_a_constant_disables_has_no_link(spec):
+def test_code_that_a_constant_disables_has_no_link(run, spec):
     path = spec("""const LOUD = false
 message Shout
 role A { on start { if LOUD { send Shout to B } } }
@@ -121,7 +123,7 @@ def test_the_participant_of_two_phase_commit():
     }
 
 
-def test_an_interrupted_step_is_drawn_only_for_a_change_of_its_own(spec):
+def test_an_interrupted_step_is_drawn_only_for_a_change_of_its_own(run, spec):
     path = spec("""role A {
   stable n: 0..2 = 0
   var busy: bool = false
@@ -162,7 +164,7 @@ def test_the_search_finds_what_the_walks_miss(spec):
 
 
 @pytest.mark.slow
-def test_a_rare_initial_value_and_a_wide_choice(spec):
+def test_a_rare_initial_value_and_a_wide_choice(run, spec):
     path = spec("""var late: bool in {false, true}
 var a: 0..63 in 0..63
 var b: 0..63 in 0..63""")
@@ -207,7 +209,7 @@ def test_partial_order_reduction_hides_no_edge(spec):
     assert edge.trigger.text == "finish"
 
 
-def test_a_limit_is_stated_in_the_picture(spec):
+def test_a_limit_is_stated_in_the_picture(run, spec):
     result = run(spec(DEEP), "--variable A.done --max-states 20 --threads 1")
     assert result.exit_code == 3
     assert "Edges may be missing" in result.stdout
@@ -227,7 +229,7 @@ def test_a_limit_is_stated_in_the_picture(spec):
     ],
     ids=range(7),
 )
-def test_errors(spec, text, flags, error):
+def test_errors(run, spec, text, flags, error):
     result = run(spec(text), flags)
     assert (result.exit_code, result.stdout) == (2, "")
     assert error in result.stderr
@@ -235,7 +237,7 @@ def test_errors(spec, text, flags, error):
 
 @pytest.mark.skipif(shutil.which("dot") is None, reason="Graphviz is not installed")
 @pytest.mark.parametrize("flags", ["--roles", "--variable Graph.edge"])
-def test_graphviz_accepts_its_keywords_as_names(spec, flags):
+def test_graphviz_accepts_its_keywords_as_names(run, spec, flags):
     path = spec("""message Digraph
 role Graph {
   stable edge: option<set<bool>> = none

@@ -3,7 +3,6 @@
 from random import Random
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.prove import prove
 from dsmc.backends.c.codegen.emitter import Emitter
@@ -13,7 +12,6 @@ from dsmc.backends.c.codegen.support import UnrepresentableError, find_obstacle
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.cli import main
 from dsmc.frontend.project import Overrides
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -227,9 +225,9 @@ def test_a_bound_need_not_fit_a_float(spec):
     assert words(prove(job)) == {"open": "violated", "ends": "holds", "no_range_error": "holds"}
 
 
-def test_lower_says_why_there_is_no_c(spec):
+def test_lower_says_why_there_is_no_c(run_dsmc, spec):
     path = spec(f"var x: 0..{BEYOND} = 0\naction a {{ x := 1 }}")
-    done = CliRunner().invoke(main, ["lower", str(path), "--to", "c"])
+    done = run_dsmc("lower", path, "--to", "c")
     assert done.exit_code == 2
     assert "D721" in done.output
 

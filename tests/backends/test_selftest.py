@@ -11,13 +11,11 @@ import time
 from types import SimpleNamespace
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.backends.c.toolchain import build, outcomes, probe, selftest, tier, tinycc
 from dsmc.backends.c.toolchain.probe import Outcome, Status
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.checker.api import Options, check, load
-from dsmc.cli import main
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.search.native import code
 from tests.support.common import ROOT
@@ -206,7 +204,7 @@ def test_what_may_be_transient_expires(monkeypatch, status, after_restart, after
 
 @pytest.mark.parametrize("option", ["--prepare", "--clear"])
 @pytest.mark.slow
-def test_the_user_can_retry(mock_cc, tmp_path, monkeypatch, option):
+def test_the_user_can_retry(run_dsmc, mock_cc, tmp_path, monkeypatch, option):
     monkeypatch.setattr(build, "prepare", lambda: True)
     mock_cc(f"[ -e {tmp_path}/mended ] || {MISCOUNTS}")
     with pytest.raises(CompileError, match="`dsmc cache --prepare` tests it again"):
@@ -215,7 +213,7 @@ def test_the_user_can_retry(mock_cc, tmp_path, monkeypatch, option):
     restart()
     with pytest.raises(CompileError, match="miscounted"):
         compile_text()
-    assert CliRunner().invoke(main, ["cache", option]).exit_code == 0
+    assert run_dsmc("cache", option).exit_code == 0
     assert compile_text().answer() == 42
 
 
@@ -242,7 +240,7 @@ def test_faulty_code_is_neither_loaded_nor_kept(mock_cc, cache, children, fault,
 
 
 @pytest.mark.slow
-def test_tinycc_goes_on_and_the_report_says_why(mock_cc, search, monkeypatch):
+def test_tinycc_goes_on_and_the_report_says_why(run_dsmc, mock_cc, search, monkeypatch):
     mock_cc(CRASHES)
     with pytest.raises(CompileError):
         compile_text()
@@ -250,7 +248,7 @@ def test_tinycc_goes_on_and_the_report_says_why(mock_cc, search, monkeypatch):
     report = search()
     assert report.statistics.engine.compiler == "tcc"
     assert "cc.sh` crashed in its self-test" in report.notes[0]
-    said = CliRunner().invoke(main, ["--version"]).output
+    said = run_dsmc("--version").output
     assert "C compilers: TinyCC\n" in said
     assert "crashed in its self-test" in said
 

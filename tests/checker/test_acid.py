@@ -1,12 +1,10 @@
 """`tx.recover`, `atomicity(tx)`, `durability(tx)` and `acid(tx)` in whole specs."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Mistakes
 from dsmc.analyses.families import list_families
 from dsmc.checker.api import Options, check, load, program_of
-from dsmc.cli import main
 from dsmc.frontend.compile import warnings
 from dsmc.histories.observing import recovery
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
@@ -74,17 +72,17 @@ def test_isolation_is_diagnosed_across_a_recovery(spec):
     assert list(name_anomalies(check(load_store(spec, code)))) == ["serializable"]
 
 
-def test_acid_reports_four_letters(spec):
+def test_acid_reports_four_letters(run_dsmc, spec):
     text = STORE.format(code=f"{BOTH}; tx.read(1, 1); tx.commit; tx.recover(shard)", values="0..2")
     path = spec(text + "invariant small { Store.rows[1] < 2 }")
-    output = CliRunner().invoke(main, ["check", str(path)]).output
+    output = run_dsmc("check", path).output
     assert "A  atomicity    holds\n" in output
     assert "C  consistency  holds (small)\n" in output
     assert "I  isolation    holds\n" in output
     assert "D  durability   violated in 1 step\n" in output
     assert "D868" in output
 
-    output = CliRunner().invoke(main, ["check", str(path), "-p", "acid"]).output
+    output = run_dsmc("check", path, "-p", "acid").output
     assert "name each: atomicity, serializable, durability" in output
 
 

@@ -1,11 +1,9 @@
 """A transaction has one outcome in a run, and `acid(tx, rows)` judges the rows at rest."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Mistakes
 from dsmc.checker.api import Options, check, load
-from dsmc.cli import main
 from dsmc.frontend.compile import warnings
 from dsmc.histories.observing import attribution
 from dsmc.histories.verdict import Undecided
@@ -162,8 +160,8 @@ def test_rows_out_of_range_are_named(spec):
 
 
 @pytest.mark.slow
-def test_classify_judges_the_rows(spec):
-    output = CliRunner().invoke(main, ["classify", str(spec(write_in_place()))]).output
+def test_classify_judges_the_rows(run_dsmc, spec):
+    output = run_dsmc("classify", spec(write_in_place())).output
     assert "durability" in output
 
 
@@ -261,12 +259,12 @@ def test_shards_that_record_a_write_as_they_store_it_get_a_warning(spec, effect,
 
 
 @pytest.mark.slow
-def test_the_report_has_quiescent_properties_as_its_c_and_asks_for_recoveries(spec):
+def test_the_report_has_quiescent_properties_as_its_c_and_asks_for_recoveries(run_dsmc, spec):
     text = (
         write_in_place("if Store.up then Store.rows else {}", "restart Store at most 1")
         + "quiescent empty { Store.rows[1] == 0 }"
     )
-    output = CliRunner().invoke(main, ["check", str(spec(text))]).output
+    output = run_dsmc("check", spec(text)).output
     assert "C  consistency  violated" in output
     assert "that the rows leave out" in output
     assert "end `on restart` with `tx.recover(rows)`" in output

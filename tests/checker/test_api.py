@@ -3,12 +3,10 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Limits, Mistakes, Options, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
-from dsmc.cli import main
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once
 from dsmc.reports.commands.check import report_text
 
@@ -44,13 +42,12 @@ def test_an_unknown_choice_is_rejected(field):
         Options(**{field: "nonsense"})
 
 
-def test_attempts_are_listed(spec):
+def test_attempts_are_listed(run_dsmc, spec):
     path = str(spec("spec s\nvar x: 0..4000 = 0\naction a when x < 4000 { x += 1 }\n"))
-    run = CliRunner().invoke
-    (report,) = json.loads(run(main, ["check", path, "--json", "--no-cache"]).stdout)
+    (report,) = json.loads(run_dsmc("check", path, "--json", "--no-cache").stdout)
     attempts = [(a["engine"], a["states"], a["stop"]) for a in report["attempts"]]
     assert attempts == [("python", 3000, "state_budget"), ("c", 4001, None)]
-    text = run(main, ["check", path, "--explain-reductions", "--no-cache"]).stdout
+    text = run_dsmc("check", path, "--explain-reductions", "--no-cache").stdout
     assert "stopped: its budget of 3,000 states" in text
 
 
@@ -115,13 +112,11 @@ def test_random_runs_reach_the_end_of_an_exchange_that_any_step_may_abort(spec):
     assert (report.unused_handlers, len(report.attempts)) == (None, 1)
 
 
-def test_unused_handlers_come_from_the_cache(spec, tmp_path, monkeypatch):
+def test_unused_handlers_come_from_the_cache(run_dsmc, spec, tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     path = str(spec(SHADOWED))
-    assert (
-        "handler never ran: B on Append(term)" in CliRunner().invoke(main, ["check", path]).stdout
-    )
-    (report,) = json.loads(CliRunner().invoke(main, ["check", path, "--json"]).stdout)
+    assert "handler never ran: B on Append(term)" in run_dsmc("check", path).stdout
+    (report,) = json.loads(run_dsmc("check", path, "--json").stdout)
     assert ([one["line"] for one in report["unused_handlers"]], report["attempts"]) == ([9], [])
 
 
@@ -181,14 +176,14 @@ def test_a_limit_in_the_cycle_search_is_not_taken_for_a_spurious_lasso(spec, mon
     assert (report.statistics.states, report.statistics.stopped) == (220, "the limit of 60 seconds")
 
 
-def test_a_model_names_its_strategy_and_limits(spec):
+def test_a_model_names_its_strategy_and_limits(run_dsmc, spec):
     path = spec(
         COUNTERS
         + "invariant far { A.1.n < 2 }\nmodel m { explore depth first; explore at most 900 states }"
     )
 
     def run(*flags):
-        output = CliRunner().invoke(main, ["check", str(path), "--engine", "c", "--json", *flags])
+        output = run_dsmc("check", path, "--engine", "c", "--json", *flags)
         (report,) = json.loads(output.stdout)
         return report["statistics"]["stopped"], report["not_shortest"]
 

@@ -4,7 +4,6 @@ import json
 import random
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.prove import prove
 from dsmc.backends.python.machine import PythonMachine
@@ -14,7 +13,6 @@ from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import Effort
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.run.incidents import STRICT
-from dsmc.cli import main
 from dsmc.engine.doubts import ReductionError
 from dsmc.ir import types as t
 from dsmc.ir.random_values import draw_value
@@ -140,8 +138,8 @@ def test_the_audit_is_repeatable_and_follows_its_effort(lowered):
     assert long.compared > short.compared
 
 
-def test_a_wrong_proof_becomes_a_counterexample(spec, widened_none):
-    answer = CliRunner().invoke(main, ["prove", str(spec(ABSTAIN)), "--json"])
+def test_a_wrong_proof_becomes_a_counterexample(run_dsmc, spec, widened_none):
+    answer = run_dsmc("prove", spec(ABSTAIN), "--json")
     (proof,) = json.loads(answer.stdout)
     assert answer.exit_code == 1
     assert [p["verdict"] for p in proof["properties"]] == ["violated", "unknown"]

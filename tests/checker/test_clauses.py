@@ -3,12 +3,10 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker import api
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 
 COMMIT = """spec commit
@@ -161,9 +159,9 @@ def test_the_clauses_of_read_committed(check):
 
 
 @pytest.mark.slow
-def test_every_report_has_the_clauses_also_from_the_cache(tmp_path, monkeypatch):
+def test_every_report_has_the_clauses_also_from_the_cache(run_dsmc, tmp_path, monkeypatch):
     def run(command, exit_code):
-        result = CliRunner().invoke(main, [*command.split(), "--threads", "1"])
+        result = run_dsmc(*command.split(), "--threads", "1")
         assert result.exit_code == exit_code, result.output
         return result.stdout
 

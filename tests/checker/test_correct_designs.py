@@ -3,10 +3,8 @@
 from typing import NamedTuple
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Options, check_strictly, load
-from dsmc.cli import main
 from tests.support.common import ROOT, words
 
 pytestmark = [pytest.mark.required, pytest.mark.slow]
@@ -44,10 +42,10 @@ REMEDIES = {
 
 
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.dsm")), ids=lambda path: path.stem)
-def test_the_report_is_clean(spec, path):
+def test_the_report_is_clean(run_dsmc, spec, path):
     text = path.read_text()
     if remedy := REMEDIES.get(path.stem):
-        assert remedy.advice in CliRunner().invoke(main, ["check", "--strict", str(path)]).output
+        assert remedy.advice in run_dsmc("check", "--strict", path).output
         for old, new in remedy.replacements.items():
             text = text.replace(old, new)
 

@@ -3,13 +3,11 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import check, load
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.excuses.search import Answer, ReadingSearch
-from dsmc.cli import main
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import write_guarantee
 from dsmc.frontend.readings import find_readings
@@ -39,8 +37,8 @@ def find_page_cell(report):
     return render_section(build_check_document(report), get_basis(report)).rows[0][1]
 
 
-def test_the_line_stands_below_the_verdict(spec):
-    done = CliRunner().invoke(main, ["check", str(spec(UNDECIDED_VOTER))])
+def test_the_line_stands_below_the_verdict(run_dsmc, spec):
+    done = run_dsmc("check", spec(UNDECIDED_VOTER))
     assert done.exit_code == 0
     assert f"  atomicity  holds\n    {LINE}\n" in done.output
 
@@ -53,16 +51,16 @@ def test_only_an_unqualified_verdict_is_plain_green(run):
 
 
 @pytest.mark.slow
-def test_the_reports_of_a_suite_have_the_excuse(spec, tmp_path):
+def test_the_reports_of_a_suite_have_the_excuse(run_dsmc, spec, tmp_path):
     command = ["test", str(spec(UNDECIDED_VOTER + "model m { expect all hold }"))]
     files = {name: tmp_path / name for name in ("junit", "sarif", "markdown")}
-    done = CliRunner().invoke(main, command + [f"--{name}={path}" for name, path in files.items()])
+    done = run_dsmc(*command, *[f"--{name}={path}" for name, path in files.items()])
     assert done.exit_code == 0
     assert f"atomicity holds, but {LINE}" in done.output
     for path in files.values():
         assert path.read_text().count("Shard never decides") == 1
 
-    (data,) = json.loads(CliRunner().invoke(main, [*command, "--json"]).stdout)
+    (data,) = json.loads(run_dsmc(*command, "--json").stdout)
     assert data["properties"][0]["excuses"] == [
         {"name": "atomic_commit_ac5", "run": RUN, "write": STATEMENT, "warning": None}
     ]
@@ -130,10 +128,10 @@ def test_the_readings_leave_out_what_the_spec_states(spec, stated, expected):
 
 
 @pytest.mark.slow
-def test_github_gets_an_annotation_and_a_summary(spec, tmp_path):
+def test_github_gets_an_annotation_and_a_summary(run_dsmc, spec, tmp_path):
     summary = tmp_path / "summary.md"
     arguments = ["test", str(spec(UNDECIDED_VOTER)), "--github"]
-    done = CliRunner().invoke(main, arguments, env={"GITHUB_STEP_SUMMARY": str(summary)})
+    done = run_dsmc(*arguments, env={"GITHUB_STEP_SUMMARY": str(summary)})
     assert done.exit_code == 0
     (annotation,) = (line for line in done.output.splitlines() if line.startswith("::warning"))
     assert ",line=7," in annotation

@@ -3,11 +3,9 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Mistakes, Options, Overrides, check, load
 from dsmc.analyses.mutation.run import Fate, mutate
-from dsmc.cli import main
 from tests.support.common import ROOT
 
 STORE = (ROOT / "tests/data/laws/availability/any_replica.dsm").read_text()
@@ -48,17 +46,17 @@ def test_a_wrong_class_is_explained(spec, design, expected, violated, not_violat
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "test", "cap"])
-def test_a_command_fails_and_shows_the_run(spec, tmp_path, command):
+def test_a_command_fails_and_shows_the_run(run_dsmc, spec, tmp_path, command):
     path = str(spec(write_model("CP", "AP")))
-    result = CliRunner().invoke(main, [command, path, "--out", str(tmp_path / "out")])
+    result = run_dsmc(command, path, "--out", tmp_path / "out")
     assert result.exit_code == 1
     assert "expected: cap AP; found: CP" in result.output
     assert "is never answered during the partition" in result.output
     assert list(tmp_path.glob("out/*/available.svg"))
 
 
-def test_json_has_the_run(spec):
-    result = CliRunner().invoke(main, ["check", str(spec(write_model("CP", "AP"))), "--json"])
+def test_json_has_the_run(run_dsmc, spec):
+    result = run_dsmc("check", spec(write_model("CP", "AP")), "--json")
     (unmet,) = json.loads(result.stdout)[0]["surprises"]
     assert unmet["counterexamples"][0]["trace"]["steps"]
 
@@ -125,10 +123,10 @@ guarantee available(h)"""
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "test"])
-def test_the_run_is_removed_once_the_class_is_met(spec, tmp_path, command):
+def test_the_run_is_removed_once_the_class_is_met(run_dsmc, spec, tmp_path, command):
     def list_files_after(design, *options):
         path = spec(write_model(design, "AP"))
-        CliRunner().invoke(main, [command, str(path), "--out", str(tmp_path / "out"), *options])
+        run_dsmc(command, path, "--out", tmp_path / "out", *options)
         return {file.name for file in (tmp_path / "out/m-cap").iterdir()}
 
     assert "available.svg" in list_files_after("CP")

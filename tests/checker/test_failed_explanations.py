@@ -1,11 +1,9 @@
 """A bug in an explanation costs no verdict, and the tests still see it."""
 
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc.base.defects import STRICT
-from dsmc.cli import main
 from dsmc.frontend.project import Overrides
 from tests.support.common import ROOT, words
 
@@ -63,13 +61,13 @@ def test_the_verdicts_survive_a_bug_unless_the_check_is_strict(stage, spec, monk
     ],
 )
 def test_a_command_reports_a_violation_that_it_cannot_show(
-    command, stage, spec, tmp_path, monkeypatch
+    run_dsmc, command, stage, spec, tmp_path, monkeypatch
 ):
     monkeypatch.setattr(f"dsmc.traces.{stage}", fail)
     monkeypatch.delenv(STRICT)
     path = spec(CHARGE + "model m { expect all hold }")
     arguments = [command, str(path), "--out", str(tmp_path / "out"), "--trace-format", "svg"]
-    result = CliRunner().invoke(main, arguments, catch_exceptions=False)
+    result = run_dsmc(*arguments, catch_exceptions=False)
     assert result.exit_code == 1, result.output
     assert "violated" in result.output
     assert "D847" in result.output

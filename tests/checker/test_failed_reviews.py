@@ -1,10 +1,10 @@
 """A review that fails costs no verdict, but a strict check does not pass without it."""
 
+from functools import partial
+
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.defects import STRICT
-from dsmc.cli import main
 
 pytestmark = pytest.mark.required
 
@@ -33,8 +33,9 @@ def break_review(monkeypatch):
     return replace_by_error
 
 
-def run(*arguments):
-    return CliRunner().invoke(main, list(map(str, arguments)), catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, catch_exceptions=False)
 
 
 @pytest.mark.parametrize(
@@ -47,7 +48,7 @@ def run(*arguments):
         ("prove", WARNINGS),
     ],
 )
-def test_the_verdict_stays(command, review, spec, break_review):
+def test_the_verdict_stays(run, command, review, spec, break_review):
     break_review(review)
     result = run(command, spec(TILL + MODEL))
     assert result.exit_code == 0, result.output
@@ -57,17 +58,17 @@ def test_the_verdict_stays(command, review, spec, break_review):
 @pytest.mark.parametrize("error", [KeyError, MemoryError])
 @pytest.mark.parametrize("review", [WARNINGS, EXCUSES, DEAD_CODE])
 @pytest.mark.parametrize("command", ["check", "test"])
-def test_a_strict_check_is_unknown(command, review, error, spec, break_review):
+def test_a_strict_check_is_unknown(run, command, review, error, spec, break_review):
     break_review(review, error)
     result = run(command, spec(TILL + MODEL), "--strict")
     assert result.exit_code == 3, result.output
 
 
-def test_a_strict_check_passes_with_all_reviews(spec):
+def test_a_strict_check_passes_with_all_reviews(run, spec):
     assert run("test", spec(TILL + MODEL), "--strict").exit_code == 0
 
 
-def test_an_accepted_excuse_is_not_called_needless(spec, break_review):
+def test_an_accepted_excuse_is_not_called_needless(run, spec, break_review):
     break_review(EXCUSES)
     result = run("test", spec(TILL + "model m { expect all hold; expect paid excuses stuck }"))
     assert result.exit_code == 0, result.output

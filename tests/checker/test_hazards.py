@@ -1,7 +1,6 @@
 """Warnings that rest on explored states: each appears where it applies, and nowhere else."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics.codes import CODES
@@ -11,7 +10,6 @@ from dsmc.checker.cache.store import cache
 from dsmc.checker.coverage.faults import describe_fault
 from dsmc.checker.review.hazards import sample, searches
 from dsmc.checker.review.warnings import find_warnings
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import warnings
 from dsmc.frontend.lower import lower
@@ -72,13 +70,17 @@ COMMANDS = [
 ]
 
 
-def run(command, path, name):
-    word, *flags = command.format(name=name).split()
-    return CliRunner().invoke(main, [word, str(path), *flags]).output
+@pytest.fixture
+def run(run_dsmc):
+    def run(command, path, name):
+        word, *flags = command.format(name=name).split()
+        return run_dsmc(word, path, *flags).output
+
+    return run
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_every_command_reports_a_timelock_and_an_impossible_fault(spec, command):
+def test_every_command_reports_a_timelock_and_an_impossible_fault(run, spec, command):
     text = LEASE + "faults { lose Ping at most 1 }\nmodel m { expect all hold }"
     output = run(command, spec(text), "one_leader")
     assert "warning[D813]" in output
@@ -89,13 +91,13 @@ def test_every_command_reports_a_timelock_and_an_impossible_fault(spec, command)
     "command",
     ["check", "test", "tolerate", "cap", "solve --for N", "mutate", COMMANDS[-1]],
 )
-def test_every_command_that_checks_liveness_reports_a_zeno_lasso(spec, command):
+def test_every_command_that_checks_liveness_reports_a_zeno_lasso(run, spec, command):
     text = ZENO + "\nconst N: 1..2 = 1\nfaults { pause B at most 1 }\nmodel m {}"
     assert "warning[D815]" in run(command, spec(text), "rings")
 
 
 @pytest.mark.slow
-def test_classify_reports_a_timelock(spec):
+def test_classify_reports_a_timelock(run, spec):
     assert "warning[D813]" in run("classify", spec(LEASE + HISTORY), "")
 
 

@@ -3,12 +3,10 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.kinds import collect, faults
-from dsmc.cli import main
 from dsmc.reduce.plan import at_once
 from dsmc.reports.basis import get_basis
 from dsmc.reports.commands.check import build_check_document, report_text
@@ -199,10 +197,10 @@ def test_an_incomplete_search_calls_no_fault_needed(run, monkeypatch):
     assert {need.verdict for need in second.trace.needs} == {"unknown"}
 
 
-def test_each_run_is_saved_as_a_scenario(spec, tmp_path):
+def test_each_run_is_saved_as_a_scenario(run_dsmc, spec, tmp_path):
     folder = tmp_path / "saved"
     flags = ["--counterexamples", "3", "--save-scenarios", str(folder)]
-    CliRunner().invoke(main, ["check", str(spec(SEATS)), *flags])
+    run_dsmc("check", spec(SEATS), *flags)
     assert sorted("on Restore" in path.read_text() for path in folder.iterdir()) == [False, True]
 
 
@@ -259,9 +257,9 @@ def test_the_page_draws_each_run(run):
     assert len(pack_sections([section])["views"]) == 2  # the property and its first kind share one
 
 
-def test_each_run_is_written_and_later_removed(spec, tmp_path):
+def test_each_run_is_written_and_later_removed(run_dsmc, spec, tmp_path):
     command = ["check", str(spec(SEATS)), "--out", str(tmp_path / "out"), "--json"]
-    ran = CliRunner().invoke(main, [*command, "--counterexamples", "3"])
+    ran = run_dsmc(*command, "--counterexamples", "3")
     assert ran.exit_code == 1
     entry = json.loads(ran.stdout)[0]["properties"][0]
     assert [kind["statement"]["line"] for kind in entry["counterexamples"]] == [7, 8]
@@ -269,13 +267,13 @@ def test_each_run_is_written_and_later_removed(spec, tmp_path):
     second = tmp_path / "out/seats-kind2/p.svg"
     assert "Restore" in second.read_text()
 
-    CliRunner().invoke(main, command)
+    run_dsmc(*command)
     assert not second.exists()
 
 
 @pytest.mark.parametrize("flags", ["0", "2 --first", "2 --engine z3", "2 --strategy lineage"])
-def test_flags_that_would_have_no_effect_are_rejected(spec, flags):
-    ran = CliRunner().invoke(main, ["check", str(spec(SEATS)), "--counterexamples", *flags.split()])
+def test_flags_that_would_have_no_effect_are_rejected(run_dsmc, spec, flags):
+    ran = run_dsmc("check", spec(SEATS), "--counterexamples", *flags.split())
     assert ran.exit_code == 2
     assert "--counterexamples" in ran.output
 

@@ -1,7 +1,6 @@
 """Samples and random runs leap over long waits, so the unit of time does not change what they find."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.induction import sample_states
 from dsmc.analyses.simulation import simulate
@@ -10,7 +9,6 @@ from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.audit import audit_system
 from dsmc.checker.review.covering import list_undecided_by_walks
 from dsmc.checker.run.hunts import run_randomly
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.engine.simulate import Plan
 from dsmc.reduce.delays.leaping import add_leaps
@@ -87,9 +85,9 @@ def test_a_leap_ends_where_a_comparison_changes(spec, code):
     assert words(simulate(*load(spec(text)), Plan(runs=10)))["unseen"] == "violated"
 
 
-def test_a_property_of_single_ticks_is_not_judged_on_leaps(spec):
+def test_a_property_of_single_ticks_is_not_judged_on_leaps(run_dsmc, spec):
     text = TAKEOVER + "transition slowly { Holder.lease >= old(Holder.lease) - 1 }"
-    result = CliRunner().invoke(main, ["simulate", str(spec(text)), "--runs", "3"])
+    result = run_dsmc("simulate", spec(text), "--runs", "3")
     assert result.exit_code == 0
     assert "long waits pass tick by tick: `slowly` observes each tick" in result.output
 

@@ -4,14 +4,12 @@ import re
 from random import Random
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Limits, Options, Overrides, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job
-from dsmc.cli import main
 from dsmc.engine.outcome import Run
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
@@ -211,19 +209,19 @@ def test_a_proof_at_rest_is_not_announced(spec):
         ("tolerate", "violated"),
     ],
 )
-def test_no_command_lets_it_hold(spec, command, output):
+def test_no_command_lets_it_hold(run_dsmc, spec, command, output):
     name, *flags = command.split()
-    ran = CliRunner().invoke(main, [name, str(spec(LIMITS["crash"][0])), *flags])
+    ran = run_dsmc(name, spec(LIMITS["crash"][0]), *flags)
     assert re.search(output, ran.output), ran.output
     assert not re.search(r"\bp +(holds|proved)", ran.output)
 
 
-def test_a_cache_or_a_checkpoint_keeps_the_violation(spec, tmp_path, monkeypatch):
+def test_a_cache_or_a_checkpoint_keeps_the_violation(run_dsmc, spec, tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     path = str(spec(LIMITS["plain action"][0]))
     folder = str(tmp_path / "saved")
     for flags in ([], [], ["--checkpoint", folder], ["--checkpoint", folder, "--resume"]):
-        ran = CliRunner().invoke(main, ["check", path, *flags])
+        ran = run_dsmc("check", path, *flags)
         assert ran.exit_code == 1, ran.output
 
 

@@ -1,11 +1,9 @@
 """A report claims no more than was checked, and a model need not list derived violations."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.coverage.vacuity import probed
-from dsmc.cli import main
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
 
@@ -60,10 +58,10 @@ def test_probes_keep_the_names_that_checkpoints_have_stored(lowered):
     ],
 )
 def test_all_hold_ignores_only_a_derived_violation(
-    spec, command, other_run, expectation, exit_code
+    run_dsmc, spec, command, other_run, expectation, exit_code
 ):
     path = spec(DELIVERS_TWICE % (other_run, expectation))
-    result = CliRunner().invoke(main, [command, str(path)])
+    result = run_dsmc(command, path)
     assert result.exit_code == exit_code, result.output
     assert ("expected: exactly_once_at_rest holds" in result.output) == bool(exit_code)
 

@@ -3,14 +3,12 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Limits, Options, check, load
 from dsmc.analyses.selfcheck import WAYS, selfcheck
 from dsmc.base.frozen import replace
 from dsmc.checker.run.incidents import STRICT
 from dsmc.checker.run.reduced import search as reduced_search
-from dsmc.cli import main
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.ir import expr as x
 from dsmc.reduce import passes
@@ -101,16 +99,16 @@ def test_a_defect_fails_the_tests_and_selfcheck(run, spec, monkeypatch, plant, c
     assert selfcheck(job, Limits(), ways=ways).differs
 
 
-def test_the_command_prints_the_warning_each_time(spec, monkeypatch, tmp_path):
+def test_the_command_prints_the_warning_each_time(run_dsmc, spec, monkeypatch, tmp_path):
     monkeypatch.delenv(STRICT)
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     raise_in_pass(monkeypatch)
     command = ["check", str(spec(COUNTERS)), "--always-reduce"]
     command += ["--no-nonblocking", "--no-subsystems", "--engine", "python"]
-    result = CliRunner().invoke(main, command)
+    result = run_dsmc(*command)
     assert (result.exit_code, "warning[D822]" in result.output) == (1, True)
     assert "`--no-slices`" in result.output
-    (report,) = json.loads(CliRunner().invoke(main, [*command, "--json"]).stdout)
+    (report,) = json.loads(run_dsmc(*command, "--json").stdout)
     assert [warning["code"] for warning in report["warnings"]] == ["D822"]
     searches = [attempt["applied"] for attempt in report["attempts"] if attempt["kind"] == "search"]
     assert report["reductions"]["applied"] == searches[0] == ["symmetry"]

@@ -3,9 +3,9 @@
 import json
 import re
 import shlex
+from functools import partial
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base import limits
 from dsmc.base.frozen import replace
@@ -20,7 +20,6 @@ from dsmc.checker.smaller.dimensions import list_dimensions
 from dsmc.checker.smaller.order import FIRST_WORK, plan_trials
 from dsmc.checker.smaller.sizes import Size
 from dsmc.checker.strategies import searching
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides
@@ -45,8 +44,9 @@ LIMITED = Options(limits=Limits(1_000), engine="python")
 FLAGS = ("--max-states", "1000", "--engine", "python", "--no-cache")
 
 
-def run(*words):
-    return CliRunner().invoke(main, ["check", *map(str, words)])
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, "check")
 
 
 @pytest.fixture
@@ -73,7 +73,7 @@ faults {{ {fault} at most 1 }}"""
     assert any(entry.reason == "smaller" for entry in report.attempts) == is_tried
 
 
-def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(spec):
+def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(run, spec):
     path = spec(DIGITS + DEEP)
     output = run(path, *FLAGS, "--json")
     (report,) = json.loads(output.stdout)
@@ -89,7 +89,7 @@ def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(spec):
 
 
 @pytest.mark.slow
-def test_a_factor_has_its_own_counts_and_no_advice_is_given_twice(spec):
+def test_a_factor_has_its_own_counts_and_no_advice_is_given_twice(run, spec):
     output = run(spec(DIGITS + DEEP), *FLAGS).output
     counts = re.search(r"DIGITS from 1 to 2 multiplies the states by 5  \((\d+) to (\d+),", output)
     assert int(counts[2]) == 5 * int(counts[1])
@@ -112,7 +112,7 @@ def test_quick_checks_and_no_hunt_try_no_instance(spec, monkeypatch):
     assert check(job, LIMITED, on_smaller=None).smaller == ()
 
 
-def test_a_violation_that_does_not_replay_is_labelled_and_decides_nothing(spec, tmp_path):
+def test_a_violation_that_does_not_replay_is_labelled_and_decides_nothing(run, spec, tmp_path):
     path = spec(DIGITS + f"invariant full {{ {TOTAL} < DIGITS * TOP }}\n")
     out, page = tmp_path / "out", tmp_path / "page.html"
     output = run(path, *FLAGS, "--out", out, "--html", page, "--save-scenarios", tmp_path / "saved")
@@ -212,7 +212,7 @@ def test_expected_counts_and_lengths_do_not_change(spec, eager):
     assert (report.surprises, report.result("low").shortest) == ((), True)
 
 
-def test_vacuity_in_a_smaller_instance_is_stated(spec):
+def test_vacuity_in_a_smaller_instance_is_stated(run, spec):
     text = f"invariant capped {{ {TOTAL} > 15 implies digits[1] == TOP }}\n"
     text += f"reachable high {{ {TOTAL} > 15 }}\nmodel m {{ expect high unreachable }}"
     lines = run(spec(DIGITS + text), *FLAGS).stdout.partition("decided with -D DIGITS=3")[2]
@@ -220,7 +220,7 @@ def test_vacuity_in_a_smaller_instance_is_stated(spec):
     assert "high unreachable" in lines
 
 
-def test_a_smaller_instance_names_the_properties_that_hold(spec):
+def test_a_smaller_instance_names_the_properties_that_hold(run, spec):
     path = spec(DIGITS + DEEP + "invariant broken { side < 1 }")
     assert "\n    deep holds with -D DIGITS=3" in run(path, *FLAGS).stdout
     (report,) = json.loads(run(path, *FLAGS, "--json").stdout)
@@ -295,19 +295,19 @@ def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypa
     )
 
 
-def test_simulation_is_advised_for_the_same_instance_and_not_for_liveness(spec):
+def test_simulation_is_advised_for_the_same_instance_and_not_for_liveness(run_dsmc, run, spec):
     path = spec(DIGITS + DEEP + "ends: side == 9 leads to side == 0\nmodel m { const DIGITS = 5 }")
     (report,) = json.loads(run(path, *FLAGS, "-D", "SIDE=1", "--json").stdout)
     words = shlex.split(report["explosion"]["advice"][-1].partition(": dsmc ")[2])
     assert words[:6] == ["simulate", str(path), "--model", "m", "-D", "SIDE=1"]
-    assert "deep is violated" in CliRunner().invoke(main, [*words, "--no-minimise"]).stdout
+    assert "deep is violated" in run_dsmc(*words, "--no-minimise").stdout
     output = run(path, *FLAGS, "-p", "ends")
     assert "to try next" in output.stdout
     assert "simulate" not in output.stdout
 
 
 @pytest.mark.slow
-def test_the_flags_work_when_pasted(spec):
+def test_the_flags_work_when_pasted(run, spec):
     text = """spec nodes
     const N = 4
     const TOP = 9
@@ -483,7 +483,7 @@ quiescent ends {{ side >= 0 }}
     assert [line for line in advice if "alone" in line] == [expected] * is_advised
 
 
-def test_the_list_of_attempts_is_not_advised_where_it_is_shown(spec, monkeypatch):
+def test_the_list_of_attempts_is_not_advised_where_it_is_shown(run, spec, monkeypatch):
     monkeypatch.setattr("dsmc.reports.commands.check._NOTICEABLE", 0)
     path = spec(DIGITS + DEEP)
     assert "--explain-reductions lists them" in run(path, *FLAGS).output

@@ -3,7 +3,6 @@
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Limits, Options, Overrides, Reductions, SpecError, check, load
 from dsmc.checker.known import KnownResults
@@ -11,7 +10,6 @@ from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.smaller.confirming import ConfirmedRuns
 from dsmc.checker.smaller.dimensions import list_dimensions, lower_values
 from dsmc.checker.smaller.trials import Trials
-from dsmc.cli import main
 from dsmc.frontend.variants import derive
 from dsmc.reports.smaller import describe_instance
 from tests.support.hunts import run_at_once
@@ -68,7 +66,7 @@ def test_a_violation_is_announced_before_its_search_ends_and_carried_over(spec, 
 
 @pytest.mark.slow
 def test_the_picture_is_drawn_at_once_and_replaced_by_that_of_the_verdict(
-    spec, tmp_path, monkeypatch
+    run_dsmc, spec, tmp_path, monkeypatch
 ):
     picture, page = tmp_path / "out" / "vote-smaller" / "safe.svg", tmp_path / "page.html"
     add, early, opened = ConfirmedRuns.add, [], []
@@ -81,7 +79,7 @@ def test_the_picture_is_drawn_at_once_and_replaced_by_that_of_the_verdict(
     monkeypatch.setattr("dsmc.cli.viewing.open_browser", opened.append)
     words = [spec("spec vote\n" + ELECTION), "--out", tmp_path / "out", "--html", page, "--open"]
     words += ["--max-states", 6_000, "--engine", "python", "--no-cache"]
-    output = CliRunner().invoke(main, ["check", *map(str, words)])
+    output = run_dsmc("check", *words)
     svg, html, tabs = early[0]
     assert "In a smaller instance" in svg
     assert "in the smaller instance with -D N=3" in html

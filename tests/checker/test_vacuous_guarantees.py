@@ -3,10 +3,8 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import Options, check, check_variant, load
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.variants import derive
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
@@ -221,18 +219,18 @@ def test_no_message_is_guessed_if_no_node_sends_twice(spec):
 
 
 @pytest.mark.slow
-def test_every_route_reports_the_same(spec, tmp_path):
+def test_every_route_reports_the_same(run_dsmc, spec, tmp_path):
     code = f"h.begin; h.read(0, 0); h.write(0, 1); {NEVER} {{ h.commit }}"
     path = write(spec, TX, "serializable", code)
     path.write_text(path.read_text() + "guarantee read_committed(h)\nmodel m { expect all hold }\n")
     saved = ("--checkpoint", str(tmp_path / "saved"))
     reason = "no transaction commits (no run reaches `h.commit`)"
     for flags in ((), (), ("-p", "serializable"), saved, (*saved, "--resume")):
-        run = CliRunner().invoke(main, ["check", str(path), "--json", "--threads", "1", *flags])
+        run = run_dsmc("check", path, "--json", "--threads", "1", *flags)
         (report,) = json.loads(run.stdout)
         assert report["properties"][0]["vacuity"] == {"whole": True, "reasons": [reason]}
     for policy, exit_code in (("report", 0), ("error", 1)):
-        run = CliRunner().invoke(main, ["test", str(path), "--vacuity", policy])
+        run = run_dsmc("test", path, "--vacuity", policy)
         assert run.exit_code == exit_code
         assert "no transaction commits" in run.output
 

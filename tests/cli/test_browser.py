@@ -7,9 +7,7 @@ from http.client import HTTPConnection
 from urllib.parse import urlsplit
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from tests.support.common import ROOT
 from tests.support.manual import read_page
 from tests.support.pages import launch_browser, run_explorer
@@ -39,10 +37,10 @@ def page(browser):
 
 
 @pytest.fixture
-def show(page, tmp_path):
+def show(run_dsmc, page, tmp_path):
     def run(*args):
         path = tmp_path / "page.html"
-        CliRunner().invoke(main, [*map(str, args), "--html", str(path)], catch_exceptions=False)
+        run_dsmc(*args, "--html", path, catch_exceptions=False)
         page.context.set_offline(True)
         page.goto(path.as_uri())
 

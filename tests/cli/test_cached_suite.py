@@ -6,13 +6,11 @@ import shutil
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker import api
 from dsmc.checker.cache.records import load_record, store_record
 from dsmc.checker.cache.store import Store
 from dsmc.checker.strict import dead_code
-from dsmc.cli import main
 from dsmc.traces.explanation import causes
 from tests.support.common import ROOT
 
@@ -23,8 +21,12 @@ def _copy_specs(tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
 
 
-def run(arguments):
-    return CliRunner().invoke(main, ["test", *arguments.split()], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(arguments):
+        return run_dsmc("test", *arguments.split(), catch_exceptions=False)
+
+    return run
 
 
 def edit(name, old, new):
@@ -32,7 +34,7 @@ def edit(name, old, new):
 
 
 @pytest.mark.parametrize("form", ["", "--json", "--html page.html"])
-def test_a_second_run_reports_the_same_without_a_check(form, tmp_path, monkeypatch):
+def test_a_second_run_reports_the_same_without_a_check(run, form, tmp_path, monkeypatch):
     files = "free_refund.dsm vacuous_2.dsm seats.dsm s3_marker.dsm"
     run(f"{files} {form} --sarif first")
     monkeypatch.chdir(shutil.copytree(".", tmp_path / "another checkout"))
@@ -53,7 +55,7 @@ def test_a_second_run_reports_the_same_without_a_check(form, tmp_path, monkeypat
         ("models.dsm", "{}", "{ expect no_surplus excuses stuck }"),
     ],
 )
-def test_an_edit_to_any_file_is_noticed(name, old, new):
+def test_an_edit_to_any_file_is_noticed(run, name, old, new):
     models = 'model a of "shop.dsm" {}\nmodel b of "shop.dsm" { const STOCK = 0 }'
     Path("models.dsm").write_text(models)
     Path("two_models.dsm").unlink()  # otherwise the run would leave out models of the spec
@@ -63,7 +65,7 @@ def test_an_edit_to_any_file_is_noticed(name, old, new):
 
 
 @pytest.mark.parametrize("name", ["free_refund.dsm", "dead_handler.dsm", "silent_history.dsm"])
-def test_no_cached_pass_hides_a_strict_failure(name):
+def test_no_cached_pass_hides_a_strict_failure(run, name):
     assert [run(f"{name} {flag}").exit_code for flag in ("", "--strict", "--strict")] == [0, 1, 1]
 
 
@@ -78,7 +80,9 @@ def test_an_entry_cannot_name_a_function(tmp_path):
     ("word", "form", "is_explained"),
     [("violated", "", False), ("violated", "--json", True), ("holds", "", True)],
 )
-def test_a_counterexample_is_explained_only_if_it_is_shown(word, form, is_explained, monkeypatch):
+def test_a_counterexample_is_explained_only_if_it_is_shown(
+    run, word, form, is_explained, monkeypatch
+):
     edit("seats.dsm", "explore while Agent.asked <= 2", "")
     edit("seats.dsm", "all hold", f"not_oversold {word}")
     explained = []

@@ -5,12 +5,10 @@ import pickle
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc import Caveat, CaveatKind
 from dsmc.checker import api
-from dsmc.cli import main
 from dsmc.traces.page import document
 from tests.support.common import ROOT
 
@@ -62,7 +60,7 @@ ANALYSES = {
 
 
 @pytest.fixture
-def render(spec, tmp_path, monkeypatch):
+def render(run_dsmc, spec, tmp_path, monkeypatch):
     """Runs a command on a spec that has every kind of caveat. Returns its file, or else the output."""
     spec(SPEC)
     monkeypatch.chdir(tmp_path)
@@ -78,7 +76,7 @@ def render(spec, tmp_path, monkeypatch):
 
     def run(command):
         summary = {"GITHUB_STEP_SUMMARY": "out.html"}
-        result = CliRunner(env=summary).invoke(main, [*command.split(), "spec.dsm"])
+        result = run_dsmc(*command.split(), "spec.dsm", env=summary)
         assert result.exit_code != 2, result.output
         return (
             Path("out.html").read_text(encoding="utf-8")
@@ -122,23 +120,24 @@ def test_an_analysis_states_its_caveats_and_what_it_skips(render, command, form)
     assert not list_missing(kinds, render(f"{command} {form}"))
 
 
-def test_json_has_the_kind_and_the_place(monkeypatch):
+def test_json_has_the_kind_and_the_place(run_dsmc, monkeypatch):
     monkeypatch.chdir(DATA)
-    (report,) = json.loads(CliRunner().invoke(main, ["test", "constrained.dsm", "--json"]).stdout)
+    (report,) = json.loads(run_dsmc("test", "constrained.dsm", "--json").stdout)
     places = {(caveat["kind"], caveat["file"], caveat["line"]) for caveat in report["caveats"]}
     assert places == {("bound", "constrained.dsm", 3), ("dead-code", "shop.dsm", 11)}
 
 
-def test_a_quiet_report_states_the_bound_that_hides_a_bug():
-    result = CliRunner().invoke(main, ["check", str(DATA / "seats.dsm"), "--quiet"])
+def test_a_quiet_report_states_the_bound_that_hides_a_bug(run_dsmc):
+    result = run_dsmc("check", DATA / "seats.dsm", "--quiet")
     assert result.stdout.count("within `Agent.asked <= 2`") == 1
 
 
 @pytest.mark.slow
-def test_a_shared_caveat_is_one_annotation_after_the_diagnostics(monkeypatch):
+def test_a_shared_caveat_is_one_annotation_after_the_diagnostics(run_dsmc, monkeypatch):
     monkeypatch.chdir(DATA)
-    runner = CliRunner(env={"GITHUB_STEP_SUMMARY": ""})
-    result = runner.invoke(main, ["test", "many_models.dsm", "s3_marker.dsm", "--github"])
+    result = run_dsmc(
+        "test", "many_models.dsm", "s3_marker.dsm", "--github", env={"GITHUB_STEP_SUMMARY": ""}
+    )
     warnings = [line for line in result.stdout.splitlines() if line.startswith("::warning")]
     (excuse,) = [line for line in warnings if "excused-run" in line]
     assert "losses_1, losses_2" in excuse

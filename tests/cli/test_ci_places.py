@@ -5,11 +5,9 @@ import json
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.base.source import Source, Span
-from dsmc.cli import main
 from dsmc.reports import sarif
 from dsmc.reports.cases import UNMET, Case, Finding, Status
 
@@ -27,7 +25,7 @@ PLACE = Span(Source("a.dsm", "spec a"), 0, 4)
 
 
 @pytest.fixture
-def run_test(spec, tmp_path, monkeypatch):
+def run_test(run_dsmc, spec, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("GITHUB_WORKSPACE", raising=False)
     monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
@@ -35,7 +33,7 @@ def run_test(spec, tmp_path, monkeypatch):
     def run(text):
         spec(text, "a.dsm")
         flags = "--github --sarif r.sarif --junit r.xml --no-cache --threads 1"
-        output = CliRunner().invoke(main, ["test", "a.dsm", *flags.split()]).output
+        output = run_dsmc("test", "a.dsm", *flags.split()).output
         return output, json.loads(Path("r.sarif").read_text())["runs"][0]["results"][0]
 
     return run

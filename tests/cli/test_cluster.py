@@ -18,7 +18,6 @@ from subprocess import PIPE
 
 import psutil
 import pytest
-from click.testing import CliRunner
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -32,7 +31,6 @@ from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.plan.placement import Obstacle, find_obstacle
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.plan.supervisors import Deadline
-from dsmc.cli import main
 from dsmc.engine.outcome import Engine, Limits, SearchConfig
 from dsmc.engine.simulate import Plan
 from dsmc.engine.stop import Cause
@@ -177,11 +175,12 @@ def before_observer_query(monkeypatch, number, action):
     return queries
 
 
-def invoke(*arguments):
-    return CliRunner().invoke(main, [*map(str, arguments)], catch_exceptions=False)
+@pytest.fixture
+def invoke(run_dsmc):
+    return partial(run_dsmc, catch_exceptions=False)
 
 
-def assert_same_output(spec, command, *where):
+def assert_same_output(invoke, spec, command, *where):
     def drop_times(pairs):
         return {k: v for k, v in pairs if not isinstance(v, float) and "second" not in k}
 
@@ -194,8 +193,8 @@ def assert_same_output(spec, command, *where):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["mutate", "simulate"])
-def test_local_jobs_give_the_serial_output(spec, command):
-    assert_same_output(spec, command, "--jobs", 2)
+def test_local_jobs_give_the_serial_output(invoke, spec, command):
+    assert_same_output(invoke, spec, command, "--jobs", 2)
 
 
 def test_a_search_of_a_few_seconds_stays_local():
@@ -231,7 +230,7 @@ def test_only_the_folders_of_killed_runs_are_removed(tmp_path, monkeypatch):
         assert {*tmp_path.iterdir()} == {Path(running), tmp_path / "dsmc-unknown"}
 
 
-def test_missing_ray_is_a_coded_error(spec, monkeypatch):
+def test_missing_ray_is_a_coded_error(invoke, spec, monkeypatch):
     monkeypatch.setitem(sys.modules, "ray", None)
     result = invoke("test", spec(COUNTER), "--cluster", "local")
     assert result.exit_code == 2
@@ -240,7 +239,7 @@ def test_missing_ray_is_a_coded_error(spec, monkeypatch):
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1:{}", "127.0.0.1", "127.0.0.1:99999"])
-def test_an_unreachable_cluster_is_a_coded_error(spec, address):
+def test_an_unreachable_cluster_is_a_coded_error(invoke, spec, address):
     pytest.importorskip("ray")
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
@@ -252,7 +251,7 @@ def test_an_unreachable_cluster_is_a_coded_error(spec, address):
 
 @pytest.mark.parametrize("command", [*COMMANDS, "check", "tolerate"])
 @pytest.mark.parametrize("error", ["invariant {", "invariant wrong { x }"])
-def test_errors_are_reported_before_ray_starts(spec, monkeypatch, command, error):
+def test_errors_are_reported_before_ray_starts(invoke, spec, monkeypatch, command, error):
     monkeypatch.delattr(cluster, "start_private")
     rest = COMMANDS.get(command, ())[1:]
     arguments = command, spec(COUNTER + error), *rest
@@ -264,7 +263,7 @@ def test_errors_are_reported_before_ray_starts(spec, monkeypatch, command, error
 @pytest.mark.parametrize(
     ("version", "address"), [("2.60.1", "local"), ("2.62.0", "local"), ("2.51.0", "auto")]
 )
-def test_an_untested_ray_is_refused(spec, monkeypatch, version, address):
+def test_an_untested_ray_is_refused(invoke, spec, monkeypatch, version, address):
     monkeypatch.setattr(pytest.importorskip("ray"), "__version__", version)
     monkeypatch.delattr(cluster, "_make_folder")
     monkeypatch.delattr(cluster, "_find_cluster")
@@ -365,8 +364,8 @@ def address(instance):
 
 class TestOnRay:
     @pytest.mark.parametrize("command", COMMANDS)
-    def test_tasks_give_the_serial_output(self, address, spec, command):
-        assert_same_output(spec, command, "--cluster", address)
+    def test_tasks_give_the_serial_output(self, invoke, address, spec, command):
+        assert_same_output(invoke, spec, command, "--cluster", address)
 
     def test_every_socket_is_on_loopback(self, address):
         children = [p for p in psutil.Process().children(recursive=True) if p.status() != "zombie"]
@@ -451,7 +450,7 @@ class TestOnRay:
         assert node.Node.start_api_server.__module__ == node.__name__
 
     @pytest.mark.slow
-    def test_notices_of_ray_stay_out_of_json(self, address, monkeypatch):
+    def test_notices_of_ray_stay_out_of_json(self, invoke, address, monkeypatch):
         from dsmc.search.cluster.coordinator import Coordinator
 
         def advance(self, before_round):

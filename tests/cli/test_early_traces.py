@@ -4,7 +4,6 @@ import threading
 from unittest.mock import Mock
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Options, check, load
 from dsmc.base.frozen import replace
@@ -13,7 +12,6 @@ from dsmc.checker import explaining
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.results import UNEXPLAINED
 from dsmc.checker.strategies import searching
-from dsmc.cli import main
 from dsmc.cli.process import progress
 from dsmc.cli.process.progress import Display
 from dsmc.reports.commands.check import report_text
@@ -67,10 +65,12 @@ def test_the_announced_trace_is_that_of_the_report_and_is_explained_once(spec, m
     assert "race on x" in announced[0].trace.render()
 
 
-def test_a_slow_check_prints_and_saves_what_a_fast_and_a_cached_one_do(spec, tmp_path, monkeypatch):
+def test_a_slow_check_prints_and_saves_what_a_fast_and_a_cached_one_do(
+    run_dsmc, spec, tmp_path, monkeypatch
+):
     def run(*options):
         args = ["check", str(spec(RACE)), "--out", str(tmp_path / "out"), *options]
-        printed = CliRunner().invoke(main, args).stdout
+        printed = run_dsmc(*args).stdout
         (saved,) = tmp_path.glob("out/*/both.txt")
         assert printed.startswith(saved.read_text())
         return printed.split("states,")[0]

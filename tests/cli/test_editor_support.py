@@ -6,9 +6,8 @@ import subprocess
 import sys
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main, textmate
+from dsmc.cli import textmate
 from tests.support.common import ROOT
 
 GRAMMAR = (ROOT / textmate.PATH).read_text(encoding="utf-8")
@@ -35,9 +34,9 @@ def test_names_and_comments_are_not_keywords(line):
     assert find_scopes(line).get("step") != "keyword"
 
 
-def test_lsp_without_pygls(monkeypatch):
+def test_lsp_without_pygls(run_dsmc, monkeypatch):
     monkeypatch.setitem(sys.modules, "pygls.lsp.server", None)
-    result = CliRunner().invoke(main, ["lsp"])
+    result = run_dsmc("lsp")
     assert (result.exit_code, result.stderr[:11]) == (2, "error[D732]")
 
 

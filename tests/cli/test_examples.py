@@ -1,14 +1,13 @@
 """`dsmc examples` lists and copies the shipped specs."""
 
 import re
+from functools import partial
 from glob import glob
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import load
-from dsmc.cli import main
 from dsmc.cli.shipped_examples import list_names, read_aliases, read_groups
 from tests.support.common import ROOT, SPECS
 from tests.support.manual import read_page
@@ -19,11 +18,12 @@ def _in_empty_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run(*args):
-    return CliRunner().invoke(main, ["examples", *args], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, "examples", catch_exceptions=False)
 
 
-def test_every_spec_is_listed_once_with_a_summary_and_the_guide_comes_first():
+def test_every_spec_is_listed_once_with_a_summary_and_the_guide_comes_first(run):
     names = re.findall(r"(?m)^  (\w+) +\S", run().stdout)
     assert sorted(names) == sorted(path.stem for path in SPECS)
     guide = {path.stem for path in ROOT.glob("specs/guide/*.dsm")}
@@ -37,19 +37,19 @@ def test_the_catalogue_has_the_same_groups():
     assert groups == read_groups()
 
 
-def test_a_guide_example_is_copied_with_its_models():
+def test_a_guide_example_is_copied_with_its_models(run):
     assert run("write_skew").stdout.count("Wrote") == 2
     assert [job.name for job in load("models/guide/write_skew.dsm")] == ["bug", "fixed"]
 
 
-def test_imports_are_copied_too():
+def test_imports_are_copied_too(run):
     assert run("saga_ends", "--to", "new").stdout.count("Wrote") == 3
     names = [parsed.source.name for parsed in load("new/models/saga_ends.dsm")[0].files]
     assert names == ["new/specs/saga.dsm", "new/specs/saga_ends.dsm"]
     assert run("saga", "--to", "new").stdout.count("Wrote") == 1
 
 
-def test_an_example_that_is_already_there_is_named():
+def test_an_example_that_is_already_there_is_named(run):
     run("peterson")
     assert run("peterson").stdout.splitlines()[-2:] == [
         "models/peterson.dsm is already there",
@@ -61,13 +61,13 @@ def test_an_example_that_is_already_there_is_named():
 @pytest.mark.parametrize(
     ("name", "verdict"), [("etcd_election", "conforms"), ("quorum_reads", "is violated")]
 )
-def test_the_command_for_a_recording_works(name, verdict):
+def test_the_command_for_a_recording_works(run_dsmc, run, name, verdict):
     command = run(name).stdout.splitlines()[-1].removeprefix("Try: dsmc ")
     args = [found for word in command.split() for found in sorted(glob(word)) or [word]]  # noqa: PTH207
-    assert verdict in CliRunner().invoke(main, args).stdout
+    assert verdict in run_dsmc(*args).stdout
 
 
-def test_nothing_is_written_after_an_error():
+def test_nothing_is_written_after_an_error(run):
     Path("specs").mkdir()
     Path("specs/dekker.dsm").write_text("mine")
     result = run("peterson", "dekker", "paxso")
@@ -78,13 +78,13 @@ def test_nothing_is_written_after_an_error():
 
 
 @pytest.mark.slow
-def test_the_commands_of_the_ci_page_work(monkeypatch):
+def test_the_commands_of_the_ci_page_work(run_dsmc, monkeypatch):
     monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
     for command in re.findall(r"(?m)^(?: +- (?:run: )?)?dsmc (.*)", read_page("integration")):
         if "--watch" in command:  # it runs until it is interrupted
             continue
         one_model = ["-k", "::peterson"] * command.startswith("test")
-        assert CliRunner().invoke(main, [*command.split(), *one_model]).exit_code == 0, command
+        assert run_dsmc(*command.split(), *one_model).exit_code == 0, command
     assert {path.name for path in Path("reports").iterdir()} == {
         "junit.xml",
         "dsmc.sarif",
@@ -96,8 +96,8 @@ def test_the_commands_of_the_ci_page_work(monkeypatch):
     ("name", "example"),
     [("2pc", "two_phase_commit"), ("2PC", "two_phase_commit"), ("OR-Set", "op_based_set")],
 )
-def test_a_common_name_suggests_its_example(name, example):
-    result = CliRunner().invoke(main, ["examples", name])
+def test_a_common_name_suggests_its_example(run_dsmc, name, example):
+    result = run_dsmc("examples", name)
     assert result.exit_code == 2
     assert f"try `{example}`" in result.output
 

@@ -7,10 +7,8 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.files import write_named_file
-from dsmc.cli import main
 
 resource = pytest.importorskip("resource")
 
@@ -64,9 +62,9 @@ def test_a_mounted_file_is_written_in_place(tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize("output", ["a.dsm/x.html", "a.dsm/deep/x.html"])
 @pytest.mark.parametrize("command", ["test --junit", "test --html", "test --out"])
-def test_a_file_in_place_of_a_folder_is_named(tmp_path, monkeypatch, command, output):
+def test_a_file_in_place_of_a_folder_is_named(run_dsmc, tmp_path, monkeypatch, command, output):
     monkeypatch.chdir(tmp_path)
     Path("a.dsm").write_text(SPEC.replace("x<2", "x>0"))
-    result = CliRunner().invoke(main, [*command.split(), output, "a.dsm"])
+    result = run_dsmc(*command.split(), output, "a.dsm")
     assert result.exit_code == 2
     assert f"`a.dsm` is not a folder, so this cannot be written: {output}" in result.stderr

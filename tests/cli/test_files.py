@@ -2,14 +2,13 @@
 
 import json
 import os
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.files import write_file
-from dsmc.cli import main
 from dsmc.frontend.project import has_models
 from dsmc.frontend.syntax import tables
 from dsmc.frontend.syntax.tree import make_tree
@@ -25,8 +24,9 @@ def _in_tmp_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run(*args, input=None):
-    return CliRunner().invoke(main, args, input=input, catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, catch_exceptions=False)
 
 
 def assert_both_traces():
@@ -36,7 +36,7 @@ def assert_both_traces():
 
 
 @pytest.mark.parametrize("command", ["check", "check --json"])
-def test_out_separates_models_with_one_name(command):
+def test_out_separates_models_with_one_name(run, command):
     for name in ("one", "two"):
         Path(f"{name}.dsm").write_text(COUNTER.format("m", f"a_{name}"))
     for _ in range(2):
@@ -45,14 +45,14 @@ def test_out_separates_models_with_one_name(command):
 
 
 @pytest.mark.parametrize("command", ["check", "simulate --runs 5"])
-def test_out_keeps_another_specs_trace_from_an_earlier_command(command):
+def test_out_keeps_another_specs_trace_from_an_earlier_command(run, command):
     for name in ("one", "two", "two", "one"):
         Path(f"{name}.dsm").write_text(COUNTER.format(name, f"a_{name}") + "model m {}")
         run(*command.split(), f"{name}.dsm", "--out", "out")
     assert_both_traces()
 
 
-def test_graph_without_graphviz_keeps_an_existing_dot_file(monkeypatch):
+def test_graph_without_graphviz_keeps_an_existing_dot_file(run, monkeypatch):
     monkeypatch.setenv("PATH", "")
     Path("s.dsm").write_bytes(TIDY)
     Path("g.dot").write_text("mine")
@@ -60,7 +60,7 @@ def test_graph_without_graphviz_keeps_an_existing_dot_file(monkeypatch):
     assert Path("g.dot").read_text() == "mine"
 
 
-def test_itf_names_are_distinct():
+def test_itf_names_are_distinct(run):
     Path("s.dsm").write_text(
         "role A { var n: bool = false; action a { n := true; A_n := 1; A_n_2 := 2 } }\n"
         "var A_n: 0..2\nvar A_n_2: 0..2\ninvariant i { not A.1.n or A_n == A_n_2 }"
@@ -72,7 +72,7 @@ def test_itf_names_are_distinct():
 
 
 @pytest.mark.parametrize("link", [os.symlink, os.link])
-def test_fmt_keeps_links_and_mode(link):
+def test_fmt_keeps_links_and_mode(run, link):
     target = Path("m.dsm")
     target.write_bytes(MESSY)
     target.chmod(0o640)
@@ -82,7 +82,7 @@ def test_fmt_keeps_links_and_mode(link):
     assert (target.read_bytes(), target.stat().st_mode & 0o777) == (TIDY, 0o640)
 
 
-def test_fmt_keeps_windows_line_ends_and_byte_order_mark():
+def test_fmt_keeps_windows_line_ends_and_byte_order_mark(run):
     messy, tidy = (b"\xef\xbb\xbf" + text.replace(b"\n", b"\r\n") for text in (MESSY, TIDY))
     Path("m.dsm").write_bytes(messy)
     run("fmt", "m.dsm")
@@ -90,11 +90,11 @@ def test_fmt_keeps_windows_line_ends_and_byte_order_mark():
 
 
 @pytest.mark.parametrize(("text", "code"), [(TIDY, 0), (MESSY, 1), (b"# caf\xe9", 2)])
-def test_fmt_checks_standard_input(text, code):
+def test_fmt_checks_standard_input(run, text, code):
     assert run("fmt", "--check", "-", input=text).exit_code == code
 
 
-def test_new_keeps_a_dangling_link():
+def test_new_keeps_a_dangling_link(run):
     Path("a.dsm").symlink_to("elsewhere")
     assert run("new", "a").exit_code == 2
 
@@ -109,7 +109,7 @@ def test_new_files_follow_the_umask():
 
 
 @pytest.mark.parametrize("encoding", ["UTF-16", "UTF-16LE", "UTF-16BE", "UTF-32", "cp1252"])
-def test_another_encoding_is_one_error(encoding):
+def test_another_encoding_is_one_error(run, encoding):
     Path("s.dsm").write_text("model m {}\n# café\n", encoding=encoding)
     result = run("test", ".")
     assert (result.exit_code, result.output.count("error[")) == (2, 1)
@@ -117,11 +117,11 @@ def test_another_encoding_is_one_error(encoding):
 
 
 @pytest.mark.parametrize("space", "\u00a0\u2003\u202f\u3000")
-def test_unicode_spaces_are_spaces(space):
+def test_unicode_spaces_are_spaces(run, space):
     assert run("fmt", "-", input=TIDY.decode().replace(" ", space)).stdout_bytes == TIDY
 
 
-def test_an_invisible_character_is_named():
+def test_an_invisible_character_is_named(run):
     assert "U+200B ZERO WIDTH SPACE" in run("fmt", "-", input="spec s\u200b").stderr
 
 
@@ -143,7 +143,7 @@ def test_only_our_files_are_collected_as_tests(data, ours):
     assert has_models(Path("a.dsm")) == ours
 
 
-def test_parse_tables_are_cached_verified_and_cleared(monkeypatch):
+def test_parse_tables_are_cached_verified_and_cleared(run, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", "cache")
     monkeypatch.delenv("DSMC_CODE_CACHE")
     options = {

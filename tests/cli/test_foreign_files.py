@@ -7,9 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from dsmc.reports.stale_traces import is_replaceable
 from tests.support.common import ROOT
 
@@ -35,15 +33,19 @@ def split(command):
     return [word.replace("~", " ") for word in command.split()]
 
 
-def run(command):
-    return CliRunner().invoke(main, split(command), catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(command):
+        return run_dsmc(*split(command), catch_exceptions=False)
+
+    return run
 
 
 def list_files():
     return {path for path in Path("out").rglob("*") if not path.is_dir()}
 
 
-def test_a_file_in_place_of_the_folder_of_traces_is_kept():
+def test_a_file_in_place_of_the_folder_of_traces_is_kept(run):
     Path("out").mkdir()
     Path("out/forgetful_commit").write_text("my notes")
     assert run(f"check {COMMIT} --out out").exit_code == 1
@@ -67,7 +69,7 @@ def test_a_file_in_place_of_the_folder_of_traces_is_kept():
     ],
     ids=lambda command: "-".join(command.split()[:3]),
 )
-def test_a_command_replaces_only_its_own_files(command):
+def test_a_command_replaces_only_its_own_files(run, command):
     code = run(command).exit_code
     own = {path for path in list_files() if path.name != "checkpoint.json"}
     assert own
@@ -92,7 +94,7 @@ def test_every_committed_trace_is_recognised():
 
 
 @pytest.mark.parametrize("name", ["grid/states", "grid/observers", "grid", ".grid.lock"])
-def test_a_checkpoint_avoids_one_file_of_the_user(name):
+def test_a_checkpoint_avoids_one_file_of_the_user(run, name):
     path = Path("out", name)
     path.parent.mkdir(parents=True)
     path.write_text("my notes")
@@ -103,7 +105,7 @@ def test_a_checkpoint_avoids_one_file_of_the_user(name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bound", [9, 8], ids=["same text", "other text"])
-def test_specs_with_one_file_name_share_a_directory_of_checkpoints(bound):
+def test_specs_with_one_file_name_share_a_directory_of_checkpoints(run, bound):
     text = Path("grid.dsm").read_text()
     for folder, below in (("a", 9), ("b", bound)):
         Path(folder).mkdir()
@@ -124,7 +126,7 @@ def test_specs_with_one_file_name_share_a_directory_of_checkpoints(bound):
         "log check election.dsm logs/good.jsonl --junit link.xml",
     ],
 )
-def test_a_named_file_is_written_through_its_link(command):
+def test_a_named_file_is_written_through_its_link(run, command):
     link = Path(command.split()[-1])
     link.symlink_to("target")
     run(command)

@@ -6,11 +6,9 @@ from pathlib import Path
 
 import psutil
 import pytest
-from click.testing import CliRunner
 
 from dsmc import check, load
 from dsmc.base import graphviz
-from dsmc.cli import main
 from dsmc.reports.basis import get_basis
 from dsmc.reports.commands.check import build_check_document
 from dsmc.reports.html import render_section
@@ -26,7 +24,7 @@ FAILS = "echo 'Error: no fonts' >&2; exit 1"
 
 
 @pytest.fixture
-def run(tmp_path, monkeypatch):
+def run(run_dsmc, tmp_path, monkeypatch):
     """Run a command, with a shell script in the place of `dot`."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
@@ -35,7 +33,7 @@ def run(tmp_path, monkeypatch):
     def run(script, command):
         Path("dot").write_text(f"#!/bin/sh\n{script}\n")
         Path("dot").chmod(0o755)
-        return CliRunner().invoke(main, command.split())
+        return run_dsmc(*command.split())
 
     return run
 
@@ -94,8 +92,8 @@ def test_a_page_keeps_the_source(run):
 
 @pytest.mark.parametrize("flags", [[], ["--variable", "n"]])
 @pytest.mark.parametrize(("top", "is_dense"), [(3, False), (15, True)])
-def test_only_a_dense_graph_gets_the_cheap_layout(spec, flags, top, is_dense):
+def test_only_a_dense_graph_gets_the_cheap_layout(run_dsmc, spec, flags, top, is_dense):
     path = spec(f"var n: 0..{top} = 0\naction put(v in 0..{top}) {{ n := v }}")
-    source = CliRunner().invoke(main, ["graph", str(path), "--threads", "1", *flags]).stdout
+    source = run_dsmc("graph", path, "--threads", "1", *flags).stdout
     assert source.startswith("digraph")
     assert ("nslimit" in source) == is_dense

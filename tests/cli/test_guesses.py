@@ -4,10 +4,8 @@ import re
 import tomllib
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.extras import EXTRAS
-from dsmc.cli import main
 from tests.support.common import ROOT
 
 NAMES = """import "std/rpc.dsm"
@@ -26,10 +24,14 @@ role Client {
 """
 
 
-def fail(*args):
-    result = CliRunner().invoke(main, list(map(str, args)), catch_exceptions=False)
-    assert result.exit_code == 2, result.output
-    return result.output
+@pytest.fixture
+def fail(run_dsmc):
+    def fail(*args):
+        result = run_dsmc(*args, catch_exceptions=False)
+        assert result.exit_code == 2, result.output
+        return result.output
+
+    return fail
 
 
 @pytest.mark.parametrize(
@@ -48,12 +50,12 @@ def fail(*args):
         ("examples sagas", "`saga`"),
     ],
 )
-def test_a_guess_leads_to_the_command(line, hint):
+def test_a_guess_leads_to_the_command(fail, line, hint):
     assert hint in fail(*line.split())
 
 
 @pytest.mark.parametrize("folder", ["models", "models/inner", "specs/inner"])
-def test_a_model_is_found_in_another_file(tmp_path, folder):
+def test_a_model_is_found_in_another_file(fail, tmp_path, folder):
     spec, models = tmp_path / "specs/inner/a.dsm", tmp_path / folder / "b.dsm"
     for path in (spec, models):
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -91,7 +93,7 @@ def test_advice_names_the_packages_of_every_extra():
         ("let r = api.cal(Worker, true)", "api.call"),
     ],
 )
-def test_a_suggestion_fits_its_place(spec, code, meant):
+def test_a_suggestion_fits_its_place(fail, spec, code, meant):
     output = fail("check", spec(NAMES.replace("CODE", code)))
     assert re.findall(r"did you mean `(.*)`", output) == meant.split()
 
@@ -117,7 +119,7 @@ def test_a_suggestion_fits_its_place(spec, code, meant):
         ("invariant i:\n  true", "condition in braces"),
     ],
 )
-def test_a_habit_gets_one_hint(spec, text, hint):
+def test_a_habit_gets_one_hint(fail, spec, text, hint):
     output = fail("check", spec(text + "\n"))
     assert hint in output
     assert output.endswith("1 error.\n"), output
@@ -126,7 +128,7 @@ def test_a_habit_gets_one_hint(spec, text, hint):
 @pytest.mark.parametrize(
     "head", ["forall b in bool where b\n  or b:", "let b = if true then 1\n  else 2:"]
 )
-def test_a_valid_colon_is_not_blamed_for_a_later_error(spec, head):
+def test_a_valid_colon_is_not_blamed_for_a_later_error(fail, spec, head):
     assert "write `and`" in fail("check", spec(f"invariant i {{ {head}\n    true && true }}"))
 
 
@@ -143,7 +145,7 @@ def test_a_valid_colon_is_not_blamed_for_a_later_error(spec, head):
         ("test models/guide/outbox.dsm", "`dsmc examples outbox`"),
     ],
 )
-def test_an_argument_that_is_no_file_gets_a_hint(line, hint, tmp_path, monkeypatch):
+def test_an_argument_that_is_no_file_gets_a_hint(fail, line, hint, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "a.dsm").write_text("const N = 2")
     assert hint in fail(*line.split())

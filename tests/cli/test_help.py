@@ -1,10 +1,10 @@
 """Help pages and the reference generated from them."""
 
 import json
+from functools import partial
 
 import click
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.cli import main
@@ -18,12 +18,13 @@ def test_reference_page_is_current():
     assert (ROOT / "docs/cli.md").read_text(encoding="utf-8") == cli_page(), "run `make docs`"
 
 
-def run(*args):
-    return CliRunner().invoke(main, args, terminal_width=80)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, terminal_width=80)
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
-def test_the_short_help_fits_on_a_screen_and_the_long_one_has_sections(command):
+def test_the_short_help_fits_on_a_screen_and_the_long_one_has_sections(run, command):
     short = run(command, "--help").output
     assert len(short.splitlines()) <= 32
     assert "--html" in short
@@ -43,13 +44,13 @@ def test_the_short_help_fits_on_a_screen_and_the_long_one_has_sections(command):
 
 
 @pytest.mark.parametrize("options", ["--engine c --help", "--help --engine=wrong --no-symmetry"])
-def test_the_short_help_also_describes_the_options_on_the_command_line(options):
+def test_the_short_help_also_describes_the_options_on_the_command_line(run, options):
     output = run("check", "--quiet", *options.split()).output
     assert "Other options in your command:\n  --engine [auto|" in output
     assert output.count("--quiet") == 1
 
 
-def test_without_does_what_the_hidden_flags_do():
+def test_without_does_what_the_hidden_flags_do(run):
     def count(*options):
         spec = str(ROOT / "specs/forgetful_commit.dsm")
         output = run("check", spec, "--always-reduce", "--json", *options).stdout
@@ -69,11 +70,11 @@ def test_a_time_limit_may_have_a_unit(text, seconds):
 
 
 @pytest.mark.parametrize("text", ["0s", "-1", "inf", "nan", "3 days"])
-def test_a_time_limit_is_positive_and_finite(text):
+def test_a_time_limit_is_positive_and_finite(run, text):
     assert "Invalid value for '--max-time'" in run("check", "x.dsm", "--max-time", text).stderr
 
 
-def test_explain_lists_the_codes():
+def test_explain_lists_the_codes(run):
     assert [line.split()[0] for line in run("explain").stdout.splitlines()] == sorted(CODES)
 
 

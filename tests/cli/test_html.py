@@ -4,11 +4,10 @@ import json
 import subprocess
 import sys
 import webbrowser
+from functools import partial
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from tests.support.pages import read_page
 
 FLAG = "var on_: bool = false\naction set_ { on_ := true }\ninvariant off { not on_ }\n"
@@ -20,14 +19,15 @@ guarantee linearizable(h)
 """
 
 
-def run(*args):
-    return CliRunner().invoke(main, [*map(str, args)], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, catch_exceptions=False)
 
 
 @pytest.mark.parametrize(
     ("command", "code"), [("check", 1), ("test", 1), ("cap", 0), ("classify", 0)]
 )
-def test_each_command_links_its_counterexample(spec, tmp_path, command, code):
+def test_each_command_links_its_counterexample(run, spec, tmp_path, command, code):
     path = tmp_path / "new" / "page.html"
     result = run(command, spec(STALE), "--json", "--html", path)
     assert result.exit_code == code, result.output
@@ -39,19 +39,19 @@ def test_each_command_links_its_counterexample(spec, tmp_path, command, code):
 
 
 @pytest.mark.parametrize("command", ["check", "test", "cap", "classify", "history check"])
-def test_errors_replace_an_old_page(spec, tmp_path, command):
+def test_errors_replace_an_old_page(run, spec, tmp_path, command):
     page = spec("old verdicts", "page.html")
     assert run(*command.split(), spec("role {"), "--html", page).exit_code == 2
     assert "error[D" in read_page(page)["sections"][0]["errors"]
 
 
-def test_a_forgotten_file_name_does_not_overwrite_a_spec(spec):
+def test_a_forgotten_file_name_does_not_overwrite_a_spec(run, spec):
     first = spec(FLAG)
     assert run("check", "--html", first, spec(FLAG, "other.dsm")).exit_code == 2
     assert first.read_text() == FLAG
 
 
-def test_open_alone_uses_a_temporary_file(spec, tmp_path, monkeypatch):
+def test_open_alone_uses_a_temporary_file(run, spec, tmp_path, monkeypatch):
     opened = []
     monkeypatch.setattr(webbrowser, "open", opened.append)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
@@ -74,7 +74,7 @@ def test_a_plain_check_imports_none_of_the_viewer(spec):
         assert name not in imported
 
 
-def test_explore_rejects_bad_arguments(spec, monkeypatch):
+def test_explore_rejects_bad_arguments(run, spec, monkeypatch):
     assert "D701" in run("explore", "missing.dsm").output
     assert "D705" in run("explore", spec(FLAG), "-m", "missing").output
     monkeypatch.delitem(sys.modules, "dsmc.cli.viewer.server")

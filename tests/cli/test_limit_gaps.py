@@ -5,13 +5,11 @@ import math
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc.backends import tracking
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base import budget, limits
-from dsmc.cli import main
 from dsmc.frontend import project
 from dsmc.frontend.compile import compile_job
 from dsmc.histories.formats import files
@@ -86,10 +84,10 @@ def expire_in(monkeypatch):
 
 
 @pytest.mark.parametrize("command", [*COMMANDS, "solve --for N -p ok", "log check R.1.jsonl"])
-def test_commands_compile_only_under_their_limit(command, write, has_limit):
+def test_commands_compile_only_under_their_limit(run_dsmc, command, write, has_limit):
     words = command.split()
     words.insert(2 if words[0] == "log" else 1, write(SPEC))
-    result = CliRunner().invoke(main, [*words, "--max-time", "1000"])
+    result = run_dsmc(*words, "--max-time", "1000")
     assert result.exit_code in (0, 1), result.output
     assert set(has_limit) == {True}
 
@@ -156,14 +154,14 @@ def test_abstract_states_are_limited_while_they_are_generated(hidden, write, mon
 
 
 @pytest.mark.parametrize("command", ["check --threads 1", "check --threads 2", "simulate"])
-def test_an_observer_polls_under_the_c_engine(command, write, expire_in):
+def test_an_observer_polls_under_the_c_engine(run_dsmc, command, write, expire_in):
     """The abstract spec has no end of work after the first concrete step."""
     loops = (
         "action t(i in 0..1000000, j in 0..1000000) when n == 1 and i * j mod 7 == 9 + n { h := i }"
     )
     expire_in(tracking.Tracker, "step")
     words = [*command.split(), refine(write, f" = 0\n{loops}"), "--engine", "c"]
-    result = CliRunner().invoke(main, [*words, "--max-time", "1000"])
+    result = run_dsmc(*words, "--max-time", "1000")
     assert result.exit_code == 3, result.output
     assert "violated" not in result.output
 

@@ -11,7 +11,6 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc.base import limits
@@ -19,7 +18,6 @@ from dsmc.checker import api, explaining, recording
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.run import runner
-from dsmc.cli import main
 from dsmc.search.native.binding import Search
 from dsmc.search.python import PythonSpace
 from dsmc.smt.translation import check as solve
@@ -87,21 +85,21 @@ def run_process(*args, prelude="", stdout=subprocess.PIPE, **env):
 
 
 @pytest.mark.parametrize("command", [*COMMANDS, "solve --for N"])
-def test_time_limit_stops_constant_evaluation(command, write):
+def test_time_limit_stops_constant_evaluation(run_dsmc, command, write):
     options = ["--json", "--max-time", "0.1", "--max-memory", "7.5G"]
-    result = CliRunner().invoke(main, [*command.split(), write(SLOW_CONSTANT), *options])
+    result = run_dsmc(*command.split(), write(SLOW_CONSTANT), *options)
     (entry,) = json.loads(result.stdout)
     assert (result.exit_code, entry["as_expected"]) == (3, False)
     assert "limit of 0.1 seconds" in entry.get("statistics", entry)["stopped"]
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_out_of_memory_is_unknown(command, write, monkeypatch):
+def test_out_of_memory_is_unknown(run_dsmc, command, write, monkeypatch):
     def fail(*_):
         raise MemoryError
 
     monkeypatch.setattr("dsmc.frontend.compile.check_spec", fail)
-    result = CliRunner().invoke(main, [command, write(COUNTER), "--json"])
+    result = run_dsmc(command, write(COUNTER), "--json")
     (entry,) = json.loads(result.stdout)
     assert (result.exit_code, entry.get("statistics", entry)["stopped"]) == (3, "out of memory")
 
@@ -143,26 +141,26 @@ def test_violation_survives_a_limit_that_expires_between_phases(write, monkeypat
         ("find_uncovered", "--all", 3),
     ],
 )
-def test_coverage_gets_no_overtime(phase, option, code, write, monkeypatch, expire_in):
+def test_coverage_gets_no_overtime(run_dsmc, phase, option, code, write, monkeypatch, expire_in):
     monkeypatch.setattr(api, phase, wait_for_interrupt)
     expire_in(api, phase)
     model = "model m { expect ok holds; expect covered }" if code else ""
     path = write(COUNTER + "invariant ok { x != 3 or x > 1 }\n" + model)
-    result = CliRunner().invoke(main, ["check", path, option, "--json"])
+    result = run_dsmc("check", path, option, "--json")
     assert result.exit_code == code
     assert json.loads(result.stdout)[0]["properties"][0]["verdict"] == "holds"
     assert "the limit of 1 second" in result.stdout
 
 
 @pytest.mark.parametrize("options", ["--no-reductions", "--store fingerprint", "--always-reduce"])
-def test_hurried_trace_is_shortest(options, write, monkeypatch):
+def test_hurried_trace_is_shortest(run_dsmc, options, write, monkeypatch):
     monkeypatch.setattr("dsmc.search.native.space._FIRST_RUN_SHARE", -1)
     path = write(
         "role R[4] { var n: 0..5; action a when n < 5 { n += 1 } }\n"
         "invariant low { exists r in R: r.n != 3 }"
     )
     args = ["check", path, "--engine", "c", "--json", "--no-minimise", *options.split()]
-    assert json.loads(CliRunner().invoke(main, args).stdout)[0]["properties"][0]["steps"] == 12
+    assert json.loads(run_dsmc(*args).stdout)[0]["properties"][0]["steps"] == 12
 
 
 @pytest.mark.parametrize("options", [{}, {"engine": "z3"}, {"strategy": "lineage"}])
@@ -199,8 +197,8 @@ OVERSIZED = {
 
 
 @pytest.mark.parametrize("code", OVERSIZED)
-def test_oversized_input_is_rejected(code, write):
-    result = CliRunner().invoke(main, ["check", write(OVERSIZED[code])])
+def test_oversized_input_is_rejected(run_dsmc, code, write):
+    result = run_dsmc("check", write(OVERSIZED[code]))
     assert result.exit_code == 2
     assert code in result.output
 
@@ -320,7 +318,9 @@ def test_an_abandoned_check_reports_the_counts_of_its_search(write, monkeypatch)
 
 
 @pytest.mark.parametrize("phase", ["_compile", "_compare_expectations", "add_basis"])
-def test_a_limit_between_phases_keeps_the_table_of_properties(phase, write, monkeypatch, expire_in):
+def test_a_limit_between_phases_keeps_the_table_of_properties(
+    run_dsmc, phase, write, monkeypatch, expire_in
+):
     """On a busy machine, the moment in which a caught limit is not raised again may pass unused."""
     monkeypatch.setattr(limits, "_REPEAT", 0)
     expire_in(api, phase)
@@ -336,6 +336,6 @@ def test_a_limit_between_phases_keeps_the_table_of_properties(phase, write, monk
     monkeypatch.setattr(limits._Canceller, "check", check_at_every_poll)
     monkeypatch.setattr(limits, "_TICK", 0.001)
     file = write(COUNTER + "invariant ok { x < 4 }")
-    result = CliRunner().invoke(main, ["check", file, "--engine", "python", "--max-time", "600"])
+    result = run_dsmc("check", file, "--engine", "python", "--max-time", "600")
     assert "without a result" not in result.output
     assert "\n  ok  " in result.output

@@ -5,10 +5,8 @@ from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
-from click.testing import CliRunner
 
 import dsmc
-from dsmc.cli import main
 
 SPEC = """spec counter
 event counted(n: 0..9)
@@ -22,15 +20,13 @@ MARKUP = "</script><b>&"
 
 
 @pytest.fixture
-def check(tmp_path, monkeypatch):
+def check(run_dsmc, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     def run(log, *options, spec=SPEC):
         for name, text in (("c.dsm", spec), ("r.toml", RULES), ("c.log", log)):
             (tmp_path / name).write_text(text)
-        return CliRunner().invoke(
-            main, ["log", "check", "c.dsm", "c.log", "--rules", "r.toml", *options]
-        )
+        return run_dsmc("log", "check", "c.dsm", "c.log", "--rules", "r.toml", *options)
 
     return run
 
@@ -128,13 +124,13 @@ def test_a_spec_among_the_logs_is_refused(check):
     assert (result.exit_code, "`c.dsm` is a spec" in result.output) == (2, True)
 
 
-def test_component_assumptions_are_reported_for_any_number_of_ids(tmp_path):
+def test_component_assumptions_are_reported_for_any_number_of_ids(run_dsmc, tmp_path):
     nodes = ("api", "relay", "worker1", "worker2")
     lines = (json.dumps({"node": node, "event": "starting"}) for node in nodes)
     (tmp_path / "shop.jsonl").write_text("\n".join(lines))
     spec = Path(__file__).parents[1] / "data/logs/shop/shop.dsm"
     command = ["log", "check", str(spec), str(tmp_path / "shop.jsonl"), "-D", "ORDERS=1000000000"]
-    result = CliRunner().invoke(main, command)
+    result = run_dsmc(*command)
     assert result.exit_code == 0
     assert "constants: ORDERS = 1000000000" in result.output
     assert "db assumes: no connection is lost" in result.output

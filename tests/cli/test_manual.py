@@ -2,11 +2,11 @@
 
 import ast
 import re
+from functools import partial
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main, shipped_manual
+from dsmc.cli import shipped_manual
 from dsmc.cli.shipped_examples import list_names
 from tests.support.common import ROOT
 
@@ -16,8 +16,9 @@ PAGE_FILE = re.compile(r"(?<![\w/])docs/[\w/-]+\.md|manual's page")
 CODE = re.compile(r"(?ms)^```.*?^```$|`[^`]*`")
 
 
-def run(*args):
-    return CliRunner().invoke(main, ["manual", *args], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, "manual", catch_exceptions=False)
 
 
 def list_broken_citations(text):
@@ -40,7 +41,7 @@ def list_messages(source):
     return [node.value for node in constants if isinstance(node.value, str)]
 
 
-def test_the_index_says_what_each_page_is_for():
+def test_the_index_says_what_each_page_is_for(run):
     entries = re.findall(r"(?m)^  (\S+) +(.*(?:\n   +.*)*)", run().stdout)
     names = ["changelog", *(path.stem for path in ROOT.glob("docs/*.md"))]
     assert [name for name, _ in entries] == sorted(names)
@@ -48,7 +49,7 @@ def test_the_index_says_what_each_page_is_for():
 
 
 @pytest.mark.quick
-def test_a_page_is_printed_with_its_code_unchanged():
+def test_a_page_is_printed_with_its_code_unchanged(run):
     result = run("faults")
     assert result.exit_code == 0
     assert result.stdout.startswith("# Faults and time\n")
@@ -59,7 +60,7 @@ def test_a_page_is_printed_with_its_code_unchanged():
 @pytest.mark.parametrize(
     "args", [("faults", "time"), ("faults", "Time"), ("docs/faults.md#time",)], ids=" ".join
 )
-def test_a_section_is_printed_with_its_subsections(args):
+def test_a_section_is_printed_with_its_subsections(run, args):
     text = run(*args).stdout
     assert re.findall(r"(?m)^## .*", text) == ["## Time"]
     assert text.startswith("## Time\n")
@@ -67,7 +68,7 @@ def test_a_section_is_printed_with_its_subsections(args):
 
 
 @pytest.mark.parametrize("name", ["changelog", "CHANGELOG.md"])
-def test_the_changelog_is_a_page_with_a_section_for_each_release(name):
+def test_the_changelog_is_a_page_with_a_section_for_each_release(run, name):
     assert run(name).stdout.startswith("# Changelog\n")
     text = run(name, "0.5.0").stdout
     assert re.findall(r"(?m)^## \S+", text) == ["## 0.5.0"]
@@ -75,7 +76,7 @@ def test_the_changelog_is_a_page_with_a_section_for_each_release(name):
     assert "Wide ranges (`dsmc manual wide-ranges`)" in text
 
 
-def test_a_folder_stands_for_its_index():
+def test_a_folder_stands_for_its_index(run):
     result = run("design")
     assert (result.exit_code, result.stdout) == (0, run("design/README").stdout)
 
@@ -93,7 +94,7 @@ def test_a_folder_stands_for_its_index():
         ([""], "`dsmc manual` lists the pages"),
     ],
 )
-def test_an_unknown_name_gets_a_suggestion(args, help):
+def test_an_unknown_name_gets_a_suggestion(run, args, help):
     result = run(*args)
     assert (result.exit_code, result.stdout) == (2, "")
     assert "error[D734]" in result.stderr
@@ -113,7 +114,7 @@ def test_an_unknown_name_gets_a_suggestion(args, help):
         ("<!-- begin generated -->\n\na", "a"),
     ],
 )
-def test_a_link_becomes_a_command_or_a_place(markdown, printed, monkeypatch):
+def test_a_link_becomes_a_command_or_a_place(run, markdown, printed, monkeypatch):
     monkeypatch.setattr(shipped_manual, "read_pages", lambda: {"design/page": markdown})
     assert run("design/page").stdout == f"{printed}\n"
 

@@ -3,9 +3,6 @@
 import json
 
 import pytest
-from click.testing import CliRunner
-
-from dsmc.cli import main
 
 SHOP = """import "std/database.dsm"
 use db: Database<bool, bool>
@@ -15,12 +12,12 @@ role Shop { process { %s db.commit()
 
 
 @pytest.fixture
-def run(tmp_path, monkeypatch):
+def run(run_dsmc, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     def invoke(text, command, *options, **environment):
         (tmp_path / "my-shop.dsm").write_text(text)
-        return CliRunner().invoke(main, [command, "my-shop.dsm", *options], env=environment).stdout
+        return run_dsmc(command, "my-shop.dsm", *options, env=environment).stdout
 
     return invoke
 
@@ -60,6 +57,6 @@ def test_the_table_of_models_fits_the_terminal(run, columns):
     assert " ".join(output.split()).count("partition at most 1") == 2
 
 
-def test_new_takes_a_file_name(tmp_path):
-    assert CliRunner().invoke(main, ["new", str(tmp_path / "my-bank.dsm")]).exit_code == 0
+def test_new_takes_a_file_name(run_dsmc, tmp_path):
+    assert run_dsmc("new", tmp_path / "my-bank.dsm").exit_code == 0
     assert "spec my_bank\n" in (tmp_path / "my-bank.dsm").read_text()

@@ -7,9 +7,6 @@ import sys
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
-
-from dsmc.cli import main
 
 LAMP = """const FIXED = false
 var lit: bool = false
@@ -35,13 +32,17 @@ def _work_in_a_new_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run(line, *more):
-    return CliRunner().invoke(main, [*line.split(), *more])
+@pytest.fixture
+def run(run_dsmc):
+    def run(line, *more):
+        return run_dsmc(*line.split(), *more)
+
+    return run
 
 
 @pytest.mark.parametrize("model", ["", "model m { expect dark holds }"])
 @pytest.mark.parametrize("has_namesake", [False, True])
-def test_the_old_traces_of_an_unnamed_spec_are_removed(model, has_namesake, spec):
+def test_the_old_traces_of_an_unnamed_spec_are_removed(run, model, has_namesake, spec):
     old = spec(LAMP + model, "spec.dsm")  # older releases gave this name to every unnamed spec
     run("check spec.dsm --out traces")
     assert list(Path("traces").glob("*/dark.json"))
@@ -53,7 +54,7 @@ def test_the_old_traces_of_an_unnamed_spec_are_removed(model, has_namesake, spec
 
 
 @pytest.mark.parametrize("broken", ["out", "html", "save-scenarios"])
-def test_a_failed_output_costs_no_other(broken, spec):
+def test_a_failed_output_costs_no_other(run, broken, spec):
     spec(LAMP, "lamp.dsm")
     spec("", "file")
     paths = {"out": "traces", "html": "page.html", "save-scenarios": "saved"}
@@ -63,7 +64,7 @@ def test_a_failed_output_costs_no_other(broken, spec):
     assert [flag for flag, path in paths.items() if not Path(path).exists()] == [broken]
 
 
-def test_every_failed_output_is_reported(spec):
+def test_every_failed_output_is_reported(run, spec):
     spec(LAMP, "lamp.dsm")
     spec("", "file")
     result = run("check lamp.dsm --out file/traces --html file/pages/page.html")
@@ -71,7 +72,7 @@ def test_every_failed_output_is_reported(spec):
     assert "file/traces" in str(result.exception)
 
 
-def test_a_log_check_writes_its_page_without_its_junit_file(spec):
+def test_a_log_check_writes_its_page_without_its_junit_file(run, spec):
     spec("event lit\nrole Lamp { action press { emit lit } }", "lamp.dsm")
     spec('{"node": "a", "event": "lit"}\n', "a.jsonl")
     spec("", "file")
@@ -81,7 +82,7 @@ def test_a_log_check_writes_its_page_without_its_junit_file(spec):
 
 
 @pytest.mark.parametrize("end", ["", ",", ";", "  # a comment", "\n", " and\n true"])
-def test_a_printed_fault_can_be_given_as_an_option(end, spec):
+def test_a_printed_fault_can_be_given_as_an_option(run, end, spec):
     spec(ARMS % end, "a.dsm")
     (first,) = json.loads(run("check a.dsm --json").stdout)
     (second,) = json.loads(run("check a.dsm --json --faults", *first["faults"]).stdout)
@@ -90,7 +91,7 @@ def test_a_printed_fault_can_be_given_as_an_option(end, spec):
 
 
 @pytest.mark.slow
-def test_the_advice_for_a_wide_choice_works(spec):
+def test_the_advice_for_a_wide_choice_works(run, spec):
     wide = "0..1000000000"
     spec(
         f"var x: {wide} = 0\naction a(n in {wide}) {{ x := n }}\ninvariant low {{ x < 9 }}", "a.dsm"
@@ -109,7 +110,7 @@ def test_the_advice_for_a_wide_choice_works(spec):
         (("north", "south"), "help: widen `Gate`"),
     ],
 )
-def test_too_many_nodes_are_listed(ids, advice, spec):
+def test_too_many_nodes_are_listed(run, ids, advice, spec):
     spec("event entered\nrole Gate { action enter { emit entered } }", "gate.dsm")
     spec("".join(json.dumps({"node": id, "event": "entered"}) + "\n" for id in ids), "a.jsonl")
     errors = run("log check gate.dsm a.jsonl").stderr

@@ -6,7 +6,6 @@ import time
 
 import click
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc.base.frozen import replace
@@ -15,7 +14,6 @@ from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.run import runner
 from dsmc.checker.run.searching import Searcher
-from dsmc.cli import main
 from dsmc.cli.process import progress
 from dsmc.cli.process.progress_line import join_fields, list_figures
 from dsmc.engine.progress import Progress
@@ -92,14 +90,14 @@ def test_a_narrow_line_drops_whole_fields():
 
 
 @pytest.mark.parametrize("options", [[], ["--json"]])
-def test_long_check_shows_progress_and_each_trace_once(options, spec, monkeypatch):
+def test_long_check_shows_progress_and_each_trace_once(run_dsmc, options, spec, monkeypatch):
     args = ["check", str(spec(TWO)), *options]
-    short = CliRunner().invoke(main, args)
+    short = run_dsmc(*args)
     monkeypatch.delenv("DSMC_PROGRESS")
     for name, value in (("_TICK", 0.01), ("_QUIET", 0), ("_FIRST_LINE", 0), ("_LONGEST_GAP", 0)):
         monkeypatch.setattr(progress, name, value)
     monkeypatch.setattr(runner._Execution, "record_bounds", lambda _: time.sleep(0.3) or Ledger())
-    long = CliRunner().invoke(main, args)
+    long = run_dsmc(*args)
     assert (short.stderr, long.stderr.count("shallow violated")) == ("", 1)
     assert " MiB" in long.stderr
     if options:

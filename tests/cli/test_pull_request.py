@@ -5,10 +5,8 @@ import shutil
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 from markdown_it import MarkdownIt
 
-from dsmc.cli import main
 from dsmc.reports import github
 from tests.support.common import ROOT
 from tests.support.pages import launch_browser, read_page
@@ -81,15 +79,19 @@ def write_design(name, text, expectations="expect all hold"):
     Path(f"{name}_model.dsm").write_text(f'model main of "{name}.dsm" {{ {expectations} }}')
 
 
-def run(command):
-    return CliRunner().invoke(main, command.split(), catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(command):
+        return run_dsmc(*command.split(), catch_exceptions=False)
+
+    return run
 
 
 def read_summary():
     return Path("summary.md").read_text(encoding="utf-8")
 
 
-def test_each_failure_has_its_headline_files_and_diagram():
+def test_each_failure_has_its_headline_files_and_diagram(run):
     write_design("a", SPEC)
     write_design("b", SPEC)
     run("test --github --out out --trace-format svg")
@@ -102,7 +104,7 @@ def test_each_failure_has_its_headline_files_and_diagram():
         assert "once is violated after 3 steps" in folded
 
 
-def test_the_steps_are_omitted_before_the_diagram(monkeypatch):
+def test_the_steps_are_omitted_before_the_diagram(run, monkeypatch):
     write_design("a", SPEC)
     run("test --markdown whole.md")
     limit = Path("whole.md").stat().st_size - 100
@@ -126,7 +128,7 @@ def test_the_steps_are_omitted_before_the_diagram(monkeypatch):
     ],
     ids=["condition", "handler", "assertion", "no run", "prevented", "erased", "unsent"],
 )
-def test_the_cause_is_marked_in_the_spec(text, line):
+def test_the_cause_is_marked_in_the_spec(run, text, line):
     write_design("a", text)
     output = run("test --github --sarif log.sarif").stdout
     assert f"::warning file=a.dsm,line={line}," in output
@@ -140,7 +142,7 @@ def test_the_cause_is_marked_in_the_spec(text, line):
         assert (place["artifactLocation"]["uri"], place["region"]["startLine"]) == ("a.dsm", line)
 
 
-def test_an_expected_violation_has_no_annotation():
+def test_an_expected_violation_has_no_annotation(run):
     write_design("a", SPEC, "expect once violated")
     assert "title=dsmc" not in run("test --github").stdout
 
@@ -152,7 +154,7 @@ def test_an_expected_violation_has_no_annotation():
         *(pytest.param(image, marks=NEEDS_DOT) for image in ("png", "pdf")),
     ],
 )
-def test_a_namesake_neither_removes_nor_replaces_a_trace(formats):
+def test_a_namesake_neither_removes_nor_replaces_a_trace(run, formats):
     def check(name, flags=""):
         run(f"check {name}_model.dsm --out out --trace-format {formats} {flags}")
         return {path: path.read_bytes() for path in Path("out/main").iterdir()}
@@ -168,7 +170,7 @@ def test_a_namesake_neither_removes_nor_replaces_a_trace(formats):
 
 
 @NEEDS_DOT
-def test_the_overview_has_the_roles_and_marks_expected_violations():
+def test_the_overview_has_the_roles_and_marks_expected_violations(run):
     text = SPEC + "invariant never { Shop.sold == 0 }"
     write_design("a", text, "expect once violated; expect all hold")
     run("test --html page.html")
@@ -180,7 +182,7 @@ def test_the_overview_has_the_roles_and_marks_expected_violations():
 
 @pytest.mark.slow
 @pytest.mark.skipif(not MERMAID.exists(), reason="run .ci/install-mermaid")
-def test_mermaid_draws_a_summary_with_awkward_names():
+def test_mermaid_draws_a_summary_with_awkward_names(run):
     write_design("a", AWKWARD)
     assert run("test --github").exit_code == 1
     with launch_browser() as browser:

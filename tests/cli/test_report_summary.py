@@ -3,7 +3,6 @@
 import re
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
@@ -11,7 +10,6 @@ from dsmc.checker.api import compile_job
 from dsmc.checker.configuration import Configuration
 from dsmc.checker.options import Explosion
 from dsmc.checker.run.runner import Runner
-from dsmc.cli import main
 from dsmc.engine.stop import CUT_OFF, GROWS
 from dsmc.ir.labels import label_variable
 from dsmc.reduce.plan import Reductions
@@ -51,8 +49,8 @@ def test_only_json_has_what_the_user_did_not_choose(run, call):
         (["solve", "--for", "api.RETRIES", "--range", "api.RETRIES=0..1"], "0 or 1"),
     ],
 )
-def test_a_library_constant_from_the_command_line_is_stated(spec, command, stated):
-    output = CliRunner().invoke(main, [*command, str(spec(CALL))]).output
+def test_a_library_constant_from_the_command_line_is_stated(run_dsmc, spec, command, stated):
+    output = run_dsmc(*command, spec(CALL)).output
     assert f", api.RETRIES = {stated}, api.CALLS = 15\n" in output
 
 

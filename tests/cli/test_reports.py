@@ -8,10 +8,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.escaping import escape_workflow_commands
-from dsmc.cli import main
 from dsmc.reports import github
 
 SPEC = """spec store
@@ -48,8 +46,12 @@ def run_process(command, text=""):
     return done.stdout + done.stderr
 
 
-def run(command, *args):
-    return CliRunner().invoke(main, [*command.split(), *args], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(command, *args):
+        return run_dsmc(*command.split(), *args, catch_exceptions=False)
+
+    return run
 
 
 @pytest.mark.parametrize(
@@ -64,7 +66,7 @@ def run(command, *args):
         *(pytest.param(c, marks=pytest.mark.slow) for c in ("classify", "prove", "mutate")),
     ],
 )
-def test_every_command_states_its_basis(command):
+def test_every_command_states_its_basis(run, command):
     outputs = [run(command, "s.dsm").stdout]
     has_page = "--html" in run(command, "--help").stdout
     outputs.append(run(command, "s.dsm", "--json", *["--html", "p.html"] * has_page).stdout)
@@ -72,7 +74,7 @@ def test_every_command_states_its_basis(command):
     assert [fact for text in outputs for fact in FACTS if fact not in text] == []
 
 
-def test_every_file_of_a_test_run_states_the_basis_and_the_gaps():
+def test_every_file_of_a_test_run_states_the_basis_and_the_gaps(run):
     Path("gap.dsm").write_text(COUNTER + "invariant zero { n == 0 }\nmodel gap { expect states 3 }")
     Path("unused.dsm").write_text(COUNTER)
     result = run("test --junit j.xml --sarif s.sarif --markdown m.md --html p.html --github")
@@ -89,12 +91,12 @@ def test_every_file_of_a_test_run_states_the_basis_and_the_gaps():
     assert "unused.dsm" in result.stderr
 
 
-def test_json_has_the_values_of_constants():
+def test_json_has_the_values_of_constants(run):
     (data,) = json.loads(run("check s.dsm -D N=2 --json --fairness none").stdout)
     assert (data["constants"], data["fairness"]) == ({"N": "2", "TWICE": "4"}, "none")
 
 
-def test_a_spec_without_properties_says_so():
+def test_a_spec_without_properties_says_so(run):
     Path("c.dsm").write_text(COUNTER)
     assert "has no properties" in run("check c.dsm").stdout
     assert "has no properties" not in run("check s.dsm").stdout
@@ -104,14 +106,14 @@ def test_a_spec_without_properties_says_so():
     ("command", "flag"),
     [("check", "--faults"), ("simulate --runs 1", "--faults"), ("tolerate", "--up-to")],
 )
-def test_faults_add_up(command, flag):
+def test_faults_add_up(run, command, flag):
     result = run(
         command, "s.dsm", "--json", flag, "crash Server at most 1 # a", flag, "lose at most 1 # b"
     )
     assert json.loads(result.stdout)[0]["faults"] == ["crash Server at most 1", "lose at most 1"]
 
 
-def test_models_and_varied_constants_add_up():
+def test_models_and_varied_constants_add_up(run):
     Path("c.dsm").write_text(
         f"{COUNTER}const A: 0..1 = 0\nconst B: 0..1 = 0\ninvariant i {{ A <= B }}\n"
     )
@@ -135,7 +137,7 @@ def test_models_and_varied_constants_add_up():
         ("history check h.edn -g linearizable", "--initial 0", "--initial 1"),
     ],
 )
-def test_the_last_value_counts_with_a_warning(command, overridden, last):
+def test_the_last_value_counts_with_a_warning(run, command, overridden, last):
     text = COUNTER.replace("action up when n < 2", "const N = 1\nfair action up when n < N")
     Path("c.dsm").write_text(text + "eventually ends { n > 0 }")
     Path("two.dsm").write_text(text + "model a {}\nmodel b { const N = 2 }")
@@ -149,7 +151,7 @@ def test_the_last_value_counts_with_a_warning(command, overridden, last):
     assert ("using the last" in both.stderr, "using the last" in alone.stderr) == (True, False)
 
 
-def test_only_files_that_no_model_uses_are_skipped():
+def test_only_files_that_no_model_uses_are_skipped(run):
     Path("s.dsm").write_text('import "part.dsm"\ninvariant small { n < 3 }')
     Path("part.dsm").write_text(COUNTER)
     Path("m.dsm").write_text('model m of "s.dsm" {}')
@@ -162,13 +164,13 @@ def test_only_files_that_no_model_uses_are_skipped():
 
 
 @pytest.mark.parametrize("text", ['Model m of "s.dsm" {}', COUNTER + "modle m { expect all hold }"])
-def test_a_misspelt_model_is_an_error(text):
+def test_a_misspelt_model_is_an_error(run, text):
     Path("typo.dsm").write_text(text)
     result = run("test")
     assert (result.exit_code, "typo.dsm" in result.stderr) == (2, True)
 
 
-def test_fmt_leaves_installed_packages():
+def test_fmt_leaves_installed_packages(run):
     Path("env/site-packages").mkdir(parents=True)
     Path("env/site-packages/other.dsm").write_text("spec   other")
     assert run("fmt --check env").exit_code == 0
@@ -221,7 +223,7 @@ def test_formatted_source_is_not_escaped():
     assert '"##[x]"' in run_process("fmt -", text)
 
 
-def test_github_limits(monkeypatch):
+def test_github_limits(run, monkeypatch):
     models = "".join(f"model m{n} {{ expect all hold }}\n" for n in range(11))
     Path("s.dsm").write_text(f"{COUNTER}invariant zero {{ n == 0 }}\n{models}")
     Path("summary.md").write_text("x" * 500)
@@ -243,7 +245,7 @@ def test_github_limits(monkeypatch):
         "final { n < 2 }\nno deadlock",
     ],
 )
-def test_out_removes_its_own_stale_traces(command, prop):
+def test_out_removes_its_own_stale_traces(run, command, prop):
     formats = "text,svg,dot,json,itf,itf-py,mermaid"
     Path("s.dsm").write_text(f"{COUNTER}{prop}\nmodel m {{ expect all hold }}")
     assert run(command, "s.dsm", "--out", "out", "--trace-format", formats).exit_code == 1
@@ -260,7 +262,7 @@ def test_out_removes_its_own_stale_traces(command, prop):
 
 @pytest.mark.parametrize("formats", ["itf", "itf-py", "itf,itf-py"])
 @pytest.mark.parametrize("prop", ["invariant p { n < N }", "action a { assert n < N }"])
-def test_out_handles_extensions_with_dots(prop, formats):
+def test_out_handles_extensions_with_dots(run, prop, formats):
     Path("s.dsm").write_text(f"{COUNTER}const N = 2\n{prop}")
     run("check s.dsm --out out --trace-format", formats)
     assert len([*Path("out/c").iterdir()]) == len(formats.split(","))
@@ -268,7 +270,7 @@ def test_out_handles_extensions_with_dots(prop, formats):
     assert [*Path("out/c").iterdir()] == []
 
 
-def test_out_keeps_traces_that_may_be_current():
+def test_out_keeps_traces_that_may_be_current(run):
     text = "invariant p { n < 2 }\ninvariant q { true }\naction a { assert n < 2 }\nmodel m {}"
     Path("s.dsm").write_text(COUNTER + text)
     Path("other.dsm").write_text("spec other\nvar b: bool\ninvariant p { true }\nmodel m {}")
@@ -285,7 +287,7 @@ def test_out_keeps_traces_that_may_be_current():
 
 
 @pytest.mark.skipif(not shutil.which("dot"), reason="needs Graphviz")
-def test_out_removes_stale_images():
+def test_out_removes_stale_images(run):
     Path("s.dsm").write_text(COUNTER + "const N = 2\ninvariant p { n < N }")
     run("check s.dsm --out out --trace-format png,pdf")
     assert len([*Path("out/c").iterdir()]) == 2

@@ -8,11 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc.base.frozen import replace
-from dsmc.cli import main
 from tests.support.common import ROOT
 
 DATA = ROOT / "tests/data/strict"
@@ -65,8 +63,12 @@ def _copy_specs(tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(DATA, tmp_path / "work"))
 
 
-def run(command):
-    return CliRunner().invoke(main, command.split(), catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(command):
+        return run_dsmc(*command.split(), catch_exceptions=False)
+
+    return run
 
 
 def write(text, name="spec.dsm"):
@@ -100,7 +102,7 @@ def list_advice(output):
         ),
     ],
 )
-def test_a_weakness_fails_only_a_strict_run_until_its_line_is_added(command, name, line):
+def test_a_weakness_fails_only_a_strict_run_until_its_line_is_added(run, command, name, line):
     assert run(f"{command} {name}.dsm").exit_code == 0
     strict = run(f"{command} {name}.dsm --strict")
     assert strict.exit_code == 1
@@ -111,14 +113,14 @@ def test_a_weakness_fails_only_a_strict_run_until_its_line_is_added(command, nam
     assert run(f"{command} {name}.dsm").exit_code == 0
 
 
-def test_a_spec_without_models_is_advised_one_model():
+def test_a_spec_without_models_is_advised_one_model(run):
     write(Path("vacuous.dsm").read_text().partition("model")[0])
     (model,) = list_advice(run("check spec.dsm --strict").output)
     write(Path("spec.dsm").read_text() + model)
     assert run("check spec.dsm --strict").exit_code == 0
 
 
-def test_an_excused_run_is_shown_and_drawn_even_after_a_lenient_run():
+def test_an_excused_run_is_shown_and_drawn_even_after_a_lenient_run(run):
     run("test free_refund.dsm")
     result = run("test free_refund.dsm --strict --out out --markdown summary.md")
     assert "exactly_once is violated after 2 steps" in result.output
@@ -131,7 +133,7 @@ def test_an_excused_run_is_shown_and_drawn_even_after_a_lenient_run():
     assert not picture.exists()
 
 
-def test_an_accepted_excuse_hides_no_other():
+def test_an_accepted_excuse_hides_no_other(run):
     write("""
     history s: saga
     role Flow {
@@ -149,7 +151,7 @@ def test_an_accepted_excuse_hides_no_other():
 
 
 @pytest.mark.parametrize(("refunds", "code"), [(1, 0), (2, 1)])
-def test_an_expected_violation_at_rest_hides_no_excuse(refunds, code):
+def test_an_expected_violation_at_rest_hides_no_excuse(run, refunds, code):
     write(f"""
     history s: saga<1..2>
     role Flow {{
@@ -168,7 +170,7 @@ def test_an_expected_violation_at_rest_hides_no_excuse(refunds, code):
     assert run("test spec.dsm --strict").exit_code == 0
 
 
-def test_a_strict_reading_has_no_budget(monkeypatch):
+def test_a_strict_reading_has_no_budget(run, monkeypatch):
     def refuse_budget(_):
         raise AssertionError
 
@@ -176,7 +178,7 @@ def test_a_strict_reading_has_no_budget(monkeypatch):
     assert run("test free_refund.dsm --strict").exit_code == 1
 
 
-def test_an_undecided_reading_is_unknown(monkeypatch):
+def test_an_undecided_reading_is_unknown(run, monkeypatch):
     from dsmc.checker.excuses.search import Answer, ReadingSearch
 
     monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="a limit"))
@@ -188,7 +190,7 @@ def test_an_undecided_reading_is_unknown(monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_lenient_reading_may_work_as_much_as_the_check():
+def test_a_lenient_reading_may_work_as_much_as_the_check(run):
     assert "excuses a run" in run("check commit_forgets_prepare.dsm --threads 1").output
 
 
@@ -196,20 +198,20 @@ def test_a_lenient_reading_may_work_as_much_as_the_check():
     ("lines", "code"),
     [("expect bounded holds", 1), ("expect states 4", 1), ("expect small violated", 0)],
 )
-def test_an_uncovered_violation_fails_a_model_that_expects_none(lines, code):
+def test_an_uncovered_violation_fails_a_model_that_expects_none(run, lines, code):
     write(f"{COUNTER}model m {{ {lines} }}")
     assert "tiny is violated, and no `expect`" in run("test spec.dsm").output
     assert run("test spec.dsm --strict").exit_code == code
 
 
-def test_a_part_of_a_guarantee_must_hold_beside_an_expected_violation():
+def test_a_part_of_a_guarantee_must_hold_beside_an_expected_violation(run):
     add_to_last_model("broken_chain.dsm", ["expect unpaid violated"])
     write(Path("broken_chain.dsm").read_text() + "invariant unpaid { not Bank.paid }")
     advice = list_advice(run("test spec.dsm --strict").output)
     assert advice == ["expect all_or_compensated_at_rest violated"]
 
 
-def test_an_acceptance_alone_still_expects_everything_to_hold():
+def test_an_acceptance_alone_still_expects_everything_to_hold(run):
     write(f"{COUNTER}action idle when x > 3 {{ x := 0 }}\nmodel m {{ expect idle unused }}")
     assert run("test spec.dsm").exit_code == 1
 
@@ -226,7 +228,7 @@ def test_an_acceptance_alone_still_expects_everything_to_hold():
         ("acid holds", 2, "D407"),
     ],
 )
-def test_a_needless_or_misspelt_line_is_reported(line, code, message):
+def test_a_needless_or_misspelt_line_is_reported(run, line, code, message):
     add_to_last_model("two_models.dsm", [f"expect {line}"])
     result = run("test two_models.dsm")
     assert result.exit_code == code
@@ -242,12 +244,12 @@ def test_a_needless_or_misspelt_line_is_reported(line, code, message):
         ("model m { expect acid violated }", 2),
     ],
 )
-def test_expect_acid_holds_covers_all_four_letters(rest, code):
+def test_expect_acid_holds_covers_all_four_letters(run, rest, code):
     write(TORN + rest)
     assert run("test spec.dsm").exit_code == code
 
 
-def test_all_kinds_of_code_are_dead_unless_one_model_runs_them():
+def test_all_kinds_of_code_are_dead_unless_one_model_runs_them(run):
     write(ALL_KINDS_OF_CODE)
     advice = list_advice(run("test spec.dsm --strict").output)
     names = "dim A.late A.ask A.Answer A.receive_timeout A.blocked B.q.deliver B.Ask B.Ask_2"
@@ -260,7 +262,7 @@ def test_all_kinds_of_code_are_dead_unless_one_model_runs_them():
 
 
 @pytest.mark.parametrize(("stock", "code"), [(0, 0), (1, 1)])
-def test_a_search_settles_the_vacuity_that_a_proof_left_open(stock, code, monkeypatch):
+def test_a_search_settles_the_vacuity_that_a_proof_left_open(run, stock, code, monkeypatch):
     def leave_open(results, _):
         return tuple(
             replace(result, vacuity=None, vacuity_doubt="open")
@@ -281,7 +283,7 @@ def test_a_search_settles_the_vacuity_that_a_proof_left_open(stock, code, monkey
     ("guard", "setting", "code"),
     [("x == 2", "BUG = true", 1), ("BUG and x == 2", "BUG = true", 0), ("x == 2", "N = 2", 0)],
 )
-def test_a_bug_model_counts_only_for_the_code_that_it_switches_on(guard, setting, code):
+def test_a_bug_model_counts_only_for_the_code_that_it_switches_on(run, guard, setting, code):
     write(f"""
     const BUG = false
     const N = 1
@@ -298,7 +300,7 @@ def test_a_bug_model_counts_only_for_the_code_that_it_switches_on(guard, setting
     assert run("test spec.dsm --strict").exit_code == 0
 
 
-def test_a_needless_line_fails_in_a_bug_model_too():
+def test_a_needless_line_fails_in_a_bug_model_too(run):
     write(f"""{COUNTER}
     const BUG = false
     model real {{ expect small violated }}
@@ -310,7 +312,7 @@ def test_a_needless_line_fails_in_a_bug_model_too():
         assert "expected: up unused; found: it runs" in result.output
 
 
-def test_a_limit_does_not_let_a_bug_model_keep_code_alive():
+def test_a_limit_does_not_let_a_bug_model_keep_code_alive(run):
     write("""
     const BUG = false
     var x: 0..300
@@ -328,7 +330,7 @@ def test_a_limit_does_not_let_a_bug_model_keep_code_alive():
     assert list_advice(result.output) == ["expect repair unused"]
 
 
-def test_code_beyond_the_random_walks_is_found_by_a_search():
+def test_code_beyond_the_random_walks_is_found_by_a_search(run):
     write("""
     var x: 0..300
     action up when x < 300 { x += 1 }
@@ -343,7 +345,7 @@ def test_code_beyond_the_random_walks_is_found_by_a_search():
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
-def test_the_models_of_a_spec_may_be_in_several_files(command):
+def test_the_models_of_a_spec_may_be_in_several_files(run, command):
     write('model empty of "vacuous_2.dsm" { const STOCK = 0 }')
     assert run(f"{command} spec.dsm vacuous_2.dsm --strict").exit_code == 0
     assert run(f"{command} two_models.dsm --strict").exit_code == 0
@@ -359,14 +361,14 @@ def test_the_models_of_a_spec_may_be_in_several_files(command):
         "check -p no_surplus",
     ],
 )
-def test_a_partial_run_says_that_it_does_not_judge_dead_code(command):
+def test_a_partial_run_says_that_it_does_not_judge_dead_code(run, command):
     result = run(f"{command} dead_handler.dsm --strict")
     assert result.exit_code == 0
     assert "not judged" in result.output
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
-def test_naming_only_some_model_files_is_a_partial_run(command):
+def test_naming_only_some_model_files_is_a_partial_run(run, command):
     write('model empty of "vacuous_2.dsm" { const STOCK = 0 }')
     result = run(f"{command} vacuous_2.dsm --strict")
     assert result.exit_code == 0
@@ -383,7 +385,7 @@ def test_naming_only_some_model_files_is_a_partial_run(command):
         'model m of "shop.dsm" {} # unlike dead_handler.dsm',
     ],
 )
-def test_a_neighbour_without_a_model_of_the_spec_changes_nothing(text):
+def test_a_neighbour_without_a_model_of_the_spec_changes_nothing(run, text):
     write(text)
     assert run("test dead_handler.dsm --strict").exit_code == 1
 
@@ -402,11 +404,11 @@ def test_a_case_keeps_its_released_fields():
     assert "replicated holds" in run_case(settings, dsmc.load("vacuous.dsm")[0]).vacuous[0]
 
 
-def test_a_selection_judges_the_specs_whose_models_all_run():
+def test_a_selection_judges_the_specs_whose_models_all_run(run):
     assert run("test dead_handler.dsm two_models.dsm -k dead_handler --strict").exit_code == 1
 
 
-def test_a_failure_of_the_whole_suite_reaches_each_format():
+def test_a_failure_of_the_whole_suite_reaches_each_format(run):
     result = run("test dead_handler.dsm --strict --json --junit j --sarif s --markdown m")
     first, last = json.loads(result.stdout)
     assert (first["as_expected"], last["as_expected"]) == (True, False)
@@ -416,7 +418,7 @@ def test_a_failure_of_the_whole_suite_reaches_each_format():
 
 
 @pytest.mark.parametrize("name", ["dead_handler", "free_refund", "vacuous", "two_models"])
-def test_python_agrees_with_the_command(name):
+def test_python_agrees_with_the_command(run, name):
     reports = dsmc.check_strictly(dsmc.load(f"{name}.dsm"))
     lines = [unmet.accepted_by for report in reports for unmet in report.unmet_expectations]
     assert lines == list_advice(run(f"test {name}.dsm --strict").output)
@@ -439,14 +441,14 @@ def test_other_processes_agree(arguments, code, text):
     assert text in done.stdout
 
 
-def test_the_starter_passes():
+def test_the_starter_passes(run):
     assert "--strict" in run("new locks").output
     assert run("test locks.dsm --strict").exit_code == 0
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(path.name for path in ROOT.glob("models/guide/*.dsm")))
-def test_the_models_of_the_guide_pass(name, monkeypatch):
+def test_the_models_of_the_guide_pass(run, name, monkeypatch):
     monkeypatch.chdir(ROOT)
     result = run(f"test models/guide/{name} --strict")
     assert result.exit_code == 0, result.output
@@ -455,7 +457,7 @@ def test_the_models_of_the_guide_pass(name, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("git"), reason="git applies the changes")
 @pytest.mark.parametrize("name", sorted(path.stem for path in DATA.glob("checkout/changes/*")))
-def test_only_harmless_changes_to_a_checkout_design_pass(name):
+def test_only_harmless_changes_to_a_checkout_design_pass(run, name):
     """The changes are model-labelled."""
     subprocess.run(["git", "apply", f"changes/{name}.patch"], cwd="checkout", check=True)
     result = run("test checkout/models --strict")

@@ -1,16 +1,15 @@
 """`dsmc test`: selection, workers, `--update` and the reports for CI."""
 
 import json
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from click.testing import CliRunner
 from junitparser import JUnitXml
 from markdown_it import MarkdownIt
 
 from dsmc.checker import api
-from dsmc.cli import main
 from tests.support.interrupts import interrupted
 
 SPEC = """spec counter
@@ -39,8 +38,9 @@ def file(tmp_path, monkeypatch):
     return path
 
 
-def run(*args):
-    return CliRunner().invoke(main, ["test", "--max-states", "100", *args], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, "test", "--max-states", "100", catch_exceptions=False)
 
 
 def read_junit(path):
@@ -52,16 +52,16 @@ def read_junit(path):
     ("args", "models"),
     [("-k GOOD", ["good"]), ("-k bad -k good", ["good", "bad"]), ("-k a,*::b", ["bad"])],
 )
-def test_selection(args, models):
+def test_selection(run, args, models):
     assert [one["model"] for one in json.loads(run("--json", *args.split()).stdout)] == models
 
 
-def test_selecting_nothing_is_an_error():
+def test_selecting_nothing_is_an_error(run):
     result = run("-k", "absent")
     assert (result.exit_code, result.stderr) == (2, "No models match -k absent.\n")
 
 
-def test_installed_packages_are_not_searched():
+def test_installed_packages_are_not_searched(run):
     folder = Path("env/lib/site-packages/dsmc")
     folder.mkdir(parents=True)
     (folder / "other.dsm").write_text(SPEC + MODELS)
@@ -69,7 +69,7 @@ def test_installed_packages_are_not_searched():
 
 
 @pytest.mark.slow
-def test_workers_give_the_same_results(file):
+def test_workers_give_the_same_results(run, file):
     Path("shared.dsm").write_text(SPEC + "var x: bool = 3\nmodel a {}\nmodel b {}\n")
 
     def observe(jobs):
@@ -84,7 +84,7 @@ def test_workers_give_the_same_results(file):
     assert not Path("2/good").exists()
 
 
-def test_junit():
+def test_junit(run):
     result = run("--junit", "reports/junit.xml")
     assert result.exit_code == 2
     assert "4 models, 1 not as expected, 1 unknown, 1 with errors" in result.stdout
@@ -99,14 +99,14 @@ def test_junit():
     assert "Stays <b>small</b> ]]>" in list(suite)[1].result[0].text
 
 
-def test_an_interrupted_run_does_not_look_successful(monkeypatch):
+def test_an_interrupted_run_does_not_look_successful(run, monkeypatch):
     monkeypatch.setattr(api, "check", interrupted(api.check, after=1))
     assert run("--junit", "junit.xml").exit_code == 3
     suite, _ = read_junit("junit.xml")
     assert (suite.tests, suite.errors) == (4, 3)
 
 
-def test_sarif(file):
+def test_sarif(run, file):
     run(str(file.absolute()), "absent.dsm", "--sarif", "log.sarif")
     (log,) = json.loads(Path("log.sarif").read_text())["runs"]
     found = {}
@@ -123,7 +123,7 @@ def test_sarif(file):
     assert {rule["id"] for rule in log["tool"]["driver"]["rules"]} == set(found)
 
 
-def test_github():
+def test_github(run):
     Path("summary.md").write_text("earlier\n")
     assert (
         "::error file=a%2C b&%25.dsm,line=9,col=10,title=dsmc unmet-expectation"
@@ -133,7 +133,7 @@ def test_github():
     assert len(json.loads(run("--github", "--json").stdout)) == 4
 
 
-def test_markdown_keeps_user_text_as_text(file):
+def test_markdown_keeps_user_text_as_text(run, file):
     file.rename("_a_|<i>.dsm")
     run("--markdown", "report.md")
     html = MarkdownIt().enable("table").render(Path("report.md").read_text())
@@ -141,20 +141,20 @@ def test_markdown_keeps_user_text_as_text(file):
     assert "Stays &lt;b&gt;small&lt;/b&gt; ]]&gt; ```" in html
 
 
-def test_an_unwritable_report_loses_nothing_else(file):
+def test_an_unwritable_report_loses_nothing_else(run, file):
     result = run("-k", "good", "--junit", f"{file}/junit.xml", "--markdown", "report.md")
     assert (result.exit_code, "D707" in result.stderr) == (2, True)
     assert "1 model, 0 not" in result.stdout
     assert Path("report.md").exists()
 
 
-def test_a_report_never_overwrites_a_spec(file):
+def test_a_report_never_overwrites_a_spec(run, file):
     assert run("--junit", str(file)).exit_code == 2
     assert file.read_text() == SPEC + MODELS
 
 
 @pytest.mark.parametrize(("mark", "newline"), [("", "\n"), ("\ufeff", "\r\n")])
-def test_update_changes_only_numbers(file, mark, newline):
+def test_update_changes_only_numbers(run, file, mark, newline):
     def encode(states, steps, more):
         text = f"model m {{ expect  states {states}; expect below_2 violated in {steps} }} # é 17\n"
         text += f"{SPEC}model k {{ const N = 11; expect states {more}}}"
@@ -179,14 +179,14 @@ def test_update_changes_only_numbers(file, mark, newline):
         ("const N = 999", 3),
     ],
 )
-def test_update_skips_wrong_verdicts_and_incomplete_searches(file, lines, code):
+def test_update_skips_wrong_verdicts_and_incomplete_searches(run, file, lines, code):
     text = f"{SPEC}model m {{ {lines}; expect states 7 }}\n"
     file.write_text(text)
     assert run("--update").exit_code == code
     assert file.read_text() == text
 
 
-def test_update_keeps_an_edit_made_during_the_run(file, monkeypatch):
+def test_update_keeps_an_edit_made_during_the_run(run, file, monkeypatch):
     def edit_and_check(*args, check=api.check):
         file.write_text("edited")
         return check(*args)
@@ -201,28 +201,28 @@ def test_update_keeps_an_edit_made_during_the_run(file, monkeypatch):
 @pytest.mark.parametrize(
     ("names", "code"), [(["good"], 0), (["good", "bad"], 1)], ids=["one", "two"]
 )
-def test_models_are_selected_by_their_whole_names(file, names, code):
+def test_models_are_selected_by_their_whole_names(run, file, names, code):
     file.write_text(SPEC + MODELS + "model good_too { expect below_2 holds }")
     result = run("--json", *(f"--model={name}" for name in names))
     assert [report["model"] for report in json.loads(result.stdout)] == names
     assert result.exit_code == code
 
 
-def test_a_misspelt_model_fails_the_run():
+def test_a_misspelt_model_fails_the_run(run):
     result = run("-m", "good", "-m", "bda")
     assert result.exit_code == 2
     assert "D705" in result.stderr
     assert "did you mean `bad`?" in result.stderr
 
 
-def test_the_seconds_are_those_of_the_whole_model(monkeypatch):
+def test_the_seconds_are_those_of_the_whole_model(run, monkeypatch):
     clock = SimpleNamespace(perf_counter=iter([100.0, 109.5]).__next__)
     monkeypatch.setattr("dsmc.cli.suite.cases.time", clock)
     assert " 9.50" in run("-m", "good", "--markdown", "report.md").stdout
     assert " 9.50" in Path("report.md").read_text()
 
 
-def test_the_text_of_a_junit_failure_names_the_traces():
+def test_the_text_of_a_junit_failure_names_the_traces(run):
     run("-m", "bad", "--junit", "report.xml", "--out", "traces")
     (case,), _ = read_junit("report.xml")
     assert "\ntraces: traces" in case.result[0].text

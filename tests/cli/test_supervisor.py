@@ -8,10 +8,8 @@ import sys
 
 import psutil
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.results import UNEXPLAINED
-from dsmc.cli import main
 from dsmc.cli.process.salvage import report_death
 from tests.support.common import ROOT
 from tests.support.processes import heed_interrupts, lives, until
@@ -155,14 +153,14 @@ def test_closed_output_is_not_an_error(spec):
     assert (done.returncode, done.stderr) == (1, b"")
 
 
-def test_output_beyond_the_memory_limit_is_left_out(spec, tmp_path, monkeypatch):
+def test_output_beyond_the_memory_limit_is_left_out(run_dsmc, spec, tmp_path, monkeypatch):
     def exhaust(*_):
         raise MemoryError
 
     monkeypatch.setattr("dsmc.traces.render.svg.draw", exhaust)
     path = spec(TWO + "model m { expect shallow violated }")
     args = ["check", str(path), "-p", "shallow", "--out", str(tmp_path)]
-    result = CliRunner().invoke(main, args)
+    result = run_dsmc(*args)
     assert (result.exit_code, "error[D753]" in result.stderr) == (3, True)
     assert {path.suffix for path in tmp_path.glob("m/*")} == {".txt", ".dot", ".json"}
 

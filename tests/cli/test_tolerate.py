@@ -3,11 +3,10 @@
 import json
 import shlex
 import shutil
+from functools import partial
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks
 
@@ -15,26 +14,27 @@ from tests.support.manual import find_blocks
 BARE = PINNED.partition("model ")[0]
 
 
-def run(*arguments):
-    return CliRunner().invoke(main, list(map(str, arguments)), catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, catch_exceptions=False)
 
 
 @pytest.mark.slow
-def test_the_manual_shows_the_output(monkeypatch):
+def test_the_manual_shows_the_output(run, monkeypatch):
     monkeypatch.chdir(ROOT)
     command, _, output = find_blocks("analyses", "console")[0].partition("\n")
     assert run(*shlex.split(command)[2:]).stdout.strip() == output.strip()
 
 
 @pytest.mark.slow
-def test_the_printed_pins_of_the_default_faults_are_met(spec):
+def test_the_printed_pins_of_the_default_faults_are_met(run, spec):
     lines = run("tolerate", spec(BARE), "--pin").stdout.partition("\n\n")[2]
     assert "restart Store at most 1; lose at most 1; duplicate at most 1 }" in lines
     assert lines.count("expect ") == 3
     assert run("test", spec(f"{BARE}model m {{\n{lines}}}")).exit_code == 0
 
 
-def test_the_pins_name_the_properties_that_they_omit(spec):
+def test_the_pins_name_the_properties_that_they_omit(run, spec):
     text = (
         "role A { var n: 0..99 = 0; action up when n < 99 { n += 1 } }\ninvariant i { A.1.n >= 0 }"
     )
@@ -45,7 +45,7 @@ def test_the_pins_name_the_properties_that_they_omit(spec):
     assert run("check", spec(f"{text}\nmodel m {{\n{lines}}}")).exit_code == 0
 
 
-def test_a_changed_tolerance_fails(spec):
+def test_a_changed_tolerance_fails(run, spec):
     path = spec(PINNED.replace("Store[2]", "Store[3]"))
     for command in ("test", "tolerate"):
         result = run(command, path)
@@ -55,7 +55,7 @@ def test_a_changed_tolerance_fails(spec):
 
 
 @pytest.mark.slow
-def test_json_pictures_and_page_from_workers(spec, tmp_path):
+def test_json_pictures_and_page_from_workers(run, spec, tmp_path):
     page = tmp_path / "page.html"
     result = run("tolerate", spec(PINNED), "-j2", "--json", "--out", tmp_path, "--html", page)
     survives = json.loads(result.stdout)[0]["properties"][0]
@@ -81,7 +81,7 @@ def test_json_pictures_and_page_from_workers(spec, tmp_path):
         ("var x: bool", [], 2, "D725"),
     ],
 )
-def test_limits_and_errors(spec, text, arguments, code, message):
+def test_limits_and_errors(run, spec, text, arguments, code, message):
     result = run("tolerate", spec(text), *arguments)
     assert result.exit_code == code
     assert message in result.output

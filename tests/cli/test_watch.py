@@ -10,9 +10,7 @@ import sys
 
 import psutil
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from dsmc.cli.watch.inputs import Inputs
 from dsmc.cli.watch.outputs import Outputs
 from tests.support.common import ROOT
@@ -355,13 +353,13 @@ def test_unused_code_does_not_count_towards_a_small_memory_limit(tmp_path, spec,
     ],
     ids=lambda args: args[0],
 )
-def test_an_option_that_does_not_suit_it_is_an_error(spec, args):
-    result = CliRunner().invoke(main, ["check", str(spec), "--watch", *args])
+def test_an_option_that_does_not_suit_it_is_an_error(run_dsmc, spec, args):
+    result = run_dsmc("check", spec, "--watch", *args)
     assert result.exit_code == 2
     assert f"error[D733]: `--watch` cannot be combined with `{args[0]}`" in result.output
 
 
-def test_other_errors_of_the_command_line_end_it_at_once(tmp_path, spec):
+def test_other_errors_of_the_command_line_end_it_at_once(run_dsmc, tmp_path, spec):
     os.mkfifo(tmp_path / "pipe")
     for args, message in [
         ([tmp_path], "not a regular file"),
@@ -369,6 +367,6 @@ def test_other_errors_of_the_command_line_end_it_at_once(tmp_path, spec):
         ([spec, "--trace-format", "svg"], "needs --out"),
         ([spec, "--depth", 3], "needs --engine z3"),
     ]:
-        result = CliRunner().invoke(main, ["check", "--watch", *map(str, args)])
+        result = run_dsmc("check", "--watch", *args)
         assert result.exit_code == 2
         assert message in result.output

@@ -10,12 +10,10 @@ from pathlib import Path, PureWindowsPath
 from types import SimpleNamespace
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base import cluster
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.interpreter import call_on_large_stack
-from dsmc.cli import main
 from dsmc.cli.commands import history
 from dsmc.cli.process import encoding, streams
 from tests.support.common import ROOT
@@ -44,16 +42,16 @@ def other_drive(tmp_path, monkeypatch):
     return drive
 
 
-def test_a_checkpoint_on_another_drive_is_found_again(spec, other_drive):
+def test_a_checkpoint_on_another_drive_is_found_again(run_dsmc, spec, other_drive):
     command = ["check", str(spec(LAMP)), "--checkpoint", str(other_drive)]
     for more in ([], ["--resume"]):
-        assert "violated in 2 steps" in CliRunner().invoke(main, [*command, *more]).output
+        assert "violated in 2 steps" in run_dsmc(*command, *more).output
     assert [path.name for path in other_drive.iterdir() if path.is_dir()] == ["spec"]
 
 
-def test_a_scenario_on_another_drive_imports_its_spec(spec, other_drive):
-    CliRunner().invoke(main, ["check", str(spec(LAMP)), "--save-scenarios", str(other_drive)])
-    result = CliRunner().invoke(main, ["test", str(other_drive)])
+def test_a_scenario_on_another_drive_imports_its_spec(run_dsmc, spec, other_drive):
+    run_dsmc("check", spec(LAMP), "--save-scenarios", other_drive)
+    result = run_dsmc("test", other_drive)
     assert "expected: dim_regression impossible; found: violated" in result.output
 
 

@@ -4,9 +4,6 @@ import json
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
-
-from dsmc.cli import main
 
 pytestmark = pytest.mark.quick
 
@@ -34,13 +31,17 @@ def _in_empty_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run(command, name, text, *flags):
-    Path(name).write_text(text)
-    return CliRunner().invoke(main, [command, name, *flags], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(command, name, text, *flags):
+        Path(name).write_text(text)
+        return run_dsmc(command, name, *flags, catch_exceptions=False)
+
+    return run
 
 
 @pytest.mark.parametrize("name", FILES)
-def test_a_wrong_file_gets_one_error(name):
+def test_a_wrong_file_gets_one_error(run, name):
     text, words = FILES[name]
     for command in ("check", "test", "fmt"):
         result = run(command, name, text)
@@ -50,20 +51,20 @@ def test_a_wrong_file_gets_one_error(name):
 
 
 @pytest.mark.parametrize("start", ["", "# ```\n", ";", "\N{NO-BREAK SPACE}"])
-def test_a_spec_may_have_any_name(start):
+def test_a_spec_may_have_any_name(run, start):
     assert run("lower", "spec.md", start + SPEC).exit_code == 0
 
 
 @pytest.mark.parametrize("name", ["a.dsm", "a.txt", "a"])
 @pytest.mark.parametrize("start", ["spce a\n", "// a comment\n", "const N = = 1\n"])
-def test_a_spec_with_a_typo_keeps_its_error(name, start):
+def test_a_spec_with_a_typo_keeps_its_error(run, name, start):
     result = run("check", name, start + SPEC)
     assert result.exit_code == 2
     assert "D110" not in result.stderr
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
-def test_errors_beyond_the_limit_are_counted(command):
+def test_errors_beyond_the_limit_are_counted(run, command):
     text = "".join(f"invariant p{n} {{ typo{n} }}\n" for n in range(23))
     result = run(command, "a.dsm", text, "--json")
     assert result.stderr.count("error[") == 20
@@ -81,8 +82,8 @@ def test_errors_beyond_the_limit_are_counted(command):
         (b"# caf\xe9", "save it as UTF-8"),
     ],
 )
-def test_only_a_text_is_told_to_change_its_encoding(data, words):
+def test_only_a_text_is_told_to_change_its_encoding(run_dsmc, data, words):
     Path("a").write_bytes(data)
     for command in ("check", "test", "fmt"):
-        result = CliRunner().invoke(main, [command, "a"])
+        result = run_dsmc(command, "a")
         assert (result.exit_code, result.stderr.count(words)) == (2, 1)

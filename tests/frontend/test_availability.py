@@ -5,10 +5,8 @@ from itertools import product
 from typing import NamedTuple
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import Options, check, load, program_of
-from dsmc.cli import main
 from dsmc.frontend.lower.topology import find_topology
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -332,11 +330,9 @@ def write_peers(bystander):
 
 @pytest.mark.required
 @pytest.mark.parametrize("bystander", BYSTANDERS)
-def test_a_bystander_is_not_counted_in_a_majority(spec, bystander):
+def test_a_bystander_is_not_counted_in_a_majority(run_dsmc, spec, bystander):
     path = spec(write_peers(bystander) + "guarantee available(h, majority)")
-    result = CliRunner().invoke(
-        main, ["check", str(path), "--faults", "partition {A.1} | {A.3, Z}"]
-    )
+    result = run_dsmc("check", path, "--faults", "partition {A.1} | {A.3, Z}")
     assert "available_majority  violated" in result.output
     assert "servers A.1, A.2, A.3; clients at the servers; bystanders Z\n" in result.output
 

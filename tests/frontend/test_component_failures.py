@@ -3,11 +3,9 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Options, check, load
 from dsmc.base.diagnostics import Mistakes
-from dsmc.cli import main
 from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -134,9 +132,9 @@ def test_a_scenario_names_the_fault_of_a_queue(checked):
     assert (verdicts["lost"], verdicts["copied"]) == ("possible", "holds")
 
 
-def test_coverage_counts_the_fault_of_a_queue(spec):
+def test_coverage_counts_the_fault_of_a_queue(run_dsmc, spec):
     path = spec(QUEUE + "faults { duplicate jobs at most 1 }")
-    lines = CliRunner().invoke(main, ["check", str(path), "--coverage"]).stdout.splitlines()
+    lines = run_dsmc("check", path, "--coverage").stdout.splitlines()
     (line,) = (line for line in lines if line.endswith("faults { duplicate jobs at most 1 }"))
     assert line.split()[0].isdigit()
 
@@ -302,7 +300,7 @@ def test_a_consumer_that_lost_its_partition_works_but_cannot_commit(checked):
     assert not list_violated(checked(text))
 
 
-def test_every_format_lists_the_assumptions(tmp_path):
+def test_every_format_lists_the_assumptions(run_dsmc, tmp_path):
     spec, page = tmp_path / "own.dsm", tmp_path / "report.html"
     spec.write_text("""component Cache {
           const TTL = 2
@@ -312,11 +310,11 @@ def test_every_format_lists_the_assumptions(tmp_path):
         role R { use cache: Cache { const TTL = 1 + 2 } }
         invariant fine { R.1.up }""")
     expected = "entries <b> expire after 3 ticks"
-    text = CliRunner().invoke(main, ["check", str(spec), "--html", str(page)]).stdout
+    text = run_dsmc("check", spec, "--html", page).stdout
     assert f"  cache assumes: {expected}\n" in text
     assert "expire after 3 ticks" in page.read_text()
     assert expected not in page.read_text()
-    (data,) = json.loads(CliRunner().invoke(main, ["check", str(spec), "--json"]).stdout)
+    (data,) = json.loads(run_dsmc("check", spec, "--json").stdout)
     assert data["component_assumptions"] == {"cache": [expected]}
 
 

@@ -6,12 +6,10 @@ import weakref
 from random import Random
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, load, program_of
-from dsmc.cli import main
 from dsmc.smt.queries import Queries
 from tests.support.common import system_of, words
 from tests.support.generator.shapes.timing import write_deadline_cycles
@@ -126,9 +124,9 @@ invariant covered { Holder.lease > 0 or Holder.renewed }"""
         pytest.param("prove", marks=pytest.mark.slow),
     ],
 )
-def test_a_reply_that_could_end_the_cycle_does_not_hide_it(spec, command):
+def test_a_reply_that_could_end_the_cycle_does_not_hide_it(run_dsmc, spec, command):
     word, *flags = command.split()
-    result = CliRunner().invoke(main, [word, str(spec(LEASE)), *flags])
+    result = run_dsmc(word, spec(LEASE), *flags)
     assert re.search("time_passes +violated", result.output)
     assert "D814" not in result.output
     assert result.exit_code == 1

@@ -5,13 +5,11 @@ import re
 import shutil
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job, program_of, warnings
 from dsmc.checker.configuration import read_configuration
-from dsmc.cli import main
 from dsmc.frontend.project import Overrides, load_draft
 from dsmc.ir.print import print_system
 from tests.frontend.test_components import jobs_of, verdicts
@@ -42,9 +40,13 @@ DETECTING = "role R[2] { var b: bool; action a(q in R) when suspects(q) { b := t
 WAITING = "role R { var b: bool; process { await b } }\n"
 
 
-def invoke(*words):
-    answer = CliRunner().invoke(main, list(map(str, words)), catch_exceptions=False)
-    return answer.exit_code, answer.stdout
+@pytest.fixture
+def invoke(run_dsmc):
+    def invoke(*words):
+        answer = run_dsmc(*words, catch_exceptions=False)
+        return answer.exit_code, answer.stdout
+
+    return invoke
 
 
 @pytest.mark.parametrize("line", ["", "network unordered\n"])
@@ -101,7 +103,7 @@ def test_a_partition_of_numbers_keeps_its_role(tmp_path):
 
 
 @pytest.mark.slow
-def test_two_copies_of_a_file_have_separate_budgets(tmp_path):
+def test_two_copies_of_a_file_have_separate_budgets(invoke, tmp_path):
     text = 'import "store.dsm" as a\nimport "store.dsm" as b'
     jobs_of(tmp_path, text, store=f"{STORE}faults {{ crash Store at most LIMIT }}")
     code, output = invoke("tolerate", tmp_path / "main.dsm", "--threads", "1")
@@ -227,7 +229,7 @@ COMMANDS = [
         ("write_skew", "selfcheck"),
     ],
 )
-def test_an_imported_example_gets_the_same_results(tmp_path, name, command):
+def test_an_imported_example_gets_the_same_results(invoke, tmp_path, name, command):
     shutil.copy(ROOT / "specs" / "guide" / f"{name}.dsm", tmp_path / "example.dsm")
     network = "" if name == "write_skew" else OTHER_NETWORK  # without messages, it is warned of
     importers = {

@@ -1,12 +1,10 @@
 """Constructs that invite a wrong or misleading verdict: their meaning, warnings and safe forms."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.simulation import simulate
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import Options, check, load, program_of, warnings
-from dsmc.cli import main
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.pitfalls import find_pitfalls
 from tests.support.common import system_of, words
@@ -205,9 +203,9 @@ def test_on_start_is_the_first_step(checked):
 
 
 @pytest.mark.parametrize(("value", "warns"), [("got or v", True), ("true", False)])
-def test_starvation_is_reported_only_with_a_lasso(spec, value, warns):
+def test_starvation_is_reported_only_with_a_lasso(run_dsmc, spec, value, warns):
     path = spec(CODES["D808"].wrong.replace("got or v", value))
-    assert ("D808" in CliRunner().invoke(main, ["check", str(path)]).stderr) == warns
+    assert ("D808" in run_dsmc("check", path).stderr) == warns
 
 
 @pytest.mark.parametrize(

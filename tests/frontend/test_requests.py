@@ -4,11 +4,9 @@ import json
 from random import Random
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import compile_job, load, program_of
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.cli import main
 from dsmc.frontend.lower.requests import list_inferences
 from tests.support.common import ROOT
 from tests.support.generator.shapes.availability import write_availability
@@ -413,8 +411,12 @@ def test_observers_and_their_explanations_ignore_requests(checked):
 # ---------------------------------------------------------------- reports
 
 
-def run(*arguments):
-    return CliRunner().invoke(main, [*map(str, arguments), "--threads", "1"]).stdout
+@pytest.fixture
+def run(run_dsmc):
+    def run(*arguments):
+        return run_dsmc(*arguments, "--threads", "1").stdout
+
+    return run
 
 
 @pytest.mark.parametrize("command", ["check", pytest.param("cap", marks=pytest.mark.slow)])
@@ -426,7 +428,7 @@ def run(*arguments):
         ("snapshot_gossip", "c", "gossip", "broadcast State(snapshot) to others", 10),
     ],
 )
-def test_reports_name_what_was_inferred(spec, command, name, history, key, statement, line):
+def test_reports_name_what_was_inferred(run, spec, command, name, history, key, statement, line):
     text = read(name).replace("guarantee available", "# ")
     path = spec(text if command == "cap" else f"{text}guarantee available({history})\n")
     output = " ".join(run(command, path).split())
@@ -437,7 +439,7 @@ def test_reports_name_what_was_inferred(spec, command, name, history, key, state
     assert inferred == {history: {"requests": [], "refusals": [], "gossip": [], key: found}}
 
 
-def test_an_abort_that_a_constant_turns_off_is_no_inferred_refusal(spec):
+def test_an_abort_that_a_constant_turns_off_is_no_inferred_refusal(run, spec):
     text = read("abort_beside_try").replace("tx.abort", "if ON { tx.abort } else { tx.refuse }")
     path = spec(f"{text}const ON = true\n")
     assert "inferred refusals" in run("check", path)

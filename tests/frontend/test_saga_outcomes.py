@@ -1,11 +1,9 @@
 """Sagas whose `end` states success or failure."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
-from dsmc.cli import main
 from dsmc.reduce.monitors.rewrite import add_monitors
 from tests.frontend.test_sagas import in_effect, write_run
 from tests.reduce.test_monitors import violated
@@ -76,10 +74,10 @@ def test_a_wrong_outcome_is_rejected(lowered, arguments):
         lowered(write_run(f".end({arguments})"))
 
 
-def test_the_warning_about_two_sagas_precedes_the_trace(spec):
+def test_the_warning_about_two_sagas_precedes_the_trace(run_dsmc, spec):
     path = spec("""history s: saga<1..1>
         role Shop { process buy { s[self].step(1) }; process sweep { s.end } }
         guarantee all_or_compensated(s)""")
-    output = CliRunner().invoke(main, ["check", str(path)]).output
+    output = run_dsmc("check", path).output
     assert output.startswith("warning[D852]")
     assert output.count("warning[D852]") == 1

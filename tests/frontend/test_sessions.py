@@ -1,9 +1,6 @@
 """A client that is written as several waiting actions has several sessions, and dsmc says so."""
 
 import pytest
-from click.testing import CliRunner
-
-from dsmc.cli import main
 
 #: A write goes to the server, and a read returns a copy that is never updated.
 STALE = """message Put
@@ -109,12 +106,12 @@ def test_transactions_have_sessions_too(checked, other):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["classify", "cap"])
-def test_an_analysis_warns_of_guarantees_that_the_spec_does_not_declare(spec, command):
+def test_an_analysis_warns_of_guarantees_that_the_spec_does_not_declare(run_dsmc, spec, command):
     path = spec(
         write(SPLIT, "")
         .replace("role Server", "role Server[2]")
         .replace("to Server", "to Server.1")
     )
-    output = CliRunner().invoke(main, [command, str(path), "--threads", "1"]).output
+    output = run_dsmc(command, path, "--threads", "1").output
     assert "D853" in output
     assert command == "cap" or "sequential (in part vacuously)" in output

@@ -3,12 +3,10 @@
 from random import Random
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc import Verdict
 from dsmc.analyses.prove import prove
 from dsmc.checker.api import program_of
-from dsmc.cli import main
 from dsmc.frontend.lower import lower
 from dsmc.ir import stmt as s
 from tests.support.generator.shapes import designs
@@ -151,7 +149,7 @@ def test_an_invariant_on_hidden_variables_stays_inductive():
     assert {result.verdict for result in proof.results} == {Verdict.HOLDS}
 
 
-def test_a_log_conforms_if_only_a_fault_changes_a_hidden_variable(tmp_path):
+def test_a_log_conforms_if_only_a_fault_changes_a_hidden_variable(run_dsmc, tmp_path):
     text = """event missed
 component Store {
   shared var is_lost: bool = false
@@ -169,7 +167,5 @@ faults { lose at most 1 }
 """
     (tmp_path / "log").write_text('{"node": "User", "event": "missed"}\n')
     with open_subject(Spec("spec", text)) as subject:
-        ran = CliRunner().invoke(
-            main, ["log", "check", str(subject.write()), str(tmp_path / "log")]
-        )
+        ran = run_dsmc("log", "check", subject.write(), tmp_path / "log")
     assert ran.exit_code == 0, ran.output

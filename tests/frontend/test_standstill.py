@@ -3,10 +3,8 @@
 import re
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.verdicts import find_result
-from dsmc.cli import main
 from dsmc.ir.system import is_time_passes
 from tests.support.common import words
 from tests.support.meaning.compare import compare
@@ -103,9 +101,9 @@ model m { expect covered holds }"""
         pytest.param("prove -p covered", 1, marks=pytest.mark.slow),
     ],
 )
-def test_no_command_hides_stopped_time(spec, command, code):
+def test_no_command_hides_stopped_time(run_dsmc, spec, command, code):
     word, *flags = command.split()
-    result = CliRunner().invoke(main, [word, str(spec(WATCHDOG)), *flags])
+    result = run_dsmc(word, spec(WATCHDOG), *flags)
     assert re.search(r"time_passes +violated in 6 steps", result.output)
     assert result.exit_code == code
 
@@ -119,9 +117,7 @@ def test_a_variant_with_another_first_loop_has_the_same_property(checked):
 
 
 @pytest.mark.slow
-def test_classify_claims_no_guarantee_while_time_stops(spec):
+def test_classify_claims_no_guarantee_while_time_stops(run_dsmc, spec):
     history = "history k: commit<C>\nrole C { on start { k.vote(true); k.decide(true) } }\n"
     text = history + "role H { timer mine: 0..1 = 1; process { loop { sleep mine } } }"
-    assert (
-        "time_passes is violated" in CliRunner().invoke(main, ["classify", str(spec(text))]).output
-    )
+    assert "time_passes is violated" in run_dsmc("classify", spec(text)).output

@@ -1,10 +1,8 @@
 """The abort of a local transaction gets a warning if it may depend on a value that was not read."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import load
-from dsmc.cli import main
 from dsmc.frontend.compile import warnings
 
 FOLLOWER = """record Row { value: 0..1, version: 0..1 }
@@ -76,6 +74,6 @@ def test_the_abort_remains_a_response(checked, fault):
 @pytest.mark.parametrize(
     ("command", "faults"), [("cap", ""), ("classify", "faults { partition at most 1 }")]
 )
-def test_an_analysis_warns_without_a_declared_guarantee(spec, command, faults):
+def test_an_analysis_warns_without_a_declared_guarantee(run_dsmc, spec, command, faults):
     path = spec(FOLLOWER.replace("CODE", OTHER_FIELD) + faults)
-    assert "D854" in CliRunner().invoke(main, [command, str(path), "--threads", "1"]).output
+    assert "D854" in run_dsmc(command, path, "--threads", "1").output

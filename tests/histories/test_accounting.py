@@ -8,20 +8,20 @@ import struct
 import time
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.limits import poll
 from dsmc.base.source import Source
-from dsmc.cli import main
 from dsmc.histories.formats import edn
 from dsmc.histories.isolation.levels import ALL_LEVELS, ALL_SYNONYMS
 from dsmc.histories.judging import Recorded
 
 
-def run(content, options="linearizable", path="-"):
-    return CliRunner().invoke(
-        main, ["history", "check", str(path), "-g", *options.split()], input=content
-    )
+@pytest.fixture
+def run(run_dsmc):
+    def run(content, options="linearizable", path="-"):
+        return run_dsmc("history", "check", path, "-g", *options.split(), input=content)
+
+    return run
 
 
 def render(script, form="edn"):
@@ -104,12 +104,12 @@ CASES = [
 
 @pytest.mark.parametrize("form", ["edn", "json", "log"])
 @pytest.mark.parametrize(("script", "options", "code", "text"), CASES)
-def test_verdicts_in_each_format(form, script, options, code, text):
+def test_verdicts_in_each_format(run, form, script, options, code, text):
     result = run(render(script, form), options)
     assert (result.exit_code, text in result.output) == (code, True), result.output
 
 
-def test_a_serial_history_satisfies_every_level():
+def test_a_serial_history_satisfies_every_level(run):
     names = " -g ".join([*ALL_LEVELS, *ALL_SYNONYMS])
     assert run(render("txn [[:w 1 1]]; txn [[:r 1 1]]"), names).exit_code == 0
 
@@ -119,7 +119,7 @@ def test_a_serial_history_satisfies_every_level():
     "prefix",
     [" ", "\x1b[32m", "INFO [2026-01-05 10:00:00,001] jepsen worker 0 - jepsen.util ", "n1 | "],
 )
-def test_log_layouts(prefix, ending):
+def test_log_layouts(run, prefix, ending):
     lines = ["Starting", ":nemesis\t:info\t:kill\t#<x", *render(STALE, "log").splitlines()]
     result = run(ending.join(prefix + line for line in lines), f"{LIN} --json")
     (data,) = json.loads(result.stdout)
@@ -131,19 +131,19 @@ def test_log_layouts(prefix, ending):
     "line",
     ["0\t:o", "0 ok read 1", ":ok :read 1", "0 :done :read 1", "0 :ok :read 10 :invoke :read nil"],
 )
-def test_damaged_log_lines_are_rejected(line):
+def test_damaged_log_lines_are_rejected(run, line):
     result = run(render("write 10", "log") + "0 :invoke :read nil\n" + line)
     assert (result.exit_code, "-:4:" in result.output) == (2, True)
 
 
-def test_clojure_values_in_nemesis_events():
+def test_clojure_values_in_nemesis_events(run):
     nemesis = """{:process :nemesis :type :info :f :kill :value {:a #"\\d*" :b #'db/stop!}}\n"""
     result = run(nemesis + render(STALE))
     assert (result.exit_code, "skipped line 1: nemesis" in result.output) == (1, True)
 
 
 @pytest.mark.parametrize("text", ["{:type :ok :f 1 :f 2}", '{"type": "ok", "f": 1, "f": 2}'])
-def test_duplicate_keys_are_rejected(text):
+def test_duplicate_keys_are_rejected(run, text):
     assert "duplicate key f" in run(text).output
 
 
@@ -151,7 +151,7 @@ def test_duplicate_keys_are_rejected(text):
     ("fields", "shift", "code"),
     [(":time {0} :index {0}", 2, 1), (":time {}", 2, 2), (":index {}", 2, 2), (":time {}", 0, 0)],
 )
-def test_line_order_against_timestamps(fields, shift, code):
+def test_line_order_against_timestamps(run, fields, shift, code):
     text = render("read nil").replace(":process 0", ":process 1") + render("write 1")
     lines = (
         f"{line[:-1]} {fields.format((n + shift) % 4)}}}"
@@ -163,15 +163,15 @@ def test_line_order_against_timestamps(fields, shift, code):
 @pytest.mark.parametrize(
     ("status", "name"), [(":info", LIN), (":info", "ser"), (":fail", "ser"), (":fail", "all")]
 )
-def test_a_history_without_success_is_unknown(status, name):
+def test_a_history_without_success_is_unknown(run, status, name):
     assert run(render("txn [[:w 1 1]]").replace(":ok", status), name).exit_code == 3
 
 
-def test_standard_input_is_read_whole():
+def test_standard_input_is_read_whole(run):
     assert "203 operations" in run(gzip.compress(render(STALE + "; write 3" * 200).encode())).output
 
 
-def test_store_folders(tmp_path):
+def test_store_folders(run, tmp_path):
     for name, code in (("first", 1), ("second", 2)):
         folder = tmp_path / "test" / name
         folder.mkdir(parents=True)
@@ -181,7 +181,7 @@ def test_store_folders(tmp_path):
         assert run("", path=tmp_path).exit_code == code
 
 
-def test_transaction_formats_drop_nothing(tmp_path):
+def test_transaction_formats_drop_nothing(run, tmp_path):
     assert run("w x 1\n----- r x 2\n", "rc").exit_code == 2
     assert "G1a" in run("w(1,5,1,-1)\nr(1,5,2,1)\n", "rc").output
     dbcop = struct.pack("<5Q", 0, 0, 0, 0, 0) + struct.pack("<Q2s", 2, b"db") * 3 + bytes(8)
@@ -192,7 +192,7 @@ def test_transaction_formats_drop_nothing(tmp_path):
 
 @pytest.mark.parametrize("phase", ["__init__", "_one"])
 @pytest.mark.parametrize("resource", ["seconds", "memory"])
-def test_limits_give_unknown(phase, resource, monkeypatch):
+def test_limits_give_unknown(run, phase, resource, monkeypatch):
     def exhaust(*_, **__):
         while resource == "seconds":
             time.sleep(0.01)

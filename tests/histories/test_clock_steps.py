@@ -3,15 +3,12 @@
 import json
 
 import pytest
-from click.testing import CliRunner
-
-from dsmc.cli import main
 
 NOTE = "the log's clock steps back by line {}, so the order of the lines is used"
 
 
 @pytest.fixture
-def check(tmp_path):
+def check(run_dsmc, tmp_path):
     def check_log(seconds, *flags, worker=0, process=0, read="1"):
         """Check a write by worker 0, a read, and another write if there are times for it."""
         events = [
@@ -26,7 +23,7 @@ def check(tmp_path):
         with path.open("w") as file:
             for second, event in zip(seconds, events, strict=False):
                 file.write(f"2024-01-01 10:00:0{second},000 INFO [jepsen worker {event}\n")
-        return CliRunner().invoke(main, ["history", "check", str(path), "-glinearizable", *flags])
+        return run_dsmc("history", "check", path, "-glinearizable", *flags)
 
     return check_log
 

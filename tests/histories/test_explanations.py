@@ -5,11 +5,10 @@ import json
 import pytest
 
 from dsmc.histories import judging
-from tests.histories.test_histories_check import run
 
 
 @pytest.fixture
-def check(tmp_path):
+def check(run_dsmc, tmp_path):
     """Each call is a key, session, function, value and two times. Returns the text and the data."""
 
     def check(calls, guarantee="linearizable"):
@@ -20,8 +19,8 @@ def check(tmp_path):
         )
         path = tmp_path / "h.jsonl"
         path.write_text("\n".join(map(json.dumps, rows)), encoding="utf-8")
-        data = json.loads(run(path, "-g", guarantee, "--json").stdout)
-        return run(path, "-g", guarantee).output, data[0]["guarantees"][0]
+        data = json.loads(run_dsmc("history", "check", path, "-g", guarantee, "--json").stdout)
+        return run_dsmc("history", "check", path, "-g", guarantee).output, data[0]["guarantees"][0]
 
     return check
 

@@ -5,9 +5,7 @@ import shlex
 import struct
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from dsmc.histories.guarantees import KNOWN
 
 FORMATS = ["edn", "jepsen-json", "jepsen-log", "awdit", "polysi-text", "dbcop", "cobra"]
@@ -93,7 +91,7 @@ def format_text(form, transactions, outcomes):
 
 
 @pytest.fixture
-def check(tmp_path):
+def check(run_dsmc, tmp_path):
     """Record transactions and check them. `outcomes` has those that did not commit, by number."""
 
     def run(text, *options, form="edn", outcomes=None):
@@ -105,7 +103,7 @@ def check(tmp_path):
         else:
             path.write_text(format_text(form, transactions, outcomes or {}))
         arguments = ["history", "check", str(path), "--format", form, *options]
-        return CliRunner().invoke(main, arguments, catch_exceptions=False)
+        return run_dsmc(*arguments, catch_exceptions=False)
 
     return run
 
@@ -245,7 +243,7 @@ def read(value):
         ([read(0), read(1)], None),
     ],
 )
-def test_the_value_before_the_first_update_is_suggested(operations, suggested):
+def test_the_value_before_the_first_update_is_suggested(run_dsmc, operations, suggested):
     lines = [
         json.dumps({"session": "a", "invoked": 2 * n, "returned": 2 * n + 1, **operation})
         for n, operation in enumerate(operations)
@@ -253,7 +251,7 @@ def test_the_value_before_the_first_update_is_suggested(operations, suggested):
 
     def run(*options):
         arguments = ["history", "check", "-", "-g", "linearizable", *options]
-        return CliRunner().invoke(main, arguments, input="\n".join(lines))
+        return run_dsmc(*arguments, input="\n".join(lines))
 
     result = run()
     assert result.exit_code == 1

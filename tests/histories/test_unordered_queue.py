@@ -5,9 +5,6 @@ import random
 from collections import Counter
 
 import pytest
-from click.testing import CliRunner
-
-from dsmc.cli import main
 
 
 def is_linearizable(rows, bag):
@@ -25,7 +22,7 @@ def is_linearizable(rows, bag):
 
 
 @pytest.mark.slow
-def test_agrees_with_enumeration():
+def test_agrees_with_enumeration(run_dsmc):
     rng, codes = random.Random(0), set()
     for _ in range(200):
         rows = []
@@ -39,7 +36,7 @@ def test_agrees_with_enumeration():
                 row["result"] = rng.choice([None, 1, 2])
             rows.append(row)
         args = "history check - -g linearizable -o unordered-queue"
-        code = CliRunner().invoke(main, args, input="\n".join(map(json.dumps, rows))).exit_code
+        code = run_dsmc(*args.split(), input="\n".join(map(json.dumps, rows))).exit_code
         assert code == (0 if is_linearizable(rows, Counter()) else 1), rows
         codes.add(code)
     assert codes == {0, 1}

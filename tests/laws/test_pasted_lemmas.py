@@ -3,11 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.pasting import mark_unpastable
 from dsmc.analyses.prove import prove
-from dsmc.cli import main
 from dsmc.frontend.compile import load
 from tests.laws.test_respelling import read_spec
 from tests.support.laws.invariants import paste_lemmas
@@ -85,8 +83,8 @@ def test_lemmas_about_messages(spec, setting, obstacle):
     assert list_differences(PING + setting) == []
 
 
-def test_a_lemma_that_would_split_a_step_is_a_comment(spec):
-    output = CliRunner().invoke(main, ["prove", str(spec(CALL)), "--lemmas"]).output
+def test_a_lemma_that_would_split_a_step_is_a_comment(run_dsmc, spec):
+    output = run_dsmc("prove", spec(CALL), "--lemmas").output
     assert {line.split()[0] for line in output.splitlines() if "api.Reply" in line} == {"#"}
     assert list_differences(CALL) == []
 

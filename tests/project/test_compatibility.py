@@ -10,11 +10,11 @@ import shutil
 import subprocess
 import sys
 from collections import defaultdict
+from functools import partial
 from pathlib import Path
 
 import click
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc.base.frozen import replace
@@ -34,11 +34,12 @@ def _in_a_copy(tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/release", tmp_path / "release"))
 
 
-def run(*args):
-    return CliRunner().invoke(main, args, catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, catch_exceptions=False)
 
 
-def resume(*args):
+def resume(run, *args):
     return run("check", *args, "--threads", "1", "--checkpoint", "checkpoint", "--resume")
 
 
@@ -116,7 +117,7 @@ def test_a_run_is_shown_and_believed():
     assert believed(merged).word == "unknown"
 
 
-def test_json_keys():
+def test_json_keys(run):
     now = run(
         "check", "forgetful_commit.dsm", "--json", "--faults", "restart Coordinator at most 1"
     )
@@ -135,7 +136,7 @@ def test_commands_and_flags():
         assert set(flags) <= known, words
 
 
-def test_json_lines_history():
+def test_json_lines_history(run):
     result = run("history", "check", "history.jsonl", "-g", "linearizable")
     assert (result.exit_code, "violated" in result.stdout) == (1, True)
 
@@ -150,17 +151,17 @@ def test_json_lines_history():
         (("histories.dsm", "--all", "-p", "small"), "710 states, 1,821 transitions"),
     ],
 )
-def test_checkpoints_resume(args, counts):
-    result = resume(*args)
+def test_checkpoints_resume(run, args, counts):
+    result = resume(run, *args)
     assert result.exit_code == 0, result.output
     assert "resumed the checkpoint" in result.stdout
     assert counts in result.stdout
 
 
-def test_a_search_that_used_partial_order_starts_again(monkeypatch):
+def test_a_search_that_used_partial_order_starts_again(run, monkeypatch):
     monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/release_246d402c", Path("later")))
     original = {path: path.read_bytes() for path in Path("checkpoint").glob("counters/*/*")}
-    result = resume("counters.dsm", "--always-reduce", "--without", "partial-order")
+    result = resume(run, "counters.dsm", "--always-reduce", "--without", "partial-order")
     assert result.exit_code == 0, result.output
     assert "it was reduced differently (partial order" in result.stdout
     assert "625 states" in result.stdout
@@ -168,13 +169,13 @@ def test_a_search_that_used_partial_order_starts_again(monkeypatch):
     assert {path: path.read_bytes() for path in original} == original
 
 
-def test_an_interrupted_migration_continues_and_keeps_the_original():
+def test_an_interrupted_migration_continues_and_keeps_the_original(run):
     original = read_checkpoints()
-    assert " of 11 levels" in resume(*GRID, "--max-states", "500").stdout
-    second = resume(*GRID, "--max-states", "9000").stdout
+    assert " of 11 levels" in resume(run, *GRID, "--max-states", "500").stdout
+    second = resume(run, *GRID, "--max-states", "9000").stdout
     assert "resumed from" in second
     assert "to validate" in second
-    third = resume(*GRID).stdout
+    third = resume(run, *GRID).stdout
     assert "100,000 states" in third
     assert "validate" not in third
     assert read_checkpoints() == original
@@ -189,18 +190,18 @@ def test_an_interrupted_migration_continues_and_keeps_the_original():
         ("m[i] < 9", "m[i] < 1", 2, "D709"),
     ],
 )
-def test_a_checkpoint_of_another_model_never_gives_holds(old, new, code, expected):
+def test_a_checkpoint_of_another_model_never_gives_holds(run, old, new, code, expected):
     spec = Path("grid.dsm")
     spec.write_text(spec.read_text().replace(old, new))
-    result = resume(*GRID)
+    result = resume(run, *GRID)
     assert (result.exit_code, expected in result.output) == (code, True), result.output
 
 
 @pytest.mark.parametrize("name", ["states", "levels", "nodes"])
-def test_a_damaged_checkpoint_is_rejected(name):
+def test_a_damaged_checkpoint_is_rejected(run, name):
     path = Path("checkpoint/bags", name)
     path.write_bytes(path.read_bytes()[:-1])
-    assert "D710" in resume("bags.dsm", "--all").stderr
+    assert "D710" in resume(run, "bags.dsm", "--all").stderr
 
 
 #: Names that release 246d402c replaced, and for which the language has no synonyms.
@@ -231,7 +232,7 @@ def test_released_names_remain_in_the_shipped_specs():
         ("causal_broadcast", "SENDINGS=2", "COPIES=2"),
     ],
 )
-def test_synonyms_of_constants_give_the_same_system(spec, old, new):
+def test_synonyms_of_constants_give_the_same_system(run, spec, old, new):
     default, *others = (
         run("lower", str(ROOT / f"specs/{spec}.dsm"), "--to", "python", *given).stdout
         for given in ((), ("-D", old), ("-D", new))

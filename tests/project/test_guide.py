@@ -5,9 +5,7 @@ import shlex
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from dsmc.cli.shipped_examples import read_groups
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks, read_page
@@ -32,11 +30,11 @@ def test_excerpts_come_from_the_specs():
 
 
 @pytest.mark.slow
-def test_commands_end_as_their_comments_say(tmp_path, monkeypatch):
+def test_commands_end_as_their_comments_say(run_dsmc, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for line in "".join(find_blocks("guide", "sh")).splitlines():
         command, _, comment = line.partition("# ")
-        result = CliRunner().invoke(main, shlex.split(command)[1:])
+        result = run_dsmc(*shlex.split(command)[1:])
         assert result.exit_code == (comment == "exit code 1"), line
         assert result.exit_code or comment in result.stdout, line
 
@@ -51,14 +49,14 @@ def test_each_design_names_the_constant_of_its_pictured_model():
 
 
 @pytest.mark.slow
-def test_the_later_change_fails_as_shown(tmp_path, monkeypatch):
+def test_the_later_change_fails_as_shown(run_dsmc, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    CliRunner().invoke(main, ["examples", "atomic_commit"])
+    run_dsmc("examples", "atomic_commit")
     spec = Path("specs/guide/atomic_commit.dsm")
     old, new = re.search(r"Replace `(.*?)` by `(.*?)`", read_page("guide")).groups()
     spec.write_text(spec.read_text().replace(old, new))
 
-    assert CliRunner().invoke(main, ["test", "--markdown", "summary.md"]).exit_code == 1
+    assert run_dsmc("test", "--markdown", "summary.md").exit_code == 1
     summary = Path("summary.md").read_text(encoding="utf-8")
     assert find_blocks("guide", "text")[0] in summary
     assert re.search(

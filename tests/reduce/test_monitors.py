@@ -4,11 +4,9 @@ import random
 from itertools import product
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.cli import main
 from dsmc.histories.isolation.anomalies import ANOMALIES
 from dsmc.histories.isolation.levels import LEVELS, implied
 from dsmc.ir import types as t
@@ -249,7 +247,9 @@ def test_random_events_violate_no_guarantee_without_an_alarm(name):
         ("h.read(0, 0)", "holds"),
     ],
 )
-def test_a_commit_after_a_restart_is_left_to_the_observers(spec, operations, verdict, selection):
+def test_a_commit_after_a_restart_is_left_to_the_observers(
+    run_dsmc, spec, operations, verdict, selection
+):
     path = spec(f"""history h: transactions<0..0, 0..2> = 0
 role Peer[2] {{
   stable phase: 0..2 = 0
@@ -258,7 +258,7 @@ role Peer[2] {{
 }}
 faults {{ restart Peer at most 2 }}
 guarantee serializable(h)""")
-    result = CliRunner().invoke(main, ["check", str(path), "--always-reduce", *selection])
+    result = run_dsmc("check", path, "--always-reduce", *selection)
     assert f"serializable  {verdict}" in result.stdout
     assert "no_range_error  violated" not in result.stdout
     assert result.exit_code == (verdict == "violated")

@@ -3,7 +3,6 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 import dsmc
 from dsmc.analyses.explorer.paths import encode_path
@@ -14,7 +13,6 @@ from dsmc.analyses.simulation import simulate
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.compile import compile_job
@@ -40,10 +38,6 @@ RESIDUE = f"""{MONEY}var x: Money = 0
 action put(m in Money) when x == 0 {{ x := m }}
 invariant i {{ x < 10 or x > TOP div 2 or x mod 3 != 1 }}
 """
-
-
-def run(*arguments):
-    return CliRunner().invoke(main, list(map(str, arguments)))
 
 
 @pytest.mark.parametrize(
@@ -129,26 +123,26 @@ def test_a_moderate_range_is_enumerated_as_before(spec):
         ("tolerate --engine python", "D306"),
     ],
 )
-def test_a_command_that_must_enumerate_says_so(spec, command, code):
-    result = run(*command.split(), spec(PAY))
+def test_a_command_that_must_enumerate_says_so(run_dsmc, spec, command, code):
+    result = run_dsmc(*command.split(), spec(PAY))
     assert result.exit_code == 2
     assert f"error[{code}]" in result.output
 
 
-def test_a_command_that_cannot_sample_enumerates_a_moderate_range(spec):
+def test_a_command_that_cannot_sample_enumerates_a_moderate_range(run_dsmc, spec):
     path = spec(
         """var seen: bool = false
         action put(m in 0..200000) when m mod 100000 == 7 { seen := true }
         invariant never { not seen }"""
     )
-    assert run("graph", path).exit_code == 0
-    assert "D720" not in run("check", "--strategy", "lineage", path).output
+    assert run_dsmc("graph", path).exit_code == 0
+    assert "D720" not in run_dsmc("check", "--strategy", "lineage", path).output
     assert list_ways(compile_job(load(path)[0]))[: len(WAYS)] == WAYS
 
 
-def test_a_wide_record_is_not_lowered_to_a_table(spec):
+def test_a_wide_record_is_not_lowered_to_a_table(run_dsmc, spec):
     path = spec(MONEY + "var x: Money = 0\naction a(o in option<Money>) { x := 1 }")
-    assert "error[D306]" in run("lower", path, "--to", "c").output
+    assert "error[D306]" in run_dsmc("lower", path, "--to", "c").output
 
 
 @pytest.mark.parametrize(
@@ -160,9 +154,9 @@ def test_a_wide_record_is_not_lowered_to_a_table(spec):
         ("cap", "consistency holds"),
     ],
 )
-def test_an_analysis_takes_the_symbolic_engine(spec, command, expected):
+def test_an_analysis_takes_the_symbolic_engine(run_dsmc, spec, command, expected):
     path = spec(PAY + "model m { expect all hold }")
-    result = run(*command.split(), path, "--engine", "symbolic")
+    result = run_dsmc(*command.split(), path, "--engine", "symbolic")
     assert (result.exit_code, expected in result.output) == (0, True), result.output
 
 
@@ -221,9 +215,9 @@ def test_code_is_tested_at_a_threshold(spec, tmp_path):
         test(5001)
 
 
-def test_generated_tests_start_from_sampled_states(spec, tmp_path):
+def test_generated_tests_start_from_sampled_states(run_dsmc, spec, tmp_path):
     path = spec(PAY.replace("var done", "var limit: Money in Money\n  var done"))
-    result = run("simulate", path, "--runs", 10, "--tests", tmp_path / "tests")
+    result = run_dsmc("simulate", path, "--runs", 10, "--tests", tmp_path / "tests")
     assert "they cover 4 of 4" in result.output
 
 

@@ -3,14 +3,12 @@
 import json
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.cache.last import retrace
 from dsmc.checker.cache.store import cache
-from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Overrides
@@ -73,9 +71,9 @@ def _refuse_enumeration(monkeypatch):
 
 
 @pytest.fixture
-def run(spec):
+def run(run_dsmc, spec):
     def run(text, *flags):
-        result = CliRunner().invoke(main, ["check", str(spec(text)), "--max-time", "60", *flags])
+        result = run_dsmc("check", spec(text), "--max-time", "60", *flags)
         assert result.exception is None or isinstance(result.exception, SystemExit)
         return result.output
 

@@ -5,11 +5,9 @@ import json
 from xml.etree import ElementTree as ET
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, load
-from dsmc.cli import main
 from dsmc.histories.words import value as show_value
 from dsmc.traces.page.trace_view import view_trace
 from dsmc.traces.record.phrases import Phrase
@@ -130,12 +128,12 @@ def test_reads_that_never_agree(tmp_path):
     assert "Reader.2 keeps reading 1" in sentence
 
 
-def test_control_characters_in_a_recorded_history_are_escaped(spec):
+def test_control_characters_in_a_recorded_history_are_escaped(run_dsmc, spec):
     events = (
         f'{{:process 0 :type :{kind} :f :read :value "ok\\u001b[0m"}}' for kind in ("invoke", "ok")
     )
     path = spec("\n".join(events), "control.edn")
-    result = CliRunner().invoke(main, ["history", "check", str(path), "-g", "linearizable"])
+    result = run_dsmc("history", "check", path, "-g", "linearizable")
     assert '"ok\\x1b[0m"' in result.output
 
 
@@ -221,11 +219,11 @@ def test_mermaid_stays_within_its_limit_and_marks_faults():
     assert source.count("\n  end") == source.count("\n  rect") + source.count("\n  loop") == 2
 
 
-def test_a_scenario_that_is_impossible_as_expected_is_no_bug(spec, tmp_path):
+def test_a_scenario_that_is_impossible_as_expected_is_no_bug(run_dsmc, spec, tmp_path):
     text = "var n: 0..1\naction up when n == 0 { n := 1 }\nscenario twice { up; up }\n"
     page = tmp_path / "page.html"
     for model, status in (("model m { expect twice impossible }", "holds"), ("", "violated")):
-        result = CliRunner().invoke(main, ["check", str(spec(text + model)), "--html", str(page)])
+        result = run_dsmc("check", spec(text + model), "--html", page)
         assert ("cannot continue" in result.output) == (status == "violated")
         assert read_page(page)["sections"][0]["rows"][0][1]["status"] == status
 
@@ -310,7 +308,7 @@ def test_shortened_labels_keep_the_outcome_and_mark_what_they_omit(tmp_path):
     assert "put(…) refused" in texts(drawn(replace(trace, tags=(long,))))
 
 
-def test_a_recorded_history_gives_the_common_name_of_its_anomaly(tmp_path):
+def test_a_recorded_history_gives_the_common_name_of_its_anomaly(run_dsmc, tmp_path):
     path = tmp_path / "dirty.edn"
     path.write_text(
         "{:process 0 :type :invoke :f :txn :value [[:w :x 1]]}\n"
@@ -320,6 +318,6 @@ def test_a_recorded_history_gives_the_common_name_of_its_anomaly(tmp_path):
     )
     command = ["history", "check", str(path), "--guarantee", "serializable", "--out", str(tmp_path)]
     headline = "serializable is violated: G1a (dirty read)"
-    assert headline in CliRunner().invoke(main, command).output
+    assert headline in run_dsmc(*command).output
     for extension in ("svg", "html"):
         assert headline in (tmp_path / f"dirty.edn.serializable.{extension}").read_text("utf-8")

@@ -1,9 +1,5 @@
 """A trace gives each name its own value, and each timeout its own cause."""
 
-from click.testing import CliRunner
-
-from dsmc.cli import main
-
 PARTS = """var m: partial_map<0..2, 0..5> = {}
 var a: (0..3, 0..3) = (0, 0)
 var b: (0..3, 0..3) = (1, 2)
@@ -22,18 +18,18 @@ invariant answered { not Client.1.failed }
 """
 
 
-def check(path):
-    return CliRunner().invoke(main, ["check", str(path)], catch_exceptions=False).output
+def check(run_dsmc, path):
+    return run_dsmc("check", path, catch_exceptions=False).output
 
 
-def test_a_tuple_and_a_map_are_stated_whole(spec):
-    output = check(spec(PARTS))
+def test_a_tuple_and_a_map_are_stated_whole(run_dsmc, spec):
+    output = check(run_dsmc, spec(PARTS))
     assert "`a := max(a, b)`: b = (1, 3)\n" in output
     assert "if k > 0)`: m = [1: 4]\n" in output
 
 
-def test_a_timeout_behind_a_partition_is_due_to_that_fault(spec):
-    output = check(spec(CALL))
+def test_a_timeout_behind_a_partition_is_due_to_that_fault(run_dsmc, spec):
+    output = check(run_dsmc, spec(CALL))
     assert "needs: partition" in output
     assert "no declared fault" not in output
-    assert "no declared fault" in check(spec(CALL.replace("TIMEOUT = 5", "TIMEOUT = 1")))
+    assert "no declared fault" in check(run_dsmc, spec(CALL.replace("TIMEOUT = 5", "TIMEOUT = 1")))

@@ -3,15 +3,13 @@
 import errno
 import os
 import re
-from functools import cache
+from functools import cache, partial
 from xml.etree import ElementTree as ET
 
 import click
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import Options, check, load
-from dsmc.cli import main
 from dsmc.cli.detail import get_text_options
 from dsmc.reports.wrapping import wrap_lines
 from dsmc.traces.formats import Detail
@@ -59,8 +57,9 @@ def list_texts(svg):
     return [text.text for text in ET.fromstring(svg).iter(f"{SVG}text")]
 
 
-def run(*arguments):
-    return CliRunner().invoke(main, ["check", "--threads", "1", *map(str, arguments)])
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, "check", "--threads", "1")
 
 
 @pytest.mark.slow
@@ -122,7 +121,7 @@ def test_five_lanes_fit_into_1000_pixels_and_arrows_keep_their_clocks():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("detail", Detail)
-def test_the_option_selects_the_level_of_every_output(detail, spec, tmp_path):
+def test_the_option_selects_the_level_of_every_output(run, detail, spec, tmp_path):
     page = tmp_path / "page.html"
     result = run(spec(COUNTER), "--detail", detail, "--out", tmp_path / "out", "--html", page)
     assert ("noise := true" in result.stdout) == (detail is not Detail.BRIEF)
@@ -136,14 +135,14 @@ def test_the_option_selects_the_level_of_every_output(detail, spec, tmp_path):
 
 
 @pytest.mark.slow
-def test_an_unknown_level_is_rejected(spec):
+def test_an_unknown_level_is_rejected(run, spec):
     assert run(spec(COUNTER), "--detail", "short").exit_code == 2
     with pytest.raises(ValueError, match="brief"):
         find_split_decision().render("svg", "short")
 
 
 @pytest.mark.slow
-def test_quiet_prints_only_headlines_verdicts_and_warnings(spec):
+def test_quiet_prints_only_headlines_verdicts_and_warnings(run, spec):
     path = spec(COUNTER + "model m { expect p holds }")
     result = run(path, "--quiet")
     headline, title, verdict, _, unmet = result.stdout.strip().splitlines()
@@ -157,7 +156,7 @@ def test_quiet_prints_only_headlines_verdicts_and_warnings(spec):
 
 
 @pytest.mark.slow
-def test_quiet_still_warns_that_a_checkpoint_was_not_written(spec, tmp_path, monkeypatch):
+def test_quiet_still_warns_that_a_checkpoint_was_not_written(run, spec, tmp_path, monkeypatch):
     path = spec("var n: 0..999\naction up when n < 999 { n += 1 }\ninvariant p { n < 900 }")
     options = ["--quiet", "--checkpoint", str(tmp_path / "saved")]
     run(path, *options, "--max-states", "100")

@@ -1,20 +1,18 @@
 """A folder such as `MODEL-kind2` goes with its last trace, unless something else needs it."""
 
 import pytest
-from click.testing import CliRunner
 
-from dsmc.cli import main
 from tests.checker.test_kinds import SEATS
 
 
 @pytest.fixture
-def list_folders_after(tmp_path):
+def list_folders_after(run_dsmc, tmp_path):
     def check(kinds, file="seats.dsm"):
         path, out = tmp_path / file, tmp_path / "out"
         path.parent.mkdir(exist_ok=True)
         path.write_text(SEATS, encoding="utf-8")
         command = ["check", str(path), "--out", str(out), "--counterexamples", str(kinds)]
-        assert CliRunner().invoke(main, command, catch_exceptions=False).exit_code == 1
+        assert run_dsmc(*command, catch_exceptions=False).exit_code == 1
         return sorted(folder.name for folder in out.glob("*-kind*"))
 
     return check

@@ -2,13 +2,12 @@
 
 import random
 import sys
+from functools import partial
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.analyses.explorer.session import Session
 from dsmc.checker.api import check, load
-from dsmc.cli import main
 from dsmc.frontend.project import Overrides
 from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.common import ROOT, words
@@ -30,8 +29,9 @@ role Peer[2] {
 """
 
 
-def run(*args):
-    return CliRunner().invoke(main, [*map(str, args)], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    return partial(run_dsmc, catch_exceptions=False)
 
 
 @pytest.mark.parametrize(
@@ -49,7 +49,7 @@ def run(*args):
     ],
     ids=["crash", "invariant", "transition", "assertion", "range", "liveness"],
 )
-def test_a_saved_scenario_guards_the_fix(spec, tmp_path, text, fix):
+def test_a_saved_scenario_guards_the_fix(run, spec, tmp_path, text, fix):
     flags = ["--faults", "restart Coordinator at most 1"] if text == COMMIT else ["-DMOST=3"]
     assert run("check", spec(text), *flags, "--save-scenarios", tmp_path / "saved").exit_code == 1
     assert run("test", tmp_path / "saved").exit_code == 1
@@ -58,7 +58,7 @@ def test_a_saved_scenario_guards_the_fix(spec, tmp_path, text, fix):
 
 
 @pytest.mark.parametrize("is_old", [False, True])
-def test_a_saved_test_fails_while_another_run_violates_the_property(spec, tmp_path, is_old):
+def test_a_saved_test_fails_while_another_run_violates_the_property(run, spec, tmp_path, is_old):
     text = COUNTER + "invariant small { n < 3 }"
     run("check", spec(text), "-DMOST=3", "--save-scenarios", tmp_path / "saved")
     (saved,) = (tmp_path / "saved").iterdir()
@@ -75,14 +75,14 @@ def test_a_saved_test_fails_while_another_run_violates_the_property(spec, tmp_pa
     assert run("test", saved).exit_code == 0
 
 
-def test_a_violation_without_fairness_is_not_saved(spec, tmp_path):
+def test_a_violation_without_fairness_is_not_saved(run, spec, tmp_path):
     path = spec(COUNTER + "eventually one { n == 1 }")
     result = run("check", path, "--fairness", "none", "--save-scenarios", tmp_path / "saved")
     assert "one was not saved" in result.stderr
     assert not (tmp_path / "saved").exists()
 
 
-def test_an_edited_scenario_is_not_overwritten(spec, tmp_path):
+def test_an_edited_scenario_is_not_overwritten(run, spec, tmp_path):
     folder = tmp_path / "saved"
     command = ("check", spec(COUNTER + "invariant zero { n == 0 }"), "--save-scenarios", folder)
     run(*command)
@@ -128,7 +128,7 @@ def test_fault_and_tick_match_only_such_steps(checked):
     assert list(words(report).values()) == ["possible", "impossible", "possible", "impossible"]
 
 
-def test_the_saved_model_keeps_the_settings_of_the_original(spec, tmp_path):
+def test_the_saved_model_keeps_the_settings_of_the_original(run, spec, tmp_path):
     model = "model m { const MOST = 3; explore while n < 3; explore at most 900 states }"
     text = f"{COUNTER}invariant small {{ n < 2 }}\n{model}"
     run("check", spec(text), "--save-scenarios", tmp_path / "saved")
@@ -138,7 +138,7 @@ def test_the_saved_model_keeps_the_settings_of_the_original(spec, tmp_path):
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no such file names")
 @pytest.mark.parametrize("name", ['a"b.dsm', 'a"b/s.dsm', "a\nb.dsm"])
-def test_a_path_that_no_import_can_name_is_given_as_the_reason(tmp_path, name):
+def test_a_path_that_no_import_can_name_is_given_as_the_reason(run, tmp_path, name):
     path = tmp_path / name
     path.parent.mkdir(exist_ok=True)
     path.write_text(COUNTER + "invariant zero { n == 0 }")
@@ -186,14 +186,14 @@ quiescent ordered { A.last == 2 }
     ],
     ids=["fault", "number", "switch of a fault", "switch of a fix", "lossy", "network"],
 )
-def test_only_a_fix_passes_and_not_a_kinder_environment(spec, tmp_path, text, old, new, code):
+def test_only_a_fix_passes_and_not_a_kinder_environment(run, spec, tmp_path, text, old, new, code):
     run("check", spec(text), "--save-scenarios", tmp_path / "saved")
     assert run("check", spec(text.replace(old, new))).exit_code == 0
     assert run("test", tmp_path / "saved").exit_code == code
 
 
 @pytest.mark.parametrize("network", ["", "network unordered delay at most 2"])
-def test_remote_calls_keep_only_a_network_that_affects_them(spec, tmp_path, network):
+def test_remote_calls_keep_only_a_network_that_affects_them(run, spec, tmp_path, network):
     path = spec(f"""import "std/rpc.dsm"
     {network}
     use api: RemoteCall<Client, Server, bool, bool>

@@ -1,10 +1,8 @@
 """What steps, faults, assertions and quorums are called."""
 
 import pytest
-from click.testing import CliRunner
 
 from dsmc.checker.api import Options, check, load
-from dsmc.cli import main
 from dsmc.traces.page.trace_view import view_trace
 from tests.traces.test_traces_renderers import trace_of
 
@@ -59,14 +57,14 @@ def test_the_viewer_lists_a_quorum_by_sender(explain):
     assert second in ("3 from A.1", "3 from A.2")
 
 
-def test_the_report_names_a_failing_statement_and_an_imported_assertion(tmp_path):
+def test_the_report_names_a_failing_statement_and_an_imported_assertion(run_dsmc, tmp_path):
     (tmp_path / "lib.dsm").write_text("spec lib\nvar n: 0..1\naction a { assert n == 0 }\n")
     (tmp_path / "s.dsm").write_text(
         'spec s\nimport "lib.dsm"\nmessage Put\nrole Client { on start { send Put to Db.1 } }\n'
         "role Db { var lost: bool; on Put { try { write: skip } catch { lost := true } } }\n"
         "faults { fail write at most 1 }\ninvariant p { not Db.1.lost }\n"
     )
-    output = CliRunner().invoke(main, ["check", str(tmp_path / "s.dsm"), "--threads", "1"]).output
+    output = run_dsmc("check", tmp_path / "s.dsm", "--threads", "1").output
     assert "needs: `write` throws at Db, or another failure; p holds" in output
     assert "assert_line_3 (lib.dsm)  holds" in output
 

@@ -7,10 +7,8 @@ from pathlib import Path
 
 import itf_py
 import pytest
-from click.testing import CliRunner
 
 from dsmc.base.escaping import escape_mermaid
-from dsmc.cli import main
 
 pytestmark = pytest.mark.quick
 
@@ -39,12 +37,16 @@ def _enter_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run(*args, text=FETCH):
-    Path("s.dsm").write_text(text, encoding="utf-8")
-    return CliRunner().invoke(main, ["check", "s.dsm", *args], catch_exceptions=False)
+@pytest.fixture
+def run(run_dsmc):
+    def run(*args, text=FETCH):
+        Path("s.dsm").write_text(text, encoding="utf-8")
+        return run_dsmc("check", "s.dsm", *args, catch_exceptions=False)
+
+    return run
 
 
-def write(formats, *args, text=FETCH):
+def write(run, formats, *args, text=FETCH):
     result = run("--out", "out", "--trace-format", formats, *args, text=text)
     assert result.exit_code == 1, result.output
     return {
@@ -53,28 +55,28 @@ def write(formats, *args, text=FETCH):
 
 
 @pytest.mark.skipif(shutil.which("dot") is None, reason="Graphviz is not installed")
-def test_images():
-    files = write("png", "--trace-format", "pdf")
+def test_images(run):
+    files = write(run, "png", "--trace-format", "pdf")
     assert {name: data[:4] for name, data in files.items()} == {
         "s/i.png": b"\x89PNG",
         "s/i.pdf": b"%PDF",
     }
 
 
-def test_two_specs_keep_their_traces_without_json():
+def test_two_specs_keep_their_traces_without_json(run):
     Path("t.dsm").write_text(FETCH, encoding="utf-8")
-    assert set(write("text", "t.dsm")) == {"s/i.txt", "s-2/i.txt"}
+    assert set(write(run, "text", "t.dsm")) == {"s/i.txt", "s-2/i.txt"}
 
 
-def test_mermaid():
-    lines = write("mermaid")["s/i.mmd"].decode().split("\n  ")
+def test_mermaid(run):
+    lines = write(run, "mermaid")["s/i.mmd"].decode().split("\n  ")
     assert lines[:3] == ["sequenceDiagram", "participant n0 as A", "participant n1 as B"]
     assert "n0->>n1: 1. Fetch(1, 0)" in lines
     assert escape_mermaid("a; <b> #1 %%\n") == "a#59; #60;b#62; #35;1 #37;#37;#10;"
 
 
-def test_itf_py_loads_its_format_and_the_default_keeps_field_names():
-    files = write("itf,itf-py")
+def test_itf_py_loads_its_format_and_the_default_keeps_field_names(run):
+    files = write(run, "itf,itf-py")
     assert b'"from":' in files["s/i.itf.json"]
     first = itf_py.trace_from_json(json.loads(files["s/i.py.itf.json"])).states[0].values
     assert first["pair"]._asdict() == {"tag_": 0, "value": 0}
@@ -82,8 +84,8 @@ def test_itf_py_loads_its_format_and_the_default_keeps_field_names():
     assert "class__=1, class_=0" in repr(first)
 
 
-def test_strict_itf_has_types_and_only_strings_in_the_metadata_of_states():
-    data = json.loads(write("itf-strict")["s/i.strict.itf.json"])
+def test_strict_itf_has_types_and_only_strings_in_the_metadata_of_states(run):
+    data = json.loads(write(run, "itf-strict")["s/i.strict.itf.json"])
     types = data["#meta"]["varTypes"]
     assert (data["#meta"]["property"], list(types)) == ("i", data["vars"])
     assert types["pair"] == "{ tag_: Int, value: Int }"
@@ -92,7 +94,7 @@ def test_strict_itf_has_types_and_only_strings_in_the_metadata_of_states():
         assert {type(value) for key, value in state.meta.items() if key != "index"} == {str}
 
 
-def test_itf_types_and_values_name_fields_and_tags_by_the_same_identifiers():
+def test_itf_types_and_values_name_fields_and_tags_by_the_same_identifiers(run):
     Path("link.dsm").write_text("message Hello\nrole C { on Hello { } }", encoding="utf-8")
     text = """spec s
 import "link.dsm" as link
@@ -103,7 +105,7 @@ role A { on start { send Ping(true) to B.1; last := some(link.Hello) } }
 role B { var got: bool = false; on Ping(_) { got := true } }
 invariant i { not B.1.got }
 """
-    for content in write("itf,itf-py,itf-strict", text=text).values():
+    for content in write(run, "itf,itf-py,itf-strict", text=text).values():
         data = json.loads(content)
         types = " ".join(data["#meta"]["varTypes"].values())
         assert re.fullmatch(r"(\w|->|<<|>>|[(){}|,: ])*", types)
@@ -113,9 +115,9 @@ invariant i { not B.1.got }
         assert {"due_", "due__2", "link_Hello_2"} <= used or {"due", "linkHello"} <= used
 
 
-def test_a_dependency_cycle_falls_back_to_dot_without_graphviz(monkeypatch):
+def test_a_dependency_cycle_falls_back_to_dot_without_graphviz(run, monkeypatch):
     monkeypatch.setenv("PATH", "")
-    files = write("svg", text=SKEW)
+    files = write(run, "svg", text=SKEW)
     assert set(files) == {"s/serializable.svg", "s/serializable.cycle.dot"}
     source = files["s/serializable.cycle.dot"].decode()
     assert "read x → 0" in source
@@ -132,7 +134,7 @@ def test_a_dependency_cycle_falls_back_to_dot_without_graphviz(monkeypatch):
         ("svg", "--trace-format needs --out"),
     ],
 )
-def test_usage_errors_precede_the_search(monkeypatch, args, error):
+def test_usage_errors_precede_the_search(run, monkeypatch, args, error):
     monkeypatch.setenv("PATH", "")
     result = run("--trace-format", *args.split())
     assert (result.exit_code, result.stdout) == (2, "")

@@ -1,11 +1,9 @@
 """Runs `dsmc drive` on small programs in Python."""
 
 import sys
+from functools import partial
 
 import pytest
-from click.testing import CliRunner
-
-from dsmc.cli import main
 
 #: The test's code follows the head. It defines `step(r)`, which answers the requests to nodes, and
 #: may replace `answer(r)`, which also answers the first two kinds.
@@ -22,8 +20,9 @@ for r in map(json.loads, sys.stdin):
 """
 
 
-def run(*words):
-    return CliRunner().invoke(main, ["drive", *map(str, words)], catch_exceptions=False)
+@pytest.fixture
+def run_drive(run_dsmc):
+    return partial(run_dsmc, "drive", catch_exceptions=False)
 
 
 @pytest.fixture
@@ -33,10 +32,10 @@ def program(spec):
 
 
 @pytest.fixture
-def drive(spec, program):
+def drive(run_drive, spec, program):
     """Drives the code of a program through the text of a spec."""
 
     def drive(text, code, *options, end=""):
-        return run(spec(text), "--runs", 5, *options, "--", *program(code, end))
+        return run_drive(spec(text), "--runs", 5, *options, "--", *program(code, end))
 
     return drive

@@ -8,7 +8,6 @@ import sys
 import pytest
 
 from dsmc import CodeMismatch, check_code
-from tests.analyses.drive.conftest import run
 from tests.analyses.drive.test_examples import DRIVERS, needs_node
 
 STORE = """import "std/database.dsm"
@@ -126,10 +125,10 @@ def write_program(spec, language, code):
     return ["node", path] if language == "js" else [sys.executable, "-S", path]
 
 
-def drive_store(spec, language, edits):
+def drive_store(run_drive, spec, language, edits):
     code = edit(JAVASCRIPT if language == "js" else PYTHON + PYTHON_ADAPTER, edits)
     options = "--role", "Store", "--runs", 25, "--minimise-runs", 0, "--json"
-    result = run(spec(STORE), *options, "--", *write_program(spec, language, code))
+    result = run_drive(spec(STORE), *options, "--", *write_program(spec, language, code))
     assert result.exit_code in (0, 1), result.output
     return json.loads(result.stdout)[0]
 
@@ -147,8 +146,8 @@ def check_store(spec, edits):
 
 @pytest.mark.slow
 @LANGUAGES
-def test_a_program_may_wait_overlap_and_crash(spec, language):
-    report = drive_store(spec, language, {})
+def test_a_program_may_wait_overlap_and_crash(run_drive, spec, language):
+    report = drive_store(run_drive, spec, language, {})
     assert (report["verdict"], report["uncovered"]) == ("conforms", [])
     assert all(report["compared"][key] for key in ("messages", "events", "variables", "operations"))
 
@@ -156,8 +155,8 @@ def test_a_program_may_wait_overlap_and_crash(spec, language):
 @pytest.mark.slow
 @LANGUAGES
 @BUGS
-def test_a_wrong_program_differs(spec, language, edits, reason):
-    report = drive_store(spec, language, edits)
+def test_a_wrong_program_differs(run_drive, spec, language, edits, reason):
+    report = drive_store(run_drive, spec, language, edits)
     assert report["confirmed"]
     assert reason in report["trace"]["reasons"][-1]
 
@@ -219,7 +218,7 @@ def test_the_timers_of_a_dropped_node_have_no_effect(spec, language, end):
 
 
 @needs_node
-def test_a_handler_that_nothing_can_wake_is_answered(spec):
+def test_a_handler_that_nothing_can_wake_is_answered(run_drive, spec):
     code = 'require("./protocol").serve(() => {}, () => new Promise(() => {}));'
     text = "event done\nrole A { action go { emit done } }"
-    assert "code: nothing" in run(spec(text), "--", *write_program(spec, "js", code)).stdout
+    assert "code: nothing" in run_drive(spec(text), "--", *write_program(spec, "js", code)).stdout

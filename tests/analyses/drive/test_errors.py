@@ -9,7 +9,6 @@ import sys
 import pytest
 
 from dsmc.analyses.testgen.external.process import resolve_launcher, start_on_windows
-from tests.analyses.drive.conftest import run
 from tests.support.processes import find_worker, heed_interrupts, lives, until
 
 PING = """message Ping(n: 0..1)
@@ -134,9 +133,9 @@ def test_errors_before_and_after_the_runs(drive, hello, end, text):
     assert (result.exit_code, text in result.stderr) == (2, True)
 
 
-def test_the_command_is_not_given_to_a_shell(spec, tmp_path):
+def test_the_command_is_not_given_to_a_shell(run_drive, spec, tmp_path):
     for command in (f"echo > {tmp_path / 'made'}", tmp_path, ""):
-        result = run(spec(PING), "--", command)
+        result = run_drive(spec(PING), "--", command)
         assert (result.exit_code, "error[D791]: cannot start" in result.stderr) == (2, True)
     assert not (tmp_path / "made").exists()
 
@@ -185,8 +184,10 @@ UNLABELLED = (
         (UNLABELLED.replace("process { BODY", "on start { await not b; emit e"), [], "produce `e`"),
     ],
 )
-def test_what_cannot_be_driven_is_rejected_before_the_start(spec, text, options, message):
-    result = run(spec(text), *options, "--", "no-such-program")
+def test_what_cannot_be_driven_is_rejected_before_the_start(
+    run_drive, spec, text, options, message
+):
+    result = run_drive(spec(text), *options, "--", "no-such-program")
     assert (result.exit_code, "error[D790]" in result.stderr) == (2, True)
     assert message in result.stderr
 

@@ -11,7 +11,6 @@ import pytest
 
 import dsmc
 from dsmc.cli.shipped_examples import copy_examples
-from tests.analyses.drive.conftest import run
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks
 
@@ -45,8 +44,8 @@ def build(source, folder, *edits):
     return [folder / "program"]
 
 
-def report(*words):
-    result = run("--json", *words)
+def report(run_drive, *words):
+    result = run_drive("--json", *words)
     (found,) = json.loads(result.stdout)
     return result.exit_code, found
 
@@ -55,10 +54,10 @@ def report(*words):
 @pytest.mark.parametrize(
     "name", [pytest.param("go", marks=needs_go), pytest.param("js", marks=needs_node)]
 )
-def test_two_phase_commit_conforms(name, tmp_path):
+def test_two_phase_commit_conforms(run_drive, name, tmp_path):
     command = build(f"atomic_commit/commit.{name}", tmp_path)
     for options in ([], ["--role", "Coordinator"], ["--faults", "restart Participant at most 1"]):
-        code, found = report(COMMIT, "--runs", 40, *options, "--", *command)
+        code, found = report(run_drive, COMMIT, "--runs", 40, *options, "--", *command)
         assert (code, found["verdict"]) == (0, "conforms")
         assert found["compared"]["messages"] > 100
         assert options or found["uncovered"] == []
@@ -72,8 +71,8 @@ def test_two_phase_commit_conforms(name, tmp_path):
         pytest.param("js", "this.disk.commit = commit;", marks=needs_node),
     ],
 )
-def test_an_unlogged_decision_is_found(name, line, tmp_path):
-    result = run(COMMIT, "--", *build(f"atomic_commit/commit.{name}", tmp_path, (line, "")))
+def test_an_unlogged_decision_is_found(run_drive, name, line, tmp_path):
+    result = run_drive(COMMIT, "--", *build(f"atomic_commit/commit.{name}", tmp_path, (line, "")))
     assert result.exit_code == 1
     assert "differs in step 7" in result.stdout
     assert "spec: Coordinator sends Commit() to Participant.1" in result.stdout
@@ -83,9 +82,9 @@ def test_an_unlogged_decision_is_found(name, line, tmp_path):
 @pytest.mark.slow
 @needs_go
 @needs_raft
-def test_raft_conforms_under_loss_duplication_and_restarts(tmp_path):
+def test_raft_conforms_under_loss_duplication_and_restarts(run_drive, tmp_path):
     command = build("etcd_raft/main.go", tmp_path)
-    code, found = report(RAFT, "-D", "TERMS=3", "--runs", 60, "--", *command)
+    code, found = report(run_drive, RAFT, "-D", "TERMS=3", "--runs", 60, "--", *command)
     assert (code, found["uncovered"]) == (0, [])
     assert [fault.split()[0] for fault in found["faults"]] == ["restart", "lose", "duplicate"]
 
@@ -93,10 +92,10 @@ def test_raft_conforms_under_loss_duplication_and_restarts(tmp_path):
 @pytest.mark.slow
 @needs_go
 @needs_raft
-def test_raft_differs_if_its_vote_is_not_persisted(tmp_path):
+def test_raft_differs_if_its_vote_is_not_persisted(run_drive, tmp_path):
     edit = "s.disk.HardState = ready.HardState", "s.disk.HardState.Term = ready.HardState.Term"
     command = build("etcd_raft/main.go", tmp_path, edit)
-    result = run(RAFT, "-D", "TERMS=3", "--out", tmp_path, "--", *command)
+    result = run_drive(RAFT, "-D", "TERMS=3", "--out", tmp_path, "--", *command)
     picture = (tmp_path / "etcd_raft/mismatch.svg").read_text(encoding="utf-8")
     assert result.exit_code == 1
     assert "differs from the spec in step 4" in picture
@@ -109,7 +108,7 @@ def test_raft_differs_if_its_vote_is_not_persisted(tmp_path):
     ("language", "read"),
     [("py", "db.read_for_update"), pytest.param("js", "db.readForUpdate", marks=needs_node)],
 )
-def test_the_order_service_conforms_and_needs_its_lock(language, read, tmp_path):
+def test_the_order_service_conforms_and_needs_its_lock(run_drive, language, read, tmp_path):
     copy_examples(["order_service"], tmp_path)
     folder = tmp_path / "specs/drivers/order_service"
     command = find_blocks("services", "sh")[0].split()
@@ -122,10 +121,10 @@ def test_the_order_service_conforms_and_needs_its_lock(language, read, tmp_path)
         "--",
         *build(f"order_service/adapter.{language}", folder),
     ]
-    code, found = report(*words)
+    code, found = report(run_drive, *words)
     assert (code, found["not_compared"]["components"]) == (0, [])
     build(f"order_service/service.{language}", folder, (read, "db.read"))
-    reasons = "\n".join(report(*words)[1]["trace"]["reasons"])
+    reasons = "\n".join(report(run_drive, *words)[1]["trace"]["reasons"])
     assert reasons == find_blocks("services", "text")[0].strip()
 
 
@@ -154,14 +153,14 @@ def read_exchange():
     return lines[::2], lines[1::2]
 
 
-def test_dsmc_sends_the_requests_of_the_manual(program):
+def test_dsmc_sends_the_requests_of_the_manual(run_drive, program):
     code = f"""
 requests, answers = {read_exchange()!r}
 def answer(r):
     assert r == requests.pop(0), r
     return answers.pop(0)
 """
-    result = run(COMMIT, "--runs", 1, "--", *program(code, "assert not requests"))
+    result = run_drive(COMMIT, "--runs", 1, "--", *program(code, "assert not requests"))
     assert result.exit_code == 0, result.output
 
 

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from dsmc import CodeMismatch, SpecError, check_code
-from tests.analyses.drive.conftest import run
 
 COUNTER = """role A {
   var total: 0..2
@@ -200,13 +199,13 @@ START = {"step": "start", "variables": {}, "wide": []}
         ([{"model": "big\x1b", "steps": [START]}], "only for the model `big\\x1b`"),
     ],
 )
-def test_a_bad_saved_file_is_an_error(spec, tmp_path, content, reason):
+def test_a_bad_saved_file_is_an_error(run_drive, spec, tmp_path, content, reason):
     path = tmp_path / "saved.json"
     if isinstance(content, list):
         content = json.dumps({"format": "dsmc-mismatch-1", "runs": content})
     if content is not None:
         path.write_text(content)
-    result = run(spec(COUNTER), "--replay", path, "--", "no-such-program")
+    result = run_drive(spec(COUNTER), "--replay", path, "--", "no-such-program")
     assert (result.exit_code, "error[D796]" in result.stderr) == (2, True)
     assert reason in result.stderr
 

@@ -2,7 +2,6 @@
 
 import pytest
 
-from tests.analyses.drive.conftest import run
 from tests.analyses.drive.test_async_code import LANGUAGES, exchange, write_program
 from tests.analyses.drive.test_examples import needs_node
 
@@ -67,25 +66,25 @@ require("./protocol").serve(() => {}, handle, { inspect: () => ({ state: { by_pa
 }
 
 
-def assert_conforms(path, command):
-    result = run(path, "--runs=2", "--", *command)
+def assert_conforms(run_drive, path, command):
+    result = run_drive(path, "--runs=2", "--", *command)
     assert result.exit_code == 0, result.output
 
 
 @LANGUAGES
-def test_the_code_may_log_to_standard_output(spec, language):
-    assert_conforms(spec(GO), write_program(spec, language, LOGGING[language]))
+def test_the_code_may_log_to_standard_output(run_drive, spec, language):
+    assert_conforms(run_drive, spec(GO), write_program(spec, language, LOGGING[language]))
 
 
 @LANGUAGES
-def test_the_values_of_the_language_are_converted(spec, language):
-    assert_conforms(spec(VALUES), write_program(spec, language, STATES[language]))
+def test_the_values_of_the_language_are_converted(run_drive, spec, language):
+    assert_conforms(run_drive, spec(VALUES), write_program(spec, language, STATES[language]))
 
 
 @pytest.mark.parametrize("variable", ["phase", "code"])
-def test_a_wrong_member_of_an_integer_enum_differs(spec, variable):
+def test_a_wrong_member_of_an_integer_enum_differs(run_drive, spec, variable):
     code = STATES["py"].replace(f"{variable}=Number.BUSY", f"{variable}=Number.IDLE")
-    result = run(spec(VALUES), "--", *write_program(spec, "py", code))
+    result = run_drive(spec(VALUES), "--", *write_program(spec, "py", code))
     assert f"code: A.{variable} is" in result.stdout
 
 
@@ -107,7 +106,7 @@ serve(greet, handle, inspect=inspect)
 
 
 @needs_node
-def test_an_es_module_may_sleep_on_an_unreferenced_timer(spec):
+def test_an_es_module_may_sleep_on_an_unreferenced_timer(run_drive, spec):
     code = """
 import { setTimeout as sleep } from "node:timers/promises";
 import { emit, serve } from "./protocol.cjs";
@@ -120,4 +119,4 @@ serve(() => {}, async ({ op }) => {
     command = write_program(spec, "js", code)
     folder = spec('{"type": "module"}', "package.json").parent
     (folder / "protocol.js").rename(folder / "protocol.cjs")
-    assert_conforms(spec(GO), command)
+    assert_conforms(run_drive, spec(GO), command)

@@ -8,7 +8,6 @@ import threading
 import pytest
 
 from dsmc import CodeMismatch, check_code
-from tests.analyses.drive.conftest import run
 from tests.analyses.drive.test_examples import needs_node
 from tests.analyses.test_driver_values import make_class
 from tests.support.common import ROOT
@@ -120,14 +119,16 @@ def step(r):
         ('write(1); emit("saved")', "code: Store emits saved()"),
     ],
 )
-def test_a_wrong_order_is_found_with_a_module_that_does_not_say_that_it_stops(spec, body, reason):
+def test_a_wrong_order_is_found_with_a_module_that_does_not_say_that_it_stops(
+    run_drive, spec, body, reason
+):
     code = f"""const {{ emit, operate, serve }} = require("./protocol");
 const write = (key) => operate("db.write", {{ key, value: true }});
 serve(() => {{}}, async ({{ op }}) => {{ if (op === "deliver") {{ {body} }} }});"""
     program = spec(code, "program.js")
     shutil.copy(ROOT / "tests/data/release_fed9fd90/protocol.js", program.parent)
     text = SAVE if "write(2)" in body else SAVE.replace("db.write(2, true); ", "")
-    result = run(spec(text), "--role=Store", "--runs=5", "--json", "--", "node", program)
+    result = run_drive(spec(text), "--role=Store", "--runs=5", "--json", "--", "node", program)
     (report,) = json.loads(result.stdout)
     assert report["confirmed"]
     assert reason in report["trace"]["reasons"][-1]
