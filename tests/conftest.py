@@ -36,7 +36,16 @@ from tests.support.verdicts import Verdicts, find_verdicts
 
 # Show both sides of a failed assertion in these modules too.
 pytest.register_assert_rewrite(
-    "tests.support.agreement", "tests.support.liveness_c", "tests.support.reduced"
+    "tests.support.agreement",
+    "tests.support.drivers",
+    "tests.support.explanations",
+    "tests.support.liveness_c",
+    "tests.support.meaning.assertions",
+    "tests.support.proofs",
+    "tests.support.reduced",
+    "tests.support.results",
+    "tests.support.saturation",
+    "tests.support.symbolic.cases",
 )
 
 # Stored files include models that are meant to fail. `make test-platforms` names its own folder.

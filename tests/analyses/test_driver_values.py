@@ -3,15 +3,7 @@
 import pytest
 
 from dsmc import CodeMismatch, check_code
-
-
-def make_class(**methods):
-    """Returns a class whose objects have the `node`, and a dictionary `data`."""
-
-    def build(self, node):
-        self.node, self.data = node, {}
-
-    return type("Code", (), {"__init__": build, **methods})
+from tests.support.drivers import make_class
 
 
 @pytest.fixture

@@ -14,10 +14,10 @@ from dsmc.checker.strategies.bounded import report_run
 from dsmc.search.invariants.api import learn_invariant
 from dsmc.search.invariants.task import Attempt
 from dsmc.smt.solving import Clock
-from tests.analyses.test_proofs import notes, words
-from tests.search.test_invariants import LOCK
-from tests.support.common import system_of
+from tests.support.common import system_of, words
 from tests.support.invariants import learn, make_task, sample_briefly
+from tests.support.proofs import LOCK
+from tests.support.results import get_notes
 
 #: The learner stops guessing at once.
 HASTY = Tuning(budget=1e-9)
@@ -102,7 +102,7 @@ def test_a_failed_proof_shows_one_small_step(spec):
     assert inside.endswith(".inside = true")
     assert grant == "in flight: Server → Client.1: Grant"
     assert "sends" not in trace.render() + trace.render("svg")
-    assert notes(proof)["few"] == "not proved: it holds if `exclusive` can be proved"
+    assert get_notes(proof)["few"] == "not proved: it holds if `exclusive` can be proved"
 
 
 def test_a_blocked_witness_is_not_said_to_hold(spec):

@@ -28,15 +28,12 @@ from tests.support import oracle, random_systems
 from tests.support.common import ROOT, small_jobs
 from tests.support.encoding import CountedClock, compile_without_observers, limit_solver
 from tests.support.invariants import exhaust_memory_share
+from tests.support.results import get_notes as notes
 from tests.support.skips import NotCompared, make_counted_test, skip_only
 
 
 def words(proof: Proof) -> dict[str, str]:
     return {result.name: result.word for result in proof.results}
-
-
-def notes(proof: Proof) -> dict[str, str]:
-    return {result.name: result.note for result in proof.results}
 
 
 def proof_of(path: Path, model: str = "", most: int = 3) -> Proof:

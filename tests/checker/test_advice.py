@@ -8,8 +8,8 @@ from dsmc.checker.api import compile_job, load
 from dsmc.checker.review.advice.durations import advise_on_durations
 from dsmc.checker.review.advice.next_steps import advise_on_symmetry
 from dsmc.reduce.symmetry.detect import explain_asymmetry
-from tests.frontend.test_hints import SERVICE
 from tests.support.common import words
+from tests.support.specs import SERVICE
 
 
 def find_help(report, code):

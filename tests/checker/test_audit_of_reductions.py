@@ -12,9 +12,9 @@ from dsmc.ir.history import INITIAL
 from dsmc.reduce import passes, quiescence
 from dsmc.reduce.interface import Goal, list_names, list_switches
 from dsmc.reduce.plan import SWITCHES, Check, Reductions, at_once
-from tests.reduce.test_contract import SPECS, allow
 from tests.support.common import system_of
-from tests.support.reduced import apply_reductions
+from tests.support.reduced import allow, apply_reductions
+from tests.support.specs.reductions import SPECS
 
 STEPS = 10_000
 ENDING = """var n: 0..3 = 0

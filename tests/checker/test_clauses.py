@@ -8,34 +8,8 @@ from dsmc.checker import api
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options
 from dsmc.engine.outcome import Limits
+from tests.support.specs.transactions import COMMIT, SPLIT
 
-COMMIT = """spec commit
-const LOG_FIRST = true
-message Prepare
-message Yes
-message Decision(commit: bool)
-history k: commit<Shard>
-role Coordinator {
-  stable log: option<bool> = none
-  proc decide(c: bool) {
-    if LOG_FIRST { log := some(c) }
-    broadcast Decision(c) to Shard
-    log := some(c)
-  }
-  on start { broadcast Prepare to Shard }
-  on all of Yes from Shard when log == none { decide(true) }
-  timeout give_up when log == none { decide(false) }
-  on restart { decide(log == some(true)) }
-}
-role Shard[2] {
-  var decided: bool = false
-  on Prepare when not decided { k.vote(true); reply Yes }
-  on Decision(c) when not decided { decided := true; k.decide(c) }
-}
-faults { restart Coordinator at most 1 }
-guarantee atomic_commit(k)
-"""
-SPLIT = COMMIT.replace("LOG_FIRST = true", "LOG_FIRST = false")
 BOTH_VIOLATED = {"ac1": "violated", "ac2": "holds", "ac4": "holds", "ac3": "violated"}
 
 

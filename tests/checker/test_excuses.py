@@ -14,15 +14,8 @@ from dsmc.frontend.readings import find_readings
 from dsmc.reports.basis import get_basis
 from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.html import render_section
+from tests.support.specs.transactions import UNDECIDED_VOTER
 
-UNDECIDED_VOTER = """spec undecided
-history k: commit<Shard>
-message Abort
-role Coordinator { on start { send Abort to Shard } }
-role Shard { on Abort { k.decide(false) } }
-faults { lose at most 1 }
-guarantee atomicity(k)
-"""
 RUN = "a run in which Shard never decides (AC5)"
 STATEMENT = "guarantee atomic_commit(k, ac5)"
 LINE = f"excuses {RUN}; `{STATEMENT}` forbids that"

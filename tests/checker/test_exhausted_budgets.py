@@ -15,9 +15,8 @@ from dsmc.engine.outcome import Limits, Verdict
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import result_as_data
-from tests.checker.test_clauses import SPLIT
-from tests.checker.test_excuses import UNDECIDED_VOTER
-from tests.checker.test_never_stuck import LIMITS
+from tests.support.specs.stuck import LIMITS
+from tests.support.specs.transactions import SPLIT, UNDECIDED_VOTER
 
 TESTED = set()
 

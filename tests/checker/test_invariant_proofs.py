@@ -12,9 +12,9 @@ from dsmc.base.limits import poll
 from dsmc.checker.run.incidents import STRICT
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
-from tests.search.test_invariants import LOCK
 from tests.support.common import ROOT
 from tests.support.invariants import exhaust_memory_share, prove_at_once
+from tests.support.proofs import LOCK
 
 REDUCED = Options(
     engine="c", compiler="tcc", threads=1, reductions=Reductions(after=0), handler_coverage=False

@@ -19,14 +19,16 @@ from dsmc.search.native import space
 from dsmc.search.native.checkpoint import checkpointer
 from dsmc.search.native.checkpoint.folder import Folder
 from dsmc.search.native.checkpoint.manifest import read_manifest
-from tests.checker.test_resume import SYMMETRIC, summarise
-from tests.reduce import test_rounds, test_saturation
+from tests.support.checkpoints import summarise
+from tests.support.saturation import SATURATED, write_log
+from tests.support.specs import SYMMETRIC
+from tests.support.specs.rounds import TERMS, USUAL
 
 OPTIONS = Options(
     engine="c", compiler="tcc", threads=1, handler_coverage=False, hunt=False, minimise=False
 )
 LATE = Reductions(after=20, subsystems=False)
-SATURATING = replace(test_saturation.SATURATED, slices=True, after=5, sorting=0.0, saturating=10)
+SATURATING = replace(SATURATED, slices=True, after=5, sorting=0.0, saturating=10)
 #: Only a search that is reduced already is saturated later.
 UNREAD = "var noise: bool\naction flip { noise := true }"
 COUNTER = """var total: 0..18 = 0
@@ -48,17 +50,17 @@ refines hidden of "halves.dsm" {{ low = min(9, sum(a.n for a in A)); hide high }
 CASES = {
     "after": (SYMMETRIC, LATE, "symmetry"),
     "sorting": (
-        test_rounds.TERMS.format(**test_rounds.USUAL).replace("N[2]", "N[3]"),
+        TERMS.format(**USUAL).replace("N[2]", "N[3]"),
         replace(LATE, sorting=1e-9),
         "round",
     ),
     "saturating": (
-        test_saturation.log(member=UNREAD, rest="invariant p { F.1.seen <= L.1.log.len }"),
+        write_log(member=UNREAD, rest="invariant p { F.1.seen <= L.1.log.len }"),
         SATURATING,
         "saturated",
     ),
     "saturating in vain": (
-        test_saturation.log(member=UNREAD, rest="invariant p { not F.1.has_fallen }"),
+        write_log(member=UNREAD, rest="invariant p { not F.1.has_fallen }"),
         SATURATING,
         "saturated",
     ),

@@ -16,18 +16,8 @@ from tests.support.common import ROOT
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
+from tests.support.specs import SEATS
 
-SEATS = """spec seats
-message Book
-message Restore
-role Guest[3] { on start { either { send Book to Hall } or { send Restore to Hall } } }
-role Hall {
-  var sold: 0..3 = 0
-  on Book { if sold <= 1 { sold += 1 } }
-  on Restore { sold += 1 }
-}
-invariant p { Hall.sold <= 1 }
-"""
 #: The second bug is 60 steps deep.
 DEEP = """var n: 0..60 = 0; var bad: bool = false
 action early when n == 0 { bad := true }

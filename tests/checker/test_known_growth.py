@@ -12,8 +12,8 @@ from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
 from dsmc.frontend.project import Overrides
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
-from tests.checker.test_plan import AT_ONCE, ERROR, RUN, STATIC, follow_log, searched
 from tests.support.common import words
+from tests.support.plans import AT_ONCE, ERROR, RUN, STATIC, follow_log, searched
 
 #: After the failure detector of the P tutorial. Its unreduced search notices growth very late.
 PINGS = """spec pings

@@ -12,8 +12,8 @@ from dsmc import Options, Overrides, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints import lost_self_loops
 from dsmc.reduce.plan import at_once
-from tests.project.test_reduced_checkpoints import has_note
 from tests.support.common import ROOT, words
+from tests.support.results import has_note
 
 pytestmark = pytest.mark.required
 

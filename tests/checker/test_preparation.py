@@ -19,8 +19,8 @@ from dsmc.reduce.interface import Goal, Reduced, list_names, list_switches
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once
 from dsmc.smt.workspace import new_workspace
-from tests.reduce.test_contract import SPECS
 from tests.support.common import system_of, words
+from tests.support.specs.reductions import SPECS
 
 CASES = Path(__file__).parents[1] / "data" / "planning"
 OPTIONS = Options(engine="python", minimise=False, handler_coverage=False)

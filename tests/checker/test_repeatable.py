@@ -20,11 +20,8 @@ from dsmc.smt import laws
 from dsmc.smt.solving import GaveUp
 from tests.support.common import system_of
 from tests.support.hunts import hasten_hunts
+from tests.support.specs import DEEP
 
-DEEP = """var x: map<0..11, 0..9>
-action count(i in 0..11) when x[i] < 9 { x[i] += 1 }
-invariant small { sum(x[i] * (i + 1) for i in 0..11) != 400 }
-"""
 INDEPENDENT = """var x: map<0..7, 0..4>
 action count(i in 0..7) when x[i] < 4 { x[i] += 1 }
 quiescent done { x[0] + x[7] < 8 }

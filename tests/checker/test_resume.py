@@ -18,16 +18,10 @@ from dsmc.reduce.plan import at_once, only
 from dsmc.search import loop
 from dsmc.search.native.checkpoint import identity
 from dsmc.search.native.checkpoint.manifest import read_manifest
-from tests.checker.test_repeatable import DEEP
+from tests.support.checkpoints import read_files, summarise
 from tests.support.hunts import hasten_hunts
+from tests.support.specs import DEEP, SYMMETRIC
 
-SYMMETRIC = """role A[4] {
-  var n: 0..9 = 0
-  fair action count when n < 9 { n += 1 }
-}
-invariant small { forall a in A: a.n < 10 }
-invariant uneven { sum(a.n for a in A) != 30 }
-"""
 LIVE = SYMMETRIC + "ltl ends { eventually (forall a in A: a.n == 9) }\n"
 OBSERVED = """message Copy(v: 0..2)
 history reg: register<0..2> = 0
@@ -60,16 +54,6 @@ def _in_a_folder(tmp_path, monkeypatch):
 def run(path, states=None, **changes):
     options = replace(OPTIONS, limits=Limits(states), checkpoint="saved", resume=True)
     return check(load(path)[0], replace(options, **changes))
-
-
-def summarise(report):
-    s = report.statistics
-    results = [(r.name, r.word, r.trace and r.trace.steps) for r in report.results]
-    return results, s.states, s.transitions, s.reductions
-
-
-def read_files(folder):
-    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
 def refuse(path, **changes):

@@ -9,8 +9,8 @@ import pytest
 
 from dsmc import Options, check, load
 from dsmc.checker.checkpoints.checkpointing import CheckFolder
-from tests.project.test_reduced_checkpoints import has_note
 from tests.support.common import ROOT, words
+from tests.support.results import has_note
 
 DATA = ROOT / "tests/data/checkpoint_under_retries"
 

@@ -17,8 +17,8 @@ from dsmc.frontend import lower, project
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce.plan import at_once
 from dsmc.search.native.checkpoint import identity
-from tests.project.test_reduced_checkpoints import has_note
 from tests.support.common import ROOT, words
+from tests.support.results import has_note
 
 RETRY = """import "std/retry.dsm"
 const MOST = 2

@@ -14,7 +14,7 @@ from dsmc.frontend import project
 from dsmc.frontend.compile import compile_job
 from dsmc.histories.formats import files
 from dsmc.traces import replay
-from tests.frontend.test_sizes import CHAINS, COUNTER, chain
+from tests.support.specs.chains import CHAINS, COUNTER, chain
 
 SPEC = """
 const N: 1..2 = 1

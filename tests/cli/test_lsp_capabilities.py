@@ -6,7 +6,7 @@ import pytest
 import pytest_lsp
 from lsprotocol import types as lsp
 
-from tests.cli.test_lsp import SPEC, Buffer
+from tests.support.lsp import SPEC, Buffer
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 

@@ -19,7 +19,7 @@ from dsmc.cli.process.progress_line import join_fields, list_figures
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import Cause, Stop, time_limit
 from dsmc.reports.commands.check import report_text
-from tests.cli.test_supervisor import TWO
+from tests.support.specs import TWO_COUNTERS
 
 
 def list_events(path, monkeypatch, **options):
@@ -62,7 +62,7 @@ def test_violation_is_announced_during_the_search(engine, reduces, spec, monkeyp
 
 
 def test_safety_is_announced_before_liveness(spec, monkeypatch):
-    path = spec(TWO.replace("action", "fair action") + "eventually top { x + y == 198 }")
+    path = spec(TWO_COUNTERS.replace("action", "fair action") + "eventually top { x + y == 198 }")
     events, _ = list_events(
         path, monkeypatch, reductions=dsmc.Reductions(after=0, quiescence=False)
     )
@@ -70,7 +70,9 @@ def test_safety_is_announced_before_liveness(spec, monkeypatch):
 
 
 def test_nothing_holds_early_if_a_range_error_may_follow(spec, monkeypatch):
-    path = spec(TWO + "var z: 0..9\nfair action over { z += 1 }\neventually top { z == 9 }")
+    path = spec(
+        TWO_COUNTERS + "var z: 0..9\nfair action over { z += 1 }\neventually top { z == 9 }"
+    )
     events, report = list_events(path, monkeypatch, reductions=dsmc.Reductions(after=0))
     assert report.result("deep").word == "unknown"
     assert "deep holds" not in events
@@ -91,7 +93,7 @@ def test_a_narrow_line_drops_whole_fields():
 
 @pytest.mark.parametrize("options", [[], ["--json"]])
 def test_long_check_shows_progress_and_each_trace_once(run_dsmc, options, spec, monkeypatch):
-    args = ["check", str(spec(TWO)), *options]
+    args = ["check", str(spec(TWO_COUNTERS)), *options]
     short = run_dsmc(*args)
     monkeypatch.delenv("DSMC_PROGRESS")
     for name, value in (("_TICK", 0.01), ("_QUIET", 0), ("_FIRST_LINE", 0), ("_LONGEST_GAP", 0)):
@@ -120,7 +122,7 @@ def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monke
         raise stop
 
     monkeypatch.setattr(f"dsmc.checker.{phase}", fail)
-    (job,) = dsmc.load(spec(TWO.replace("99", "9") + "no deadlock"))
+    (job,) = dsmc.load(spec(TWO_COUNTERS.replace("99", "9") + "no deadlock"))
     announced = {}
     options = dsmc.Options(reductions=dsmc.Reductions(after=0), engine="python")
     report = dsmc.check(job, options, announce=lambda r: announced.update({r.name: r.word}))
@@ -145,7 +147,7 @@ def test_one_ctrl_c_after_the_search_loses_no_verdict(phase, spec, monkeypatch):
         return real(*args)
 
     monkeypatch.setattr(f"dsmc.checker.{phase}", fail_once)
-    (job,) = dsmc.load(spec(TWO))
+    (job,) = dsmc.load(spec(TWO_COUNTERS))
     report = dsmc.check(job, dsmc.Options(limits=dsmc.Limits(100)))
     assert (stops, report.interrupted, report.result("shallow").word) == ([], True, "violated")
 
@@ -156,7 +158,7 @@ def test_one_ctrl_c_after_the_search_loses_no_verdict(phase, spec, monkeypatch):
 def test_announced_evidence_decides_what_a_stopped_search_has_lost(stop, deep, spec, monkeypatch):
     real = runner.Runner.decide
     monkeypatch.setattr(runner.Runner, "decide", lambda *args: real(*args) and skip_search(stop))
-    (job,) = dsmc.load(spec(TWO.replace("99", "9") + "eventually top { x + y == 18 }"))
+    (job,) = dsmc.load(spec(TWO_COUNTERS.replace("99", "9") + "eventually top { x + y == 18 }"))
     options = dsmc.Options(reductions=dsmc.Reductions(after=0, quiescence=False), engine="python")
     report = dsmc.check(job, options, announce=lambda _: None)
     assert (report.result("shallow").steps, report.result("deep").word) == (2, deep)

@@ -13,16 +13,8 @@ from dsmc.checker.results import UNEXPLAINED
 from dsmc.cli.process.salvage import report_death
 from tests.support.common import ROOT
 from tests.support.processes import heed_interrupts, lives, until
+from tests.support.specs import TWO_COUNTERS
 
-#: `shallow` is violated during the first attempt, and `deep` needs a second one.
-TWO = """spec two
-var x: 0..99
-var y: 0..99
-action right when x < 99 { x += 1 }
-action up when y < 99 { y += 1 }
-invariant shallow { x < 2 }
-invariant deep { x + y < 999 }
-"""
 #: Runs a statement in place of the second attempt.
 SCRIPT = """
 import ctypes, os, signal, time
@@ -58,7 +50,7 @@ def start(statement, *args):
 
 @linux
 def test_verdicts_survive_a_crash(spec):
-    process = start("ctypes.string_at(0)", spec(TWO))
+    process = start("ctypes.string_at(0)", spec(TWO_COUNTERS))
     out, err = process.communicate(timeout=60)
     assert (process.returncode, "error[D750]" in err) == (4, True)
     assert "shallow  violated" in out
@@ -69,7 +61,7 @@ def test_verdicts_survive_a_crash(spec):
 @linux
 def test_a_violation_survives_a_kill_during_its_explanation(spec):
     statement = f"from dsmc.checker import explaining; explaining.record = lambda *a, **k: {KILL}"
-    process = start(statement, spec(TWO), "--engine=c")
+    process = start(statement, spec(TWO_COUNTERS), "--engine=c")
     out = process.communicate(timeout=60)[0]
     assert (process.returncode, f"shallow  violated ({UNEXPLAINED})" in out) == (1, True)
 
@@ -77,7 +69,7 @@ def test_a_violation_survives_a_kill_during_its_explanation(spec):
 @linux
 def test_a_killed_check_names_its_spec_and_every_property(spec):
     path = spec(
-        TWO.replace("spec two", "spec other").replace("x < 2", "x < 999")
+        TWO_COUNTERS.replace("spec two", "spec other").replace("x < 2", "x < 999")
         + "no deadlock\nhistory reg: register<0..1> = 0\nguarantee linearizable(reg)\n"
         "role Client { process { begin reg.read; end reg.read -> 0 } }"
     )
@@ -89,7 +81,9 @@ def test_a_killed_check_names_its_spec_and_every_property(spec):
 
 @linux
 def test_json_keeps_finished_models_after_a_kill(spec):
-    path = spec(TWO + "model a { expect shallow violated }\nmodel b { expect shallow holds }")
+    path = spec(
+        TWO_COUNTERS + "model a { expect shallow violated }\nmodel b { expect shallow holds }"
+    )
     statement = f"calls.append(1); len(calls) < 2 or {KILL}"
     process = start(statement, path, "--json", "--no-reductions")
     first, second = json.loads(process.communicate(timeout=60)[0])
@@ -111,14 +105,14 @@ def test_json_keeps_finished_models_after_a_kill(spec):
     ids=["time", "memory"],
 )
 def test_work_that_does_not_poll_is_killed(statement, limit, reason, spec):
-    process = start(statement, spec(TWO), limit, "-p", "deep")
+    process = start(statement, spec(TWO_COUNTERS), limit, "-p", "deep")
     err = process.communicate(timeout=60)[1]
     assert (process.returncode, "error[D752]" in err, reason in err) == (3, True, True)
 
 
 @linux
 def test_ctrl_c_kills_work_that_does_not_poll(spec):
-    process = start(STUCK, spec(TWO))
+    process = start(STUCK, spec(TWO_COUNTERS))
     assert process.stderr.readline() == "stuck\n"
     process.send_signal(signal.SIGINT)
     out, err = process.communicate(timeout=60)
@@ -135,7 +129,7 @@ def test_no_process_outlives_a_kill(victim, spec, tmp_path, monkeypatch):
     monkeypatch.setenv("CC", str(compiler))
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     order = "from dsmc.backends.c.toolchain.build import order; order('', ())"
-    process = start(f"{order}; {STUCK}", spec(TWO))
+    process = start(f"{order}; {STUCK}", spec(TWO_COUNTERS))
     assert process.stderr.readline() == "stuck\n"
     worker, *others = psutil.Process(process.pid).children(recursive=True)
     assert others
@@ -146,7 +140,7 @@ def test_no_process_outlives_a_kill(victim, spec, tmp_path, monkeypatch):
 
 @linux
 def test_closed_output_is_not_an_error(spec):
-    command = [sys.executable, "-m", "dsmc", "check", spec(TWO), "-p", "shallow"]
+    command = [sys.executable, "-m", "dsmc", "check", spec(TWO_COUNTERS), "-p", "shallow"]
     done = subprocess.run(
         command, cwd=ROOT, stderr=subprocess.PIPE, preexec_fn=lambda: os.close(1), check=False
     )
@@ -158,7 +152,7 @@ def test_output_beyond_the_memory_limit_is_left_out(run_dsmc, spec, tmp_path, mo
         raise MemoryError
 
     monkeypatch.setattr("dsmc.traces.render.svg.draw", exhaust)
-    path = spec(TWO + "model m { expect shallow violated }")
+    path = spec(TWO_COUNTERS + "model m { expect shallow violated }")
     args = ["check", str(path), "-p", "shallow", "--out", str(tmp_path)]
     result = run_dsmc(*args)
     assert (result.exit_code, "error[D753]" in result.stderr) == (3, True)

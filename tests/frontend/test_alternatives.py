@@ -10,13 +10,15 @@ from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.users import Index
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
-from tests.frontend.test_nested_patterns import TYPES, assert_agrees, list_problems
 from tests.support.common import words
 from tests.support.engines import PROVERS, run_engine
+from tests.support.meaning.assertions import assert_agrees
+from tests.support.spec_files import list_problems
+from tests.support.specs import NESTED_TYPES
 
 pytestmark = pytest.mark.verdicts
 
-REPLIES = TYPES + "enum Reply { fresh(v: 0..1), cached(age: bool, v: 1..3), gone }\n"
+REPLIES = NESTED_TYPES + "enum Reply { fresh(v: 0..1), cached(age: bool, v: 1..3), gone }\n"
 
 
 @pytest.mark.parametrize(
@@ -64,7 +66,9 @@ def test_an_arm_takes_the_values_of_its_alternatives(checked, of, pattern, value
     ],
 )
 def test_coverage_and_names(tmp_path, arms, problems):
-    found = list_problems(tmp_path, f"{TYPES}fun f(r: option<Result>) = match r {{ {arms} }}")
+    found = list_problems(
+        tmp_path, f"{NESTED_TYPES}fun f(r: option<Result>) = match r {{ {arms} }}"
+    )
     assert [(one.code, one.span.text.partition(" r {")[0]) for one in found] == problems
 
 
@@ -89,9 +93,7 @@ def test_missing_and_unreachable_alternatives_agree_with_enumeration(tmp_path):
 
 @pytest.mark.parametrize(("name", "hint"), [("ok", "`ok(_)`"), ("bussy", "`busy`"), ("r2", "`_`")])
 def test_a_name_in_one_alternative_gets_a_hint(tmp_path, name, hint):
-    text = (
-        f"{TYPES}fun f(r: option<Result>) = match r {{ some({name} | failed(_)) => 0, else => 1 }}"
-    )
+    text = f"{NESTED_TYPES}fun f(r: option<Result>) = match r {{ some({name} | failed(_)) => 0, else => 1 }}"
     (error,) = (one for one in list_problems(tmp_path, text) if one.code != "D828")
     assert hint in error.help
 

@@ -10,6 +10,7 @@ from dsmc.checker.api import Options, check, load, program_of
 from dsmc.frontend.lower.topology import find_topology
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
+from tests.support.specs import AVAILABILITY_FORMS
 
 # ---------------------------------------------------------------- against the definition
 
@@ -51,7 +52,6 @@ CODE = {
     },
 }
 TYPES = {"register": "register<0..1>", "transactions": "transactions<0..0, 0..1>"}
-FORMS = {"available": "", "available_majority": ", majority", "available_sticky": ", sticky"}
 
 
 def draw_script(rng, kind):
@@ -76,7 +76,7 @@ def write_spec(kind, script, fault, start):
         code = "; ".join(CODE[kind].get(event, f"send Ask to {event}") for event in events)
         steps.append(f"timeout step{number} when done == {number} {{ done += 1; {code} }}")
     lines = "\n".join(steps)
-    guarantees = "\n".join(f"guarantee available(h{form})" for form in FORMS.values())
+    guarantees = "\n".join(f"guarantee available(h{form})" for form in AVAILABILITY_FORMS.values())
     condition = fault.text and f"when Client.1.done >= {start}"
     return f"""message Ask
     message Ack
@@ -132,11 +132,11 @@ def test_each_form_agrees_with_its_definition(spec, kind):
         start = rng.randint(0, len(script))
         text = write_spec(kind, script, fault, start)
         report = check(*load(spec(text)), Options(engine="python", minimise=False, hunt=False))
-        for form in FORMS:
+        for form in AVAILABILITY_FORMS:
             expected = "holds" if decide(form, script, fault, start) else "violated"
             assert report.result(form).word == expected, (form, text)
             seen.add((form, expected))
-    assert len(seen) == 2 * len(FORMS)
+    assert len(seen) == 2 * len(AVAILABILITY_FORMS)
 
 
 @pytest.mark.required

@@ -9,6 +9,7 @@ from dsmc.base.diagnostics import Mistakes
 from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
+from tests.support.results import list_needs, list_violated
 
 QUEUE = """import "std/queue.dsm"
 use jobs: Queue<Worker, 1..1> { const TIMEOUTS = 0 }
@@ -57,19 +58,6 @@ role Worker {
 }
 invariant applied_once { Worker.1.applied <= 2 }
 """
-
-
-def list_violated(report):
-    verdicts = words(report)
-    assert "unknown" not in verdicts.values()
-    return {
-        name for name, word in verdicts.items() if word not in ("holds", "reachable", "possible")
-    }
-
-
-def list_needs(report, name):
-    (result,) = (result for result in report.results if result.name == name)
-    return [need.text for need in result.trace.needs]
 
 
 @pytest.mark.parametrize(

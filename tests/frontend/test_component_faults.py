@@ -3,13 +3,13 @@
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
-from tests.frontend.test_component_failures import list_needs, list_violated
-from tests.laws.test_components import CASES, PROPERTIES
 from tests.support.common import words
 from tests.support.laws.components import list_instances, set_budget
 from tests.support.laws.subject import Spec, open_subject
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
+from tests.support.results import list_needs, list_violated
+from tests.support.specs.components import CASES, PROPERTIES
 
 #: Only the component can open the gate for which the process waits.
 GATE = """component Gate {

@@ -16,6 +16,7 @@ from tests.support.agreement import assert_c_agrees, by_reference
 from tests.support.common import ROOT, is_many_profile, system_of, words
 from tests.support.generator import generate
 from tests.support.generator.shapes import SHAPES
+from tests.support.spec_files import check_verdicts, load_files
 
 RELAY = """component Relay<Group, T> {
   const LIMIT = 1
@@ -72,16 +73,6 @@ def count(system):
     return found.states, found.transitions
 
 
-def jobs_of(tmp_path, text, overrides=Overrides(), **files):  # noqa: B008
-    for name, content in {**files, "main": text}.items():
-        (tmp_path / f"{name}.dsm").write_text(content)
-    return load(tmp_path / "main.dsm", overrides)
-
-
-def verdicts(job):
-    return {result.name: result.verdict.value for result in check(job).results}
-
-
 @pytest.mark.parametrize(
     "faults",
     [
@@ -98,7 +89,7 @@ def test_the_state_count_is_that_of_the_pasted_code(faults):
 
 
 def test_instances_do_not_interfere(tmp_path):
-    (job,) = jobs_of(
+    (job,) = load_files(
         tmp_path,
         """import "relay.dsm"
         const value = 0
@@ -124,7 +115,7 @@ def test_instances_do_not_interfere(tmp_path):
         """,
         relay=RELAY,
     )
-    found = verdicts(job)
+    found = check_verdicts(job)
     assert set(found.values()) == {"holds"}
     assert {"relay.bounded", "outer.relay.bounded", "inner"} < found.keys()
     assert not warnings(job)
@@ -142,7 +133,7 @@ def test_a_pattern_in_a_component_binds_although_the_user_has_the_name(tmp_path,
       on M({name}) {{ got := {name} }}
     }}"""
     text = f'import "c.dsm"\n{rival.replace("NAME", name)}\nreachable got {{ R.1.c.got == 1 }}'
-    assert "got" in by_reference(compile_job(*jobs_of(tmp_path, text, c=library))).decided
+    assert "got" in by_reference(compile_job(*load_files(tmp_path, text, c=library))).decided
 
 
 def test_an_instance_connects_two_roles(tmp_path):
@@ -157,7 +148,7 @@ def test_an_instance_connects_two_roles(tmp_path):
     role Server { use c: Call<Client, Back>; on c.answer(n) { return n + 1 } }
     quiescent answered { Server.1.c.last == 2 }"""
     names = ("Client.c.alive", "Server.c.alive", "answered")
-    assert verdicts(*jobs_of(tmp_path, text)) == dict.fromkeys(names, "holds")
+    assert check_verdicts(*load_files(tmp_path, text)) == dict.fromkeys(names, "holds")
 
 
 def test_a_bare_sync_covers_only_its_own_instance(tmp_path):
@@ -176,7 +167,7 @@ def test_a_bare_sync_covers_only_its_own_instance(tmp_path):
     faults { restart R at most 1 }
     invariant first { R.1.done implies R.1.one.a and R.1.one.b }
     invariant second { R.1.done implies R.1.two.a }"""
-    assert verdicts(*jobs_of(tmp_path, text)) == {"first": "holds", "second": "violated"}
+    assert check_verdicts(*load_files(tmp_path, text)) == {"first": "holds", "second": "violated"}
 
 
 def test_processes_labels_and_events(tmp_path):
@@ -191,8 +182,8 @@ def test_processes_labels_and_events(tmp_path):
     reachable apart { R.1.at(a.work) and not R.1.at(b.work) }
     reachable failed { R.1.finished and R.1.a.n == 0 }
     scenario order { R.1 step b.work; expect R.1.b.n == 1 and R.1.a.n == 0 }"""
-    (job,) = jobs_of(tmp_path, text)
-    assert set(verdicts(job).values()) == {"holds"}
+    (job,) = load_files(tmp_path, text)
+    assert set(check_verdicts(job).values()) == {"holds"}
     assert [event.name for event in compile_job(job).events] == ["a.worked", "b.worked"]
 
 
@@ -219,8 +210,8 @@ var n: a.Node1
 
 
 def test_each_import_has_its_own_constants_faults_and_properties(tmp_path):
-    (job,) = jobs_of(tmp_path, TWICE, counter=COUNTER)
-    assert verdicts(job) == {
+    (job,) = load_files(tmp_path, TWICE, counter=COUNTER)
+    assert check_verdicts(job) == {
         "a.small": "holds",
         "a.bumps": "violated",
         "a.stuck": "holds",
@@ -231,8 +222,8 @@ def test_each_import_has_its_own_constants_faults_and_properties(tmp_path):
     configuration = read_configuration(job)
     assert configuration.network == "unordered; fifo for a.Up, b.Up"
     assert configuration.faults[1] == "crash b.Node1 at most 1 when n == 1"
-    (smaller,) = jobs_of(tmp_path, TWICE, Overrides(("b.MAX=1",)))
-    assert verdicts(smaller)["b.small"] == "holds"
+    (smaller,) = load_files(tmp_path, TWICE, Overrides(("b.MAX=1",)))
+    assert check_verdicts(smaller)["b.small"] == "holds"
 
 
 def test_traces_name_the_source_and_can_be_saved(tmp_path):
@@ -240,7 +231,7 @@ def test_traces_name_the_source_and_can_be_saved(tmp_path):
         f'import "composed.dsm" as net\n{COMPOSED.replace(RELAY, "").replace("Relay", "net.Relay")}'
     )
     text += "invariant awake { forall p in Peer: p.relay.phase == relay.busy or not p.packet }"
-    (job,) = jobs_of(tmp_path, text, composed=RELAY)
+    (job,) = load_files(tmp_path, text, composed=RELAY)
     trace = check(job).result("awake").trace
     shown = trace.render("text")
     assert "relay.rest   [composed.dsm:19]" in shown
@@ -249,7 +240,7 @@ def test_traces_name_the_source_and_can_be_saved(tmp_path):
     saved = export_scenario(job, trace, "main.dsm")
     assert ".relay.rest\n" in saved
     (tmp_path / "saved.dsm").write_text(saved.replace(" impossible {", " {"))
-    assert verdicts(*load(tmp_path / "saved.dsm"))["awake_regression"] == "holds"
+    assert check_verdicts(*load(tmp_path / "saved.dsm"))["awake_regression"] == "holds"
 
 
 def compile_both(text):
@@ -314,7 +305,7 @@ USE = "use p: Ping<R>; on p.got(n) {}"
 )
 def test_misuse(tmp_path, text, code, place):
     with pytest.raises(Mistakes) as caught:
-        compile_job(*jobs_of(tmp_path, PING + text))
+        compile_job(*load_files(tmp_path, PING + text))
     assert [(d.code, d.span.text) for d in caught.value.diagnostics] == [(code, place)]
     assert "~" not in str(caught.value)
 
@@ -322,7 +313,7 @@ def test_misuse(tmp_path, text, code, place):
 def test_an_error_in_a_component_points_to_it_and_to_its_use(tmp_path):
     text = 'import "c.dsm"\nrole R { use flag: C<bool> }'
     with pytest.raises(Mistakes) as caught:
-        compile_job(*jobs_of(tmp_path, text, c="component C<T> {\n  var x: T = 1\n}"))
+        compile_job(*load_files(tmp_path, text, c="component C<T> {\n  var x: T = 1\n}"))
     (error,) = caught.value.diagnostics
     assert str(error.span).endswith("c.dsm:2:14")
     assert [note.span.text for note in error.notes] == ["flag"]
@@ -369,7 +360,7 @@ def test_instances_have_their_own_deadlines_and_parameter_types(tmp_path):
     role R { use a: Cell<bool>; use b: Cell<2..3> }
     scenario both { R.a.put(true); R.1.b.put(3); expect R.1.a.value == some(true) }"""
     names = ("both", "deadline_a.expire", "deadline_b.expire")
-    assert verdicts(*jobs_of(tmp_path, text)) == dict.fromkeys(names, "holds")
+    assert check_verdicts(*load_files(tmp_path, text)) == dict.fromkeys(names, "holds")
 
 
 @pytest.mark.parametrize(("limit", "verdict"), [(2, "holds"), (1, "violated")])
@@ -377,11 +368,11 @@ def test_a_refinement_sets_the_constant_of_an_abstract_instance(tmp_path, limit,
     counter = """component C { const MAX = 2; var n: 0..2 = 0; action up_one when n < MAX { n += 1 } }
     role R { use c: C }\n"""
     text = counter + f'refines other of "other.dsm" {{ const c.MAX = {limit} }}'
-    assert verdicts(*jobs_of(tmp_path, text, other=counter)) == {"other": verdict}
+    assert check_verdicts(*load_files(tmp_path, text, other=counter)) == {"other": verdict}
 
 
 def test_the_lowered_text_can_be_read_again(tmp_path):
-    system = compile_job(*jobs_of(tmp_path, 'import "peers.dsm" as all', peers=COMPOSED))
+    system = compile_job(*load_files(tmp_path, 'import "peers.dsm" as all', peers=COMPOSED))
     assert count(system_of(print_system(system))) == count(system)
 
 

@@ -7,8 +7,7 @@ from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job, unchosen
 from dsmc.frontend.pitfalls import find_pitfalls
 from tests.support.common import words
-from tests.support.meaning.compare import compare
-from tests.support.meaning.sample import open_text
+from tests.support.meaning.assertions import assert_interpreter_agrees
 
 HEADER = """enum Mode { plain, backoff, jitter }
 const MODE = %s
@@ -74,12 +73,6 @@ invariant within_lease { Holder.writing implies Holder.lease > 0 }
 
 def write_holder(mode, wait):
     return HEADER % mode + HOLDER % wait
-
-
-def assert_interpreter_agrees(text):
-    with open_text(text) as sample:
-        outcome = compare(sample)
-    assert outcome.agrees, str(outcome)
 
 
 @pytest.mark.parametrize("wait", WAITS)

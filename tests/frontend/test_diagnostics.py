@@ -13,10 +13,11 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.base.diagnostics.render import render, render_all
 from dsmc.base.source import Source, Span
-from dsmc.checker.api import check, compile_job, load, warnings
+from dsmc.checker.api import check, compile_job, load
 from dsmc.cli import main
 from dsmc.frontend.project import Overrides
 from tests.support.common import ROOT
+from tests.support.spec_files import list_diagnostics as found
 
 #: These need a second or missing file, a command line, a thousand brackets, or a bug in dsmc.
 NO_EXAMPLE = {
@@ -34,17 +35,6 @@ NO_EXAMPLE = {
 }
 
 Write = Callable[..., Path]
-
-
-def found(path: Path) -> tuple[Diagnostic, ...]:
-    """All mistakes in a file; of one without mistakes, what is warned of."""
-    try:
-        jobs = load(path)
-        for job in jobs:
-            compile_job(job)
-    except Mistakes as mistakes:
-        return mistakes.diagnostics
-    return tuple(w for job in jobs for w in warnings(job))
 
 
 # ---------------------------------------------------------------- pages

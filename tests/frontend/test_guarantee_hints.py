@@ -6,7 +6,7 @@ import pytest
 
 from dsmc.histories.declarations import DECLARATIONS
 from dsmc.histories.declarations.hints import suggest_history
-from tests.frontend.test_hints import list_errors
+from tests.support.spec_files import list_errors
 
 pytestmark = pytest.mark.quick
 

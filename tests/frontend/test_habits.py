@@ -5,8 +5,8 @@ import pytest
 from dsmc.base.source import Source
 from dsmc.frontend.compile import warnings
 from dsmc.frontend.syntax.parser import parse
-from tests.frontend.test_diagnostics import found
 from tests.support.common import MODELS, SPECS, jobs_of
+from tests.support.spec_files import list_diagnostics
 
 pytestmark = pytest.mark.quick
 
@@ -81,7 +81,7 @@ DECLARATIONS = {
     ],
 )
 def test_one_hint(spec, text, hint):
-    (problem,) = found(spec(HEAD + text))
+    (problem,) = list_diagnostics(spec(HEAD + text))
     assert hint in problem.help if hint else "if c then" not in problem.help
 
 
@@ -96,7 +96,7 @@ def test_one_hint(spec, text, hint):
     ],
 )
 def test_an_ordinary_comment_gets_no_warning(spec, line):
-    assert found(spec(f"{HEAD}action act {{\n  {line}\n}}")) == ()
+    assert list_diagnostics(spec(f"{HEAD}action act {{\n  {line}\n}}")) == ()
 
 
 @pytest.mark.slow

@@ -2,8 +2,8 @@
 
 import pytest
 
-from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import compile_job, load
+from tests.support.spec_files import list_errors
+from tests.support.specs import SERVICE
 
 SPEC = """message M(v: bool)
 message Ack
@@ -191,15 +191,6 @@ CASES = [
 ]
 
 
-def list_errors(path):
-    try:
-        for job in load(path):
-            compile_job(job)
-    except Mistakes as mistakes:
-        return [f"{error.message}: {error.help}" for error in mistakes.diagnostics]
-    return []
-
-
 @pytest.mark.parametrize(("wrong", "hint", "repaired"), CASES)
 def test_following_the_hint_repairs_the_spec(spec, wrong, hint, repaired):
     (error,) = list_errors(spec(SPEC + wrong))
@@ -215,25 +206,6 @@ def test_a_node_cannot_read_the_only_node_of_another_role(spec):
 def test_a_syntax_error_elsewhere_keeps_the_hint_for_a_sender(spec):
     errors = list_errors(spec(SPEC + role("on Ack { acks += sender }") + "\nconst N ="))
     assert "from sender" in errors[0]
-
-
-SERVICE = """import "std/rpc.dsm"
-import "std/database.dsm"
-use api: RemoteCall<Client, Server, bool, bool>
-use db: Database<0..0, 0..1>
-record Period {
-  start:
-    0..1
-}
-init { db.rows[0] := 1 }
-role Client[2] { process { let r = api.call(Server, true); if r == some(true) { skip } } }
-role Server {
-  on api.serve(client, request) {
-    db.begin(serializable); let v = db.read(0); db.write(0, 0); db.commit(); return true
-  }
-}
-faults { restart Server at most 1; lose api.Call at most 1 }
-"""
 
 
 @pytest.mark.parametrize(

@@ -12,9 +12,9 @@ from dsmc.checker.api import compile_job, program_of, warnings
 from dsmc.checker.configuration import read_configuration
 from dsmc.frontend.project import Overrides, load_draft
 from dsmc.ir.print import print_system
-from tests.frontend.test_components import jobs_of, verdicts
 from tests.support.common import ROOT, SPECS
 from tests.support.meaning.lowered import Lowered
+from tests.support.spec_files import check_verdicts, load_files
 
 OTHER_NETWORK = "network fifo delay at most 1\n"
 LATE = """message Note
@@ -54,16 +54,16 @@ def invoke(run_dsmc):
 def test_an_import_takes_neither_the_kind_nor_the_delay_of_another_network(tmp_path, line, path):
     middle = f'import "late.dsm" as b\n{OTHER_NETWORK}'
     text = f'import "{path}" as a\n{OTHER_NETWORK}'
-    (job,) = jobs_of(tmp_path, text, late=line + LATE, middle=middle)
+    (job,) = load_files(tmp_path, text, late=line + LATE, middle=middle)
     assert [(m.network.value, m.delay) for m in program_of(job).messages] == [("unordered", 0)]
     assert "; unordered without delay bound for a." in read_configuration(job).network
-    assert list(verdicts(job).values()) == ["violated"]
+    assert list(check_verdicts(job).values()) == ["violated"]
 
 
 def test_the_network_of_a_model_replaces_that_of_an_import(tmp_path):
     text = 'import "late.dsm" as a\nmodel m { network fifo delay at most a.D }'
-    (job,) = jobs_of(tmp_path, text, late=f"const D = 1\nnetwork unordered\n{LATE}")
-    assert verdicts(job) == {"a.in_time": "holds"}
+    (job,) = load_files(tmp_path, text, late=f"const D = 1\nnetwork unordered\n{LATE}")
+    assert check_verdicts(job) == {"a.in_time": "holds"}
 
 
 @pytest.mark.parametrize(("line", "verdict"), [("network unordered\n", "violated"), ("", "holds")])
@@ -73,8 +73,8 @@ def test_a_component_uses_the_network_of_its_file_or_else_its_users(tmp_path, li
     role S { use t: lib.Two<S, T> }
     role T { use t: lib.Two<S, T> }
     invariant ordered { not T.1.t.bad }"""
-    (job,) = jobs_of(tmp_path, text, two=line + TWO)
-    assert verdicts(job) == {"ordered": verdict}
+    (job,) = load_files(tmp_path, text, two=line + TWO)
+    assert check_verdicts(job) == {"ordered": verdict}
     assert not warnings(job)
 
 
@@ -89,7 +89,7 @@ def test_a_component_uses_the_network_of_its_file_or_else_its_users(tmp_path, li
     ],
 )
 def test_an_imported_fault_is_shown_as_the_importer_would_write_it(tmp_path, written, shown):
-    (job,) = jobs_of(tmp_path, 'import "store.dsm" as a', store=f"{STORE}faults {{ {written} }}")
+    (job,) = load_files(tmp_path, 'import "store.dsm" as a', store=f"{STORE}faults {{ {written} }}")
     assert read_configuration(job).faults == (shown,)
     (restated,) = load(job.path, Overrides(faults=shown))
     assert program_of(restated).faults == program_of(job).faults
@@ -97,7 +97,7 @@ def test_an_imported_fault_is_shown_as_the_importer_would_write_it(tmp_path, wri
 
 def test_a_partition_of_numbers_keeps_its_role(tmp_path):
     ring = "role R[2] {}\nfaults { partition {1} | {2} }"
-    (job,) = jobs_of(tmp_path, 'role Q {}\nimport "ring.dsm" as a', ring=ring)
+    (job,) = load_files(tmp_path, 'role Q {}\nimport "ring.dsm" as a', ring=ring)
     assert [fault.groups for fault in program_of(job).faults] == [({1}, {2})]
     assert read_configuration(job).faults == ("partition {a.R.1} | {a.R.2}",)
 
@@ -105,7 +105,7 @@ def test_a_partition_of_numbers_keeps_its_role(tmp_path):
 @pytest.mark.slow
 def test_two_copies_of_a_file_have_separate_budgets(invoke, tmp_path):
     text = 'import "store.dsm" as a\nimport "store.dsm" as b'
-    jobs_of(tmp_path, text, store=f"{STORE}faults {{ crash Store at most LIMIT }}")
+    load_files(tmp_path, text, store=f"{STORE}faults {{ crash Store at most LIMIT }}")
     code, output = invoke("tolerate", tmp_path / "main.dsm", "--threads", "1")
     assert code == 0
     assert "crash a.Store at most 1; crash b.Store at most 2" in output
@@ -124,17 +124,17 @@ def test_two_copies_of_a_file_have_separate_budgets(invoke, tmp_path):
 )
 def test_an_effect_on_another_file_is_reported(tmp_path, text, one, other, warned, confirmation):
     text = text or 'import "one.dsm" as a\nimport "other.dsm" as b'
-    (job,) = jobs_of(tmp_path, text, one=one, other=other)
+    (job,) = load_files(tmp_path, text, one=one, other=other)
     assert [(w.code, w.span.text) for w in check(job).warnings] == [("D818", warned)]
-    assert not warnings(*jobs_of(tmp_path, f"{text}\n{confirmation}"))
+    assert not warnings(*load_files(tmp_path, f"{text}\n{confirmation}"))
 
 
 def test_a_file_with_a_detector_can_be_imported_twice(tmp_path):
     text = 'import "one.dsm" as a\nimport "one.dsm" as b'
     library = f"{DETECTING}invariant trusting {{ forall r in R: not r.b }}\n"
     for kind, verdict in (("perfect", "holds"), ("unreliable", "violated")):
-        (job,) = jobs_of(tmp_path, text, one=f"detector {kind}\n{library}")
-        assert verdicts(job) == {"a.trusting": verdict, "b.trusting": verdict}
+        (job,) = load_files(tmp_path, text, one=f"detector {kind}\n{library}")
+        assert check_verdicts(job) == {"a.trusting": verdict, "b.trusting": verdict}
         assert not warnings(job)
 
 
@@ -143,7 +143,7 @@ def test_two_detectors_in_an_imported_file_are_one_error(tmp_path, names):
     text = "\n".join(f'import "one.dsm" as {name}' for name in names)
     library = f"detector perfect\ndetector unreliable\n{DETECTING}"
     with pytest.raises(Mistakes) as raised:
-        program_of(*jobs_of(tmp_path, text, one=library))
+        program_of(*load_files(tmp_path, text, one=library))
     assert [(d.code, d.span.line) for d in raised.value.diagnostics] == [("D202", 2)]
 
 
@@ -152,13 +152,13 @@ def test_two_detectors_in_an_imported_file_are_one_error(tmp_path, names):
 )
 def test_the_importer_is_not_suggested_for_a_missing_import(tmp_path, others, help):
     with pytest.raises(Mistakes) as raised:
-        jobs_of(tmp_path, 'import "maine.dsm"', **others)
+        load_files(tmp_path, 'import "maine.dsm"', **others)
     assert [(d.code, d.help) for d in raised.value.diagnostics] == [("D701", help)]
 
 
 def test_each_copy_of_a_fault_is_covered(tmp_path):
     text = 'import "r.dsm" as a\nimport "r.dsm" as b\nmodel m { expect covered }'
-    (job,) = jobs_of(tmp_path, text, r="role R {}\nfaults { byzantine R at most 1 from start }")
+    (job,) = load_files(tmp_path, text, r="role R {}\nfaults { byzantine R at most 1 from start }")
     assert not check(job).surprises
 
 
@@ -168,7 +168,7 @@ def test_a_bare_sync_covers_nested_instances(tmp_path):
     role R { use c: Outer; stable saved: bool = false; action go { c.save(); saved := true } }
     faults { restart R at most 1 }
     invariant durable { R.1.saved implies R.1.c.inner.n }"""
-    assert verdicts(*jobs_of(tmp_path, text)) == {"durable": "holds"}
+    assert check_verdicts(*load_files(tmp_path, text)) == {"durable": "holds"}
 
 
 # ---------------------------------------------------------------- the shipped examples
@@ -189,7 +189,7 @@ def test_an_imported_example_is_lowered_to_the_same_system(path):
     (imported,) = load_draft(importer, texts)[1]
     (alone,) = load_draft(importer, {importer: f'import "{path.name}"'})[1]
     if program_of(alone).abstractions:  # equal types of the two specs now need a conversion
-        assert list(verdicts(imported).values()) == list(verdicts(alone).values())
+        assert list(check_verdicts(imported).values()) == list(check_verdicts(alone).values())
     else:
         assert describe(imported) == describe(alone)
 
@@ -253,8 +253,8 @@ def test_each_import_has_its_own_cascade(tmp_path):
     faults { cascade Server over 1 }
     invariant stays_up { Server.1.up }"""
     text = 'import "busy.dsm" as big { const N = 2 }\nimport "busy.dsm" as small'
-    (job,) = jobs_of(tmp_path, text, busy=library)
-    assert verdicts(job) == {"big.stays_up": "violated", "small.stays_up": "holds"}
+    (job,) = load_files(tmp_path, text, busy=library)
+    assert check_verdicts(job) == {"big.stays_up": "violated", "small.stays_up": "holds"}
 
 
 #: A line for each fault that can be aimed at the declarations of one import.
@@ -285,7 +285,7 @@ def test_two_imports_have_independent_faults(tmp_path, fault):
 
     def count_states(*names):
         text = "\n".join(f'import "one.dsm" as {name}' for name in names)
-        (job,) = jobs_of(tmp_path, text, one=library)
+        (job,) = load_files(tmp_path, text, one=library)
         return Lowered(job, 10_000).graph.state_count
 
     assert count_states("a", "b") == count_states("a") ** 2

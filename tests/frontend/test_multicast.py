@@ -7,9 +7,9 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.engine.outcome import Verdict
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.symmetry.observed import find_observed
-from tests.reduce.test_monitors import violated
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import system_of
+from tests.support.monitors import violated
 
 pytestmark = pytest.mark.quick
 

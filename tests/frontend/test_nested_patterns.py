@@ -10,38 +10,14 @@ from dsmc.checker.api import compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.users import Index
-from dsmc.frontend.hints import suggest_bindings
-from dsmc.frontend.project import Overrides, jobs_in
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
-from dsmc.frontend.typecheck.program import check_spec
 from tests.support.common import words
-from tests.support.meaning.compare import compare
-from tests.support.meaning.sample import open_text
+from tests.support.meaning.assertions import assert_agrees
+from tests.support.spec_files import list_problems
+from tests.support.specs import NESTED_TYPES
 
 pytestmark = pytest.mark.verdicts
-
-TYPES = """
-enum Answer { yes, nope }
-enum Result { ok(v: 0..2), failed(why: Answer), busy }
-record Span { low: 0..2, high: option<0..2> }
-symbols Colour[2]
-const K = 1
-"""
-
-
-def list_problems(tmp_path, text):
-    (tmp_path / "main.dsm").write_text(text)
-    job = jobs_in(tmp_path / "main.dsm", Overrides())[0]
-    found = check_spec(job.files, job.instance)
-    return [*suggest_bindings(found.problems, job.files), *found.ambiguities]
-
-
-def assert_agrees(text):
-    with open_text(text) as sample:
-        outcome = compare(sample, 2_000)
-    assert outcome.agrees, outcome
-    assert not outcome.skipped
 
 
 # ---------------------------------------------------------------- match and let
@@ -65,7 +41,7 @@ def assert_agrees(text):
     ],
 )
 def test_an_arm_means_its_comparisons(checked, of, pattern, meaning):
-    text = f"""{TYPES}
+    text = f"""{NESTED_TYPES}
     type Signed = (-1..1, 0..1)
     type Both = (option<0..2>, Result)
     var a: {of} in {of}
@@ -163,7 +139,7 @@ def test_let_and_a_callback_take_tuples_apart(checked):
 )
 def test_the_arms_are_checked(tmp_path, of, arms, expected):
     body = ", ".join(f"{arm} => 0" for arm in arms.split("; "))
-    found = list_problems(tmp_path, f"{TYPES}fun f(a: {of}): 0..1 = match a {{ {body} }}")
+    found = list_problems(tmp_path, f"{NESTED_TYPES}fun f(a: {of}): 0..1 = match a {{ {body} }}")
     code, _, text = expected.partition(" ")
     assert [problem.code for problem in found] == ([code] if code else [])
     assert all(text in f"{problem.message} {problem.help}" for problem in found)
@@ -197,7 +173,7 @@ def test_missing_and_unreachable_arms_agree_with_enumeration(tmp_path):
 # ---------------------------------------------------------------- messages
 
 VERDICTS = {"no_deadlock": "holds", "only_two": "holds", "two": "reachable"}
-SENDER = f"""{TYPES}
+SENDER = f"""{NESTED_TYPES}
 message M(result: option<Result>, tag: (0..2, bool)) OPTIONS
 role S {{
   on start {{
@@ -279,7 +255,7 @@ def test_a_handler_counts_a_message_whose_fields_it_names_like_the_quorum(checke
 )
 def test_a_wrong_message_pattern_has_one_error(tmp_path, pattern, code):
     use = "let w = v" * ("v" in pattern)
-    text = f"{TYPES}message M(r: option<Result>)\nrole R {{ on M({pattern}) {{ {use} }} }}"
+    text = f"{NESTED_TYPES}message M(r: option<Result>)\nrole R {{ on M({pattern}) {{ {use} }} }}"
     assert [problem.code for problem in list_problems(tmp_path, text)] == [code]
 
 
@@ -295,12 +271,12 @@ def test_a_wrong_message_pattern_has_one_error(tmp_path, pattern, code):
     ],
 )
 def test_a_misspelt_case_in_a_message_pattern_is_reported(tmp_path, handler, expected):
-    text = f"{TYPES}message M(r: option<Result>)\nrole R {{ on {handler} }}"
+    text = f"{NESTED_TYPES}message M(r: option<Result>)\nrole R {{ on {handler} }}"
     assert [problem.code for problem in list_problems(tmp_path, text)] == expected
 
 
 def test_properties_and_scenarios_take_wildcards_at_any_depth(checked):
-    text = f"""{TYPES}
+    text = f"""{NESTED_TYPES}
     message M(result: option<Result>)
     role S {{
       var sent: option<Result> = none
@@ -326,7 +302,7 @@ def test_properties_and_scenarios_take_wildcards_at_any_depth(checked):
 
 
 def test_patterns_name_the_cases_of_an_import(tmp_path):
-    library = f"""{TYPES}
+    library = f"""{NESTED_TYPES}
     fun low(a: (option<Result>, Span)): 0..2 = match a {{
       (some(Result.ok(K)), Span(low: n, high: _)) => n
       (some(failed(Answer.yes)), _) => 2

@@ -11,10 +11,10 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.literals import NUMBER
 from dsmc.frontend.syntax.parser import parse, tokenize
 from dsmc.frontend.typecheck.numbers import Numbers
-from tests.frontend.test_diagnostics import found
-from tests.frontend.test_nested_patterns import assert_agrees
 from tests.support.common import words
 from tests.support.engines import PROVERS, run_engine
+from tests.support.meaning.assertions import assert_agrees
+from tests.support.spec_files import list_diagnostics
 
 pytestmark = [pytest.mark.quick, pytest.mark.verdicts]
 
@@ -198,18 +198,20 @@ def test_format(text, formatted):
     ids=lambda text: text[:20],
 )
 def test_one_diagnostic(spec, expression, code, hint):
-    (problem,) = found(spec(f"{HEAD}invariant i {{\n  0 != {expression}\n}}"))
+    (problem,) = list_diagnostics(spec(f"{HEAD}invariant i {{\n  0 != {expression}\n}}"))
     assert (problem.code, hint in problem.help) == (code, True), problem
 
 
 @pytest.mark.parametrize("expression", ["-2 ** 7", "-(2 ** n)", "(-2) ** n", "x - 2 ** n"])
 def test_a_sign_that_cannot_mislead_gets_no_warning(spec, expression):
-    assert found(spec(f"{HEAD}invariant i {{ 0 != {expression} }}")) == ()
+    assert list_diagnostics(spec(f"{HEAD}invariant i {{ 0 != {expression} }}")) == ()
 
 
 def test_a_power_of_constants_may_be_out_of_range_in_dead_code(spec):
-    assert found(spec(HEAD + "action grow { if SIZE < 8 { x := 2 ** SIZE } }")) == ()
-    assert [one.code for one in found(spec(HEAD + "action grow { x := 2 ** 8 }"))] == ["D302"]
+    assert list_diagnostics(spec(HEAD + "action grow { if SIZE < 8 { x := 2 ** SIZE } }")) == ()
+    assert [one.code for one in list_diagnostics(spec(HEAD + "action grow { x := 2 ** 8 }"))] == [
+        "D302"
+    ]
 
 
 def test_each_expression_reports_its_first_ambiguous_shift():

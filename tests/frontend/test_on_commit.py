@@ -13,9 +13,10 @@ from dsmc.cli.textmate import render_grammar
 from dsmc.frontend.compile import warnings
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.highlight import DsmLexer
-from tests.frontend.test_transactions import BOOK, list_failed
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample
+from tests.support.results import list_failed
+from tests.support.specs.transactions import BOOK
 
 pytestmark = pytest.mark.verdicts
 

@@ -4,8 +4,9 @@ import pytest
 
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
-from tests.frontend.test_nested_patterns import assert_agrees, list_problems
 from tests.support.common import words
+from tests.support.meaning.assertions import assert_agrees
+from tests.support.spec_files import list_problems
 
 
 def list_codes(tmp_path, text):

@@ -10,9 +10,9 @@ from dsmc.checker.api import load
 from dsmc.frontend.lower.occurrences import Occurrence
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Need, Relation
-from tests.histories.test_definitions_of_events import is_well_formed, read_events
-from tests.reduce.test_monitors import ground
+from tests.support.definitions.event_histories import is_well_formed, read_events
 from tests.support.event_definitions import list_values, relate_messages
+from tests.support.monitors import ground
 
 NODES = range(3)
 ANYTHING = """history h: broadcast<bool, 0..2>

@@ -5,9 +5,9 @@ import pytest
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.reduce.monitors.rewrite import add_monitors
-from tests.frontend.test_sagas import in_effect, write_run
-from tests.reduce.test_monitors import violated
 from tests.support.common import system_of
+from tests.support.monitors import violated
+from tests.support.sagas import in_effect, write_run
 
 EVENTS = {f"{name}({step})": (name, step) for name in ("step", "cancel") for step in (1, 2)}
 EVENTS |= {f"end({outcome})": ("end", outcome) for outcome in ("false", "true", "true, {2}")}

@@ -9,21 +9,11 @@ from dsmc.histories.observing.observers import VIOLATED, HistoryEvent
 from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import ROOT, system_of, words
+from tests.support.sagas import in_effect, write_run
 
 END = ("end", None)
 EVENTS = (*product(("step", "compensate"), (1, 2, 3)), END)
 TRIP = (ROOT / "specs/guide/trip_saga.dsm").read_text()
-
-
-def in_effect(history):
-    """The steps that no later compensation has undone, oldest first."""
-    live = []
-    for f, n in history:
-        if f == "step":
-            live.append(n)
-        elif n in live:
-            del live[max(place for place, step in enumerate(live) if step == n)]
-    return live
 
 
 def list_outcomes(history, required):
@@ -71,15 +61,6 @@ def test_the_observer_agrees_with_the_definition(required, placement):
             assert (after is not VIOLATED) == is_safe(longer, required, placement), longer
             if after is not VIOLATED:
                 pending.append((longer, after))
-
-
-def write_run(events, words=""):
-    code = "; ".join(f"h[A.1]{e}" if e[0] == "." else e for e in events.split("; "))
-    return f"""enum Step {{ a, b }}
-    history h: saga<Step>
-    role A {{ }}
-    role B {{ on start {{ {code} }} }}
-    guarantee all_or_compensated(h{words})"""
 
 
 @pytest.mark.parametrize(

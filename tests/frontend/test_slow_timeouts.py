@@ -6,9 +6,9 @@ from dsmc import Mistakes
 from dsmc.checker.api import load
 from dsmc.checker.configuration import evaluate_configuration
 from dsmc.checker.smaller.dimensions import list_dimensions
-from tests.frontend.test_endless_calls import FAULTS, write_bounded
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
+from tests.support.specs.remote_calls import FAULTS, write_bounded
 
 pytestmark = pytest.mark.verdicts
 TWO_CALLS = """import "std/rpc.dsm"

@@ -7,9 +7,9 @@ import pytest
 from dsmc import load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job
-from tests.frontend.test_constant_conditions import assert_interpreter_agrees
 from tests.support.common import words
 from tests.support.generator.shapes.timing import write_overflows
+from tests.support.meaning.assertions import assert_interpreter_agrees
 
 INBOX = """component Inbox {
   message Job delay at most 1

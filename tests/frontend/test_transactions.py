@@ -6,20 +6,14 @@ from dsmc import load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
 from dsmc.frontend.compile import warnings
-from tests.support.common import words
-from tests.support.generator.forms import LEDGER
+from tests.support.results import list_failed
+from tests.support.specs.transactions import BOOK
 
-#: The same mechanisms as in the database, which takes much longer to compile.
-BOOK = LEDGER + "\nuse db: Ledger<bool>\nghost g: 0..3 = 0\nvar x: 0..2 = 0\n"
 TABLES = """import "std/database.dsm"
 use left: Database<0..0, 0..1>
 use right: Database<bool, bool> with left
 init { left.rows[0] := 0; right.rows[true] := false }
 """
-
-
-def list_failed(report):
-    return [name for name, word in words(report).items() if word not in ("holds", "reachable")]
 
 
 @pytest.mark.required

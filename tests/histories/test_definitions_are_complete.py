@@ -3,43 +3,50 @@
 import re
 
 from dsmc.histories.declarations import DECLARATIONS, Subject
-from tests.frontend import test_availability, test_promises
-from tests.histories import (
-    test_definitions_of_outcomes,
-    test_definitions_of_workloads,
-    test_saga_repeats,
-    test_uncommitted_reads,
-)
-from tests.histories.test_definitions_of_events import SETTINGS
+from tests.support.common import ROOT
 from tests.support.definitions import operations, recovery, transactions
+from tests.support.definitions.event_histories import SETTINGS
+from tests.support.definitions.workloads import WORKLOADS
+from tests.support.specs import AVAILABILITY_FORMS
 
 #: These have a test of their own, and no table.
 SINGLE = {
-    (Subject.SAGA, "all_or_compensated"): test_promises.test_saga,
-    (Subject.SAGA, "exactly_once"): test_saga_repeats.test_the_observer_follows_the_definition,
-    (Subject.REPLICAS, "available"): test_availability.test_replicas_agree_with_the_definition,
-    (Subject.BROADCAST, "available"): test_availability.test_a_sender_delivers_its_own_messages,
+    (Subject.SAGA, "all_or_compensated"): ("frontend/test_promises.py", "test_saga"),
+    (Subject.SAGA, "exactly_once"): (
+        "histories/test_saga_repeats.py",
+        "test_the_observer_follows_the_definition",
+    ),
+    (Subject.REPLICAS, "available"): (
+        "frontend/test_availability.py",
+        "test_replicas_agree_with_the_definition",
+    ),
+    (Subject.BROADCAST, "available"): (
+        "frontend/test_availability.py",
+        "test_a_sender_delivers_its_own_messages",
+    ),
     (Subject.TRANSACTIONS, "no_uncommitted_read"): (
-        test_uncommitted_reads.test_the_observer_agrees_with_the_definition
+        "histories/test_uncommitted_reads.py",
+        "test_the_observer_agrees_with_the_definition",
     ),
     (Subject.TRANSACTIONS, "serializable_effects"): (
-        test_definitions_of_outcomes.test_serializable_effects_follows_its_definition
+        "histories/test_definitions_of_outcomes.py",
+        "test_serializable_effects_follows_its_definition",
     ),
     (Subject.TRANSACTIONS, "no_lost_effect"): (
-        test_definitions_of_outcomes.test_no_lost_effect_follows_its_definition
+        "histories/test_definitions_of_outcomes.py",
+        "test_no_lost_effect_follows_its_definition",
     ),
     (Subject.OPERATIONS, "convergent"): (
-        test_definitions_of_workloads.test_a_recording_has_converged_if_the_final_reads_agree
+        "histories/test_definitions_of_workloads.py",
+        "test_a_recording_has_converged_if_the_final_reads_agree",
     ),
 }
 
 
 def list_compared():
-    availability = [
-        f"available{words.replace(',', '')}" for words in test_availability.FORMS.values()
-    ]
+    availability = [f"available{words.replace(',', '')}" for words in AVAILABILITY_FORMS.values()]
     of_operations = (*operations.OF_ANY_OBJECT, *operations.OF_REGISTERS)
-    for title in (*of_operations, *test_definitions_of_workloads.WORKLOADS, *availability):
+    for title in (*of_operations, *WORKLOADS, *availability):
         yield Subject.OPERATIONS, title
     levels = (*transactions.LEVELS, *transactions.BRACKETS)
     for title in (*levels, *transactions.ANOMALIES, *recovery.DEFINITIONS, *availability):
@@ -53,6 +60,9 @@ def list_compared():
 
 
 def test_every_guarantee_is_compared_with_its_definition():
+    for file, test in SINGLE.values():
+        assert f"\ndef {test}(" in (ROOT / "tests" / file).read_text(encoding="utf-8")
+
     declared = {(one.subject, one.title) for one in DECLARATIONS if not one.stands_for}
     assert declared <= set(list_compared())
 

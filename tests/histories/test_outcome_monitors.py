@@ -12,7 +12,9 @@ from dsmc.histories.observing.outcome_monitors import (
     SingleStoreMonitor,
 )
 from dsmc.reduce.plan import AFTER
-from tests.histories.test_definitions_of_outcomes import (
+from tests.support.common import words
+from tests.support.definitions import outcomes
+from tests.support.definitions.recovery_histories import (
     METHODS,
     X,
     draw_event,
@@ -20,8 +22,6 @@ from tests.histories.test_definitions_of_outcomes import (
     interrupt,
     recover,
 )
-from tests.support.common import words
-from tests.support.definitions import outcomes
 
 REMOTE = ("b", 0)
 

@@ -12,8 +12,8 @@ from dsmc.histories.observing.observers import VIOLATED, MisuseError
 from dsmc.histories.observing.outcomes import OutcomeObserver
 from dsmc.histories.observing.recovery import Atomicity, Durability
 from dsmc.histories.observing.transacting import TransactionObserver, TransactionRecorder
-from tests.histories.test_definitions_of_outcomes import METHODS, X, Y, draw_event, follow
 from tests.support.definitions import outcomes, readiness
+from tests.support.definitions.recovery_histories import METHODS, X, Y, draw_event, follow
 
 
 def parse(text):

@@ -9,8 +9,8 @@ from dsmc.histories.declarations import Family, Subject, list_declarations
 from dsmc.histories.isolation.levels import LEVELS
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, UnknownGuaranteeError
 from dsmc.reduce.monitors.rewrite import _list_supporting_classes
-from tests.histories.test_definitions_of_events import list_broadcast_guarantees
-from tests.histories.test_definitions_of_outcomes import follow
+from tests.support.definitions.event_histories import list_broadcast_guarantees
+from tests.support.definitions.recovery_histories import follow
 
 pytestmark = pytest.mark.slow
 

@@ -19,6 +19,7 @@ from tests.support.laws.subject import Spec, open_subject
 from tests.support.meaning.compare import compare
 from tests.support.meaning.rewrites import find_nodes
 from tests.support.meaning.sample import open_text
+from tests.support.specs.components import USES
 
 HOLDER = """role Holder {
   timer lease: 0..2 = 2
@@ -28,32 +29,6 @@ HOLDER = """role Holder {
 invariant within_lease { Holder.writing implies Holder.lease > 0 }
 reachable writes { Holder.writing }
 """
-#: A use of each standard component, with `BODY` in its callback.
-USES = {
-    "RemoteCall": """import "std/rpc.dsm"
-        use c: RemoteCall<A, A, bool, bool>
-        role A { process { c.call(A, true) }; on c.serve(_, _) { BODY; return true } }""",
-    "Queue": """import "std/queue.dsm"
-        use c: Queue<A, bool>
-        role A { start { c.publish(true) }; on c.deliver(_) { BODY } }""",
-    "Topic": """import "std/topic.dsm"
-        use c: Topic<A, bool>
-        role A { on c.deliver(_, _, _) { skip }; on c.revoked(_) { BODY } }""",
-    "Database": """import "std/database.dsm"
-        use c: Database<bool, bool>
-        role A { process { try { c.write(true, true) } catch { BODY } } }""",
-    "Store": """import "std/store.dsm"
-        use c: Store<bool, bool>
-        role A { process { try { c.put(true, true) } catch { BODY } } }""",
-    **{
-        name: f"""import "std/broadcast.dsm"
-        role A[2] {{ use c: {name}<A, bool>; on c.deliver(_, _) {{ skip }} }}"""
-        for name in ("ReliableBroadcast", "CausalBroadcast")
-    },
-    "Retry": """import "std/retry.dsm"
-        use c: Retry<A, A, bool>
-        role A { on c.deliver(_, _) { BODY } }""",
-}
 
 
 def apply_law(law, text, files=None):

@@ -3,14 +3,11 @@
 import pytest
 
 from dsmc.base.frozen import replace
-from dsmc.checker.api import Options, check
 from dsmc.traces.explanation import culprits
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.record import findings
-from tests.support.generator import load_text
-from tests.support.laws.causes import confirm_causes
-from tests.traces.test_decisions import GUARD, THREAD
-from tests.traces.test_races import LOST_UPDATE
+from tests.support.explanations import explain, falsify, list_differences
+from tests.support.specs.explained import GUARD, LOST_UPDATE, THREAD
 
 CALLER = """import "std/rpc.dsm"
 use rpc: RemoteCall<Client, Server, bool, bool>
@@ -65,34 +62,6 @@ EXAMPLES = [
     (findings.Reversal, THREAD),
     (findings.Stall, LATE),
 ]
-
-
-def explain(text):
-    job = load_text(f"spec s\n{text}")
-    results = check(job, Options(engine="python", threads=1)).results
-    return job, next(result.trace for result in results if result.trace)
-
-
-def list_differences(job, trace):
-    outcomes = list(confirm_causes(job, trace))
-    assert outcomes
-    assert not any(outcome.skipped for outcome in outcomes)
-    return [difference.kind for outcome in outcomes for difference in outcome.differences]
-
-
-def falsify(trace, finding):
-    """Return the trace with its own steps as the evidence of a finding, or an earlier decisive step."""
-    if isinstance(finding, findings.TurningPoint):
-        return replace(trace, decisive=finding.step - 1)
-    alternative, run = finding.alternative, trace.execution
-    first = (run.first, *(step.target for step in run.steps))[alternative.start - 1]
-    same = findings.Alternative(
-        run.system, alternative.start, first, run.steps[alternative.start - 1 :]
-    )
-    false = replace(finding, alternative=same)
-    return replace(
-        trace, findings=tuple(false if one is finding else one for one in trace.findings)
-    )
 
 
 @pytest.mark.parametrize(("kind", "text"), EXAMPLES, ids=[kind.__name__ for kind, _ in EXAMPLES])

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from tests.laws.test_respelling import read_spec
 from tests.support.laws.respelling.details import REWRITES, compare_proofs
+from tests.support.laws.respelling.stored import read_spec
 from tests.support.laws.subject import open_subject
 
 HANDOVER = """spec handover

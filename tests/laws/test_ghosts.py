@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.frontend.test_transactions import BOOK
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial, try_source
+from tests.support.specs.transactions import BOOK
 
 
 @pytest.mark.parametrize("code", ["g += 1", "g += 1; g -= 1"])

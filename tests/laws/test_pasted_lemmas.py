@@ -7,8 +7,8 @@ import pytest
 from dsmc.analyses.pasting import mark_unpastable
 from dsmc.analyses.prove import prove
 from dsmc.frontend.compile import load
-from tests.laws.test_respelling import read_spec
 from tests.support.laws.invariants import paste_lemmas
+from tests.support.laws.respelling.stored import read_spec
 from tests.support.laws.subject import open_subject
 
 pytestmark = pytest.mark.slow

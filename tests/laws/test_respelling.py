@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from tests.support.laws import corpus
 from tests.support.laws.respelling.comparison import Step, compare_steps, outline_spec
 from tests.support.laws.respelling.outline import Outline
 from tests.support.laws.respelling.rewrite import Rewrite
+from tests.support.laws.respelling.stored import read_spec
 from tests.support.laws.respelling.table import REWRITES
 from tests.support.laws.subject import open_subject
 from tests.support.laws.table import LAWS
@@ -15,11 +15,6 @@ from tests.support.laws.tally import Tally
 from tests.support.laws.trial import run_trial
 
 PLANTED = Rewrite("planted", lambda _: [])
-
-
-def read_spec(name):
-    (spec,) = corpus.list_small_specs(f"respelling/{name}")
-    return spec
 
 
 def apply_everywhere(spec, name):

@@ -6,12 +6,11 @@ import pytest
 
 from dsmc.analyses.testgen.tester import PERFORMABLE
 from dsmc.ir.faults import FAULTS
-from tests.laws.test_assumptions import USES
-from tests.laws.test_components import CASES
 from tests.support.laws.components import list_instances, set_budget
 from tests.support.laws.law import AGREES
 from tests.support.laws.saving import recheck_scenario, replay_mismatches
 from tests.support.laws.subject import Spec, open_subject
+from tests.support.specs.components import CASES, USES
 
 #: Without a fault, the receiver gets both numbers in order and in time.
 PAIR = """network fifo

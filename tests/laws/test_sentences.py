@@ -10,12 +10,12 @@ import pytest
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check
 from dsmc.traces.explanation import moves
-from dsmc.traces.record.data import Diagnosis, Step, TraceData, Witness
 from dsmc.traces.wording import evaluations
+from tests.support.explanations import edit, list_kinds
 from tests.support.laws.causes import confirm_report
 from tests.support.laws.sentences.reading import FALSE, UNCHECKED, confirm_sentences
 from tests.support.laws.subject import Spec, Subject
-from tests.traces.test_true_sentences import ACKS, ASKS, PUSH, RETRY, UNDO, UPDATE, WORKER
+from tests.support.specs.explained import ACKS, ASKS, PUSH, RETRY, UNDO, UPDATE, WORKER
 
 COUNTER = """spec counter
 var x: 0..3 = 0
@@ -216,20 +216,6 @@ def explain(tmp_path_factory):
         return job, next(result.trace for result in report.results if result.trace)
 
     return run
-
-
-def edit(part, old, new):
-    if isinstance(part, str) and old in part:
-        return part.replace(old, new)
-    if type(part) is tuple:
-        return tuple(edit(one, old, new) for one in part)
-    if isinstance(part, TraceData | Step | Witness | Diagnosis):
-        return replace(part, **{name: edit(getattr(part, name), old, new) for name in part._fields})
-    return part
-
-
-def list_kinds(outcomes):
-    return {difference.kind for outcome in outcomes for difference in outcome.differences}
 
 
 @pytest.mark.parametrize(("name", "true", "false"), EDITS)

@@ -4,11 +4,11 @@ from random import Random
 
 import pytest
 
-from tests.laws.test_waits import write_spec
 from tests.support.common import ROOT
 from tests.support.laws.corpus import read_specs
 from tests.support.laws.spellings import respell_condition, respell_sleep
 from tests.support.laws.subject import Spec, open_subject
+from tests.support.specs.waits import write_spec
 
 
 def apply_law(spec, seed):

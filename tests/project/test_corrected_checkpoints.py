@@ -13,8 +13,8 @@ from dsmc.base.frozen import replace
 from dsmc.reduce.plan import Generation
 from dsmc.released.checkpoints import corrections
 from dsmc.released.checkpoints.corrections import Scope, list_corrections
-from tests.project.test_reduced_checkpoints import has_note
 from tests.support.common import ROOT, system_of, words
+from tests.support.results import has_note
 
 pytestmark = pytest.mark.required
 

@@ -11,19 +11,16 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
-from dsmc.reduce.monitors import sessions
 from dsmc.reduce.plan import SWITCHES, Generation, at_once
-from dsmc.released.checkpoints import corrections
 from dsmc.released.checkpoints.corrections import Scope, list_corrections
+from tests.support.checkpoints import OPTIONS, restore_monotonic_reads
 from tests.support.common import ROOT, system_of, words
+from tests.support.results import has_note
 
 pytestmark = pytest.mark.required
 
 DATA = ROOT / "tests/data/reduced_checkpoints"
 RELEASED = at_once(Reductions(partial_order=False, dead_steps=False, nonblocking=True))
-OPTIONS = Options(
-    engine="c", compiler="tcc", threads=1, handler_coverage=False, hunt=False, minimise=False
-)
 BOTH = ("246d402c", "cf67bfbe")
 #: The reductions that a spec's checkpoints stand for, and the versions that wrote one.
 SAVED = {
@@ -59,20 +56,9 @@ def resume(tmp_path):
     return run
 
 
-def restore_monotonic_reads(monkeypatch):
-    """Undo its correction, so that the releases' checkpoints of it still test everything else."""
-    others = tuple(one for one in corrections._CORRECTIONS if "`monotonic_reads`" not in one.text)
-    monkeypatch.setattr(corrections, "_CORRECTIONS", others)
-    monkeypatch.setitem(sessions._CHECKS, "monotonic_reads", frozenset({"reads"}))
-
-
 def check_afresh(spec):
     options = Options(reductions=Reductions.none(), handler_coverage=False, minimise=False)
     return words(check(load(DATA / f"{spec}.dsm")[0], options))
-
-
-def has_note(report, text):
-    return any(text in note for note in report.notes)
 
 
 def test_every_reduction_has_a_checkpoint():

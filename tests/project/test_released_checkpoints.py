@@ -13,8 +13,7 @@ from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints import checkpointing
 from dsmc.released.checkpoints import states
-from tests.checker.test_resume import read_files, summarise
-from tests.project.test_reduced_checkpoints import restore_monotonic_reads
+from tests.support.checkpoints import read_files, restore_monotonic_reads, summarise
 from tests.support.common import ROOT, words
 
 pytestmark = pytest.mark.required

@@ -11,8 +11,9 @@ import pytest
 from dsmc import Limits, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.reduce.plan import at_once
-from tests.project.test_reduced_checkpoints import OPTIONS, has_note
+from tests.support.checkpoints import OPTIONS
 from tests.support.common import ROOT
+from tests.support.results import has_note
 
 pytestmark = pytest.mark.required
 

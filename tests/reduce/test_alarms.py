@@ -8,8 +8,9 @@ import pytest
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Purpose
 from dsmc.reduce.monitors.rewrite import _list_supporting_classes, add_monitors, is_sequential
-from tests.reduce.test_dependencies import find_decided, sessions
 from tests.support.common import system_of
+from tests.support.monitors import find_decided
+from tests.support.specs.transactions import write_sessions
 
 pytestmark = pytest.mark.quick
 
@@ -233,7 +234,9 @@ def test_a_predicate_read_has_no_monitor():
 
 def test_real_time_order_forbids_early_events():
     def has_early_events(level):
-        system = monitor(system_of(sessions("h.read(true, 0)", level=level)), false_alarms=1).system
+        system = monitor(
+            system_of(write_sessions("h.read(true, 0)", level=level)), false_alarms=1
+        ).system
         return bool(Purpose.EARLY.select(system.variables))
 
     assert has_early_events("serializable")

@@ -5,6 +5,7 @@ import pytest
 from dsmc import Limits, Options, check, load
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import reductions_text
+from tests.support.specs.reductions import REFUSALS
 
 STATIC = Reductions(after=0, nonblocking=False)
 
@@ -77,50 +78,6 @@ quiescent decided {{ C.won }}""")
     assert f"{reason} ({path}:5)" in explain(path)
 
 
-#: For each reduction: a spec whose first line prevents it, the advice, and the edit that follows that.
-REFUSALS = {
-    "monitors": (
-        """history h: register<0..2**32 - 1> = 0
-        role C { process { begin h.write(1); end h.write; begin h.read; end h.read -> 1 } }
-        guarantee read_your_writes(h)""",
-        "declare only the values that occur",
-        ("2**32 - 1", "1"),
-    ),
-    "saturation": (
-        """role C { var tries: 0..2**32 - 1 = 0
-          timeout retry when tries < 5 { tries += 1; send M to S } }
-        message M
-        role S { var got: bool = false; on M { got := true }; action clear { got := false } }
-        invariant either_way { S.got or not S.got }""",
-        "declare only the values that occur",
-        ("2**32 - 1", "5"),
-    ),
-    "dead messages": (
-        """invariant once { not (A.got and M in network) }
-        message M
-        role A { var got: bool; ghost waits: bool = true
-          start { send M to self }; on M { got := true; waits := false } }""",
-        "in a ghost variable",
-        ("M in network", "A.waits"),
-    ),
-    "quorum transitions": (
-        """role C { process { receive 2 of Vote from S as votes { skip } } }
-        message Vote fifo
-        role S[2] { start { send Vote to C.1 } }""",
-        "declare the messages `unordered`",
-        ("fifo", "unordered"),
-    ),
-    "local steps": (
-        """role C { punctual process { a.call(S, true) }
-          punctual process { a.call(S, false) } }
-        import "std/rpc.dsm"
-        use a: RemoteCall<C, S, bool, bool> { const TIMEOUT = 3; const DELAY = 1 }
-        use b: RemoteCall<C, S, bool, bool> { const TIMEOUT = 3; const DELAY = 1 }
-        role S { on a.serve(_, v) { return v }; on b.serve(_, v) { return v } }""",
-        "give each thread its own `RemoteCall`",
-        ("a.call(S, false)", "b.call(S, false)"),
-    ),
-}
 LARGE = """
 var n: 0..999 = 0
 action grow when n < 900 { n += 1 }

@@ -17,6 +17,7 @@ from tests.support.common import ROOT, system_of
 from tests.support.generator.shapes.schedules import write_alarms
 from tests.support.laws.delays import compare_with_ticks
 from tests.support.laws.law import AGREES
+from tests.support.specs import TIMED_MODELS
 
 TEMPLATE = """
 message Ping(n: 0..1)
@@ -74,14 +75,6 @@ GUARDS = {
     "later operand": "a == 4 and used",
 }
 UNSTEADY = {"product", "divisor", "recursion", "partial quantifier"}
-
-TIMED_MODELS = [
-    "commit_wait",
-    "redlock",
-    "lease_renew_forever",
-    "guide/fenced_lock",
-    "wall_clock_timeout",
-]
 
 
 def build(guard="a == 0", rest="", network="unordered"):

@@ -6,7 +6,6 @@ from random import Random
 
 import pytest
 
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, load
 from dsmc.checker.options import Options
@@ -15,16 +14,12 @@ from dsmc.reduce.interface import Goal, list_names
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
-from dsmc.released.search import explore
 from tests.support.common import ROOT, is_many_profile, system_of
 from tests.support.generator.shapes.transactions import write_late_commits
+from tests.support.monitors import find_decided
+from tests.support.specs.transactions import write_sessions
 
 MERGED = replace(NO_REDUCTIONS, monitors=True, local_steps=True)
-
-
-def find_decided(system):
-    decided = explore(PythonMachine(system), frozenset(range(len(system.properties)))).decided
-    return {system.properties[number].name for number in decided}
 
 
 def compare(text, false_alarms):
@@ -51,15 +46,6 @@ def test_random_protocols(record_property):
     record_property("counts", dict(counts))
 
 
-def sessions(*transactions, level="snapshot_isolation"):
-    code = "; ".join(f"h.begin; {events}; h.commit" for events in transactions)
-    return f"""spec sessions
-history h: transactions<bool, 0..3> = 0
-role Client {{ process {{ {code} }} }}
-guarantee {level}(h)
-"""
-
-
 @pytest.mark.parametrize(
     ("transactions", "outcome"),
     [
@@ -73,7 +59,7 @@ guarantee {level}(h)
     ],
 )
 def test_one_session(transactions, outcome):
-    assert compare(sessions(*transactions), 2) == outcome
+    assert compare(write_sessions(*transactions), 2) == outcome
 
 
 @pytest.mark.parametrize(

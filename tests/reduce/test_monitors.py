@@ -1,21 +1,18 @@
 """Monitors against observers, on random event sequences."""
 
 import random
-from itertools import product
 
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.frozen import replace
 from dsmc.histories.isolation.anomalies import ANOMALIES
 from dsmc.histories.isolation.levels import LEVELS, implied
-from dsmc.ir import types as t
-from dsmc.ir.expr import Lit
 from dsmc.ir.history import BROKEN, UNDECIDED
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.monitors.transactions import TransactionMonitor
 from dsmc.released.search import explore
 from tests.support.common import is_many_profile, system_of
+from tests.support.monitors import ground, violated
 
 WALKS = 1_000 if is_many_profile() else 8
 
@@ -139,25 +136,9 @@ CLIENTS = {
 }
 
 
-def violated(machine, state):
-    found = {n for n, decide in machine.state_deciders.items() if decide([state]) >= 0}
-    return found | {n for n, decide in machine.rest_deciders.items() if decide(state)}
-
-
 def is_doomed(machine, state):
     doomed = (value for name, value in machine.decode(state).items() if "doomed" in name)
     return any(value if isinstance(value, frozenset) else any(value) for value in doomed)
-
-
-def ground(system):
-    """One action for each choice of parameters, since a range error hides the choices after it."""
-    actions = []
-    for action in system.actions:
-        for values in product(*(t.values(p.type) for p in action.params)):
-            chosen = zip(action.params, values, strict=True)
-            params = tuple(replace(p, domain=Lit(frozenset({v}), t.Set(p.type))) for p, v in chosen)
-            actions.append(replace(action, name=f"{action.name}{values}", params=params))
-    return replace(system, actions=tuple(actions))
 
 
 #: The guarantees with the number of false alarms that lead to a dependency monitor.

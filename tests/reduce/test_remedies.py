@@ -7,7 +7,7 @@ import pytest
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.checker.review.advice.refusals import list_declined, list_declined_delays
 from dsmc.reduce.declined import Remedy
-from tests.reduce.test_declined import REFUSALS
+from tests.support.specs.reductions import REFUSALS
 
 
 class Edit(NamedTuple):

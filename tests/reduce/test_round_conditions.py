@@ -17,8 +17,8 @@ from dsmc.reduce.rounds.forget import is_resettable
 from dsmc.reduce.rounds.order import Order
 from dsmc.reduce.rounds.sharing import NotClosedError, Sharing
 from dsmc.smt.abstraction import Prover
-from tests.reduce.test_dependencies import find_decided
 from tests.support.common import system_of
+from tests.support.monitors import find_decided
 from tests.support.rewritten import reduce_whole
 
 ROUNDS = at_once(only("rounds", "dead_messages", "dead_values", "quorums"))

@@ -22,38 +22,12 @@ from tests.support.common import ROOT, TooLarge, is_many_profile, system_of, wor
 from tests.support.generator import draw_draft, load_text
 from tests.support.generator.properties import list_conditions
 from tests.support.rewritten import PROTOCOL, compare, get_rewriting, reduce_whole
+from tests.support.specs.rounds import TERMS, USUAL
 
 SORTED = replace(PROTOCOL, rounds=True, sorting=0.0, dead_values=True)
 PRODUCTION = ROOT / "bench/ladder/production"
 _SMALL = Limits(states=600)
 MULTI_PAXOS = ROOT / "models/multi_paxos.dsm"
-TERMS = """spec terms
-message Ask(t: 0..2, v: 0..1)
-message Answer(t: 0..2)
-role N[2] {{
-  {storage} term: 0..2 = 0
-  stable memo: 0..1 = 0
-  stable got: 0..2 = 0
-  action stand(p in others) when term < 2 {{ term += 1; memo := 0; send Ask(term, 1) to p }}
-  on Ask(t, v) {{
-    if t < term {{ {stale}; return }}
-    if t > term {{ {adopt} }}
-    if memo == 0 {{ memo := v; reply Answer(term) }}
-  }}
-  on Answer(t) {{ {answered} }}
-  {member}
-}}
-invariant low {{ exists n in N: n.got < 2 }}
-{rest}
-"""
-USUAL = {
-    "storage": "stable",
-    "stale": "skip",
-    "adopt": "term := t; memo := 0",
-    "answered": "if t > term { term := t; memo := 0 } else if t == term { got := t }",
-    "member": "",
-    "rest": "",
-}
 #: The change that breaks a condition, and the line that is blamed.
 MISSES = {
     "N.term may decrease": ({"storage": "volatile", "rest": "faults { restart N at most 1 }"}, 9),

@@ -6,111 +6,17 @@ from random import Random
 import pytest
 
 from dsmc import Options, check
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job
-from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.ir import system as y
 from dsmc.reduce.declined import collect_declined
-from dsmc.reduce.interface import list_switches
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once, only
 from tests.support.common import TooLarge, is_many_profile, system_of, words
 from tests.support.generator import draw_draft, load_text
 from tests.support.generator.properties import list_conditions
-from tests.support.rewritten import PROTOCOL, reduce_whole
-
-SATURATED = replace(PROTOCOL, saturation=True, saturating=0, late=True)
-LOG = """spec log
-message Ask(prev: 0..2, v: 0..1)
-message Answer(n: 0..2)
-role L {{
-  var log: seq<0..1, 2> = []
-  var slot: map<F, 1..3> = [g: 1 for g in F]
-  var busy: set<F>
-  action append when log.len < 2 {{ log += 1 }}
-  action ask(f in F) when f not in busy {{
-    busy += f
-    send Ask(slot[f] - 1, if slot[f] == 1 then 0 else log[slot[f] - 2]) to f
-  }}
-  on Answer(n) from f {{ busy -= f; slot[f] := {following} }}
-  {member}
-}}
-role F {{
-  var seen: 0..2 = 0
-  var has_fallen: bool
-  on Ask(prev, v) {{ if prev < seen {{ has_fallen := true }}; seen := {seen}; reply Answer(prev) }}
-}}
-{rest}
-"""
-USUAL = {
-    "following": "min(n + 1, log.len) + 1",
-    "member": "",
-    "seen": "prev",
-    "rest": "invariant p { F.1.seen <= L.1.log.len }",
-}
-#: Without the fence, a `Try` that arrives after its `Cancel` was acknowledged reserves for ever.
-CANCEL = """spec cancel
-enum Branch {{ absent, tried, cancelled }}
-message Try
-message Cancel
-message Done
-role C {{
-  var done: set<S>
-  start {{ broadcast Try to S }}
-  {sort} drive when done != S {{ broadcast Cancel to S minus done }}
-  on Done from s {{ done += s }}
-}}
-role S[2] {{
-  var branch: Branch
-  on Try {{ if branch == absent {{ branch := tried }} }}
-  on Cancel{guard} {{ if branch == tried or {fence} {{ branch := cancelled }}; reply Done }}
-}}
-{rest}
-quiescent p {{ forall s in S: s.branch != tried }}
-"""
-
-
-def log(**changes):
-    return LOG.format(**USUAL | changes)
-
-
-def cancel(sort="fair action", guard="", fence="true", rest=""):
-    return CANCEL.format(sort=sort, guard=guard, fence=fence, rest=rest)
-
-
-def list_verdicts(system, limit):
-    """Return the properties that the first states of a system decide, and whether those are all states."""
-    machine = PythonMachine(system)
-    states, decided = (
-        kind(part) for kind, part in zip((list, set), machine.initial(), strict=True)
-    )
-    seen = set(states)
-    for state in itertools.islice(states, limit):
-        decided.update(n for n, _ in judge_states(machine, [state], lambda _: True))
-        if is_within(machine, state):
-            found = expand(machine, state)
-            decided.update(found.violated, found.judge_end(lambda _: True))
-            decided.update(n for n, _ in found.judge_steps(lambda _: True))
-            states += (new for new in dict.fromkeys(found.successors) if new not in seen)
-            seen.update(found.successors)
-    return {system.properties[n].name for n in decided}, len(states) <= limit
-
-
-def compare(system, allowed=SATURATED, limit=1_000):
-    """Assert that no verdict is lost. Return None if nothing was saturated, or else the names that the
-    saturated system decides. With a range error it proves nothing, so that is not compared.
-    """
-    part = reduce_whole(system, allowed)
-    if "saturation" not in list_switches(part.applied):
-        return None
-    after, is_complete = list_verdicts(part.system, limit)
-    if "no_range_error" in after:
-        return {"no_range_error"}
-    if not is_complete:
-        raise TooLarge
-    assert list_verdicts(system, limit)[0] <= after
-    return after
+from tests.support.rewritten import reduce_whole
+from tests.support.saturation import SATURATED, USUAL, compare, write_cancel, write_log
 
 
 def decide(text, reductions):
@@ -119,7 +25,7 @@ def decide(text, reductions):
 
 
 def test_a_cursor_stays_within_its_log():
-    assert compare(system_of(log())) == set()
+    assert compare(system_of(write_log())) == set()
 
 
 @pytest.mark.parametrize(
@@ -131,8 +37,8 @@ def test_a_cursor_stays_within_its_log():
     ],
 )
 def test_a_cursor_beyond_its_log_is_still_a_range_error(changes):
-    assert words(decide(log(**changes), NO_REDUCTIONS))["no_range_error"] == "violated"
-    assert compare(system_of(log(**changes))) == {"no_range_error"}
+    assert words(decide(write_log(**changes), NO_REDUCTIONS))["no_range_error"] == "violated"
+    assert compare(system_of(write_log(**changes))) == {"no_range_error"}
 
 
 @pytest.mark.parametrize(
@@ -146,7 +52,7 @@ def test_a_cursor_beyond_its_log_is_still_a_range_error(changes):
     ],
 )
 def test_only_a_message_that_is_sent_again_prevents_rest(changes, decided):
-    assert compare(system_of(cancel(**changes)), limit=300) == decided
+    assert compare(system_of(write_cancel(**changes)), limit=300) == decided
 
 
 @pytest.mark.parametrize(
@@ -158,7 +64,7 @@ def test_only_a_message_that_is_sent_again_prevents_rest(changes, decided):
     ],
 )
 def test_any_violation_leads_back_to_the_original(rest, word, is_proved):
-    report = decide(log(rest=rest), at_once(SATURATED))
+    report = decide(write_log(rest=rest), at_once(SATURATED))
     assert words(report)["p"] == word
     assert "saturation" in [attempt.reason for attempt in report.attempts]
     assert ("saturation" in report.statistics.applied) == is_proved
@@ -167,12 +73,12 @@ def test_any_violation_leads_back_to_the_original(rest, word, is_proved):
 
 def test_witnesses_are_left_to_the_original():
     goals = "\nreachable real { F.1.seen == 2 }\nreachable invented { F.1.has_fallen }"
-    text = log(rest=USUAL["rest"] + goals)
+    text = write_log(rest=USUAL["rest"] + goals)
     assert words(decide(text, at_once(SATURATED))) == words(decide(text, NO_REDUCTIONS))
 
 
 def test_the_report_describes_the_proof_and_not_the_later_search_for_a_witness():
-    text = log(rest=USUAL["rest"] + "\nreachable real { F.1.seen == 1 }")
+    text = write_log(rest=USUAL["rest"] + "\nreachable real { F.1.seen == 1 }")
     report = decide(text, at_once(SATURATED))
     assert words(report)["real"] == "reachable"
     assert report.statistics.complete
@@ -181,7 +87,7 @@ def test_the_report_describes_the_proof_and_not_the_later_search_for_a_witness()
 
 @pytest.mark.required
 def test_an_invented_state_does_not_satisfy_strict():
-    text = log(rest="invariant p { F.1.has_fallen implies F.1.seen <= L.1.log.len }")
+    text = write_log(rest="invariant p { F.1.has_fallen implies F.1.seen <= L.1.log.len }")
     options = Options(reductions=at_once(SATURATED), engine="python", strict=True)
     (surprise,) = check(load_text(text), options).surprises
     assert surprise.expected == "p holds non-vacuously"
@@ -211,14 +117,14 @@ quiescent p {{ forall q in P: q.is_asked }}
 
 
 def test_it_is_tried_when_a_channel_grows():
-    report = decide(cancel(), replace(SATURATED, after=0, saturating=10**6))
+    report = decide(write_cancel(), replace(SATURATED, after=0, saturating=10**6))
     own = [attempt for attempt in report.attempts if not attempt.variant.startswith("stuck")]
     assert (words(report), own[-2].reason) == ({"p": "holds"}, "saturation")
 
 
 def test_a_message_that_is_counted_stays_exact():
     with collect_declined() as declined:
-        part = reduce_whole(system_of(log(seen="min(2, seen + 1)")), SATURATED)
+        part = reduce_whole(system_of(write_log(seen="min(2, seen + 1)")), SATURATED)
     assert "facts saturated (Ask" not in str(part.applied[-1].phrases)
     assert any("may act again on a repeated message" in one.reason for one in declined)
 
@@ -232,7 +138,7 @@ def test_a_message_that_is_counted_stays_exact():
 )
 def test_it_is_declined_with_a_reason(changes, reason):
     with collect_declined() as declined:
-        assert compare(system_of(log(**changes))) is None
+        assert compare(system_of(write_log(**changes))) is None
     assert any(reason in one.reason for one in declined if one.switch == "saturation")
 
 
@@ -337,7 +243,7 @@ def test_a_counter_that_matters_is_named(changes, reason):
 
 
 def test_a_retransmission_to_an_exact_channel_is_declined():
-    text = cancel().replace("reply Done", "count += 1; reply Done")
+    text = write_cancel().replace("reply Done", "count += 1; reply Done")
     text = text.replace("var branch: Branch", "var branch: Branch\n  var count: 0..9")
     text = text.replace("start {", "timeout poke { broadcast Try to S }\n  start {")
     assert list_facts(text)[1][-1] == (10, "`drive` repeats `Cancel`, which stays exact")

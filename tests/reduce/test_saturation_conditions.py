@@ -23,9 +23,9 @@ from dsmc.reduce.saturation.facts import Facts
 from dsmc.reduce.saturation.members import split_sets
 from dsmc.reduce.saturation.rewrite import _Saturator
 from dsmc.reduce.saturation.silent import find_silent
-from tests.reduce.test_dependencies import find_decided
-from tests.reduce.test_saturation import cancel, compare
 from tests.support.common import system_of
+from tests.support.monitors import find_decided
+from tests.support.saturation import compare, write_cancel
 
 pytestmark = pytest.mark.quick
 
@@ -69,7 +69,7 @@ SPECS = {
     "assertion": write_spec("action a { assert not acks[S.1] }"),
     "transition": write_spec(rest="transition p { C.1.wrong != old(C.1.wrong) }"),
     "failing guard": write_spec("action a when 1 div zero == 1 { skip }"),
-    "request": cancel(sort="action"),
+    "request": write_cancel(sort="action"),
     "blocked handler": write_spec(
         server="var is_open: bool\naction open { is_open := true }",
         rest="quiescent p { S.1.is_open }",

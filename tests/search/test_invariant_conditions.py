@@ -19,10 +19,10 @@ from dsmc.search.invariants.encoding import Encoding
 from dsmc.search.invariants.preparation import prepare
 from dsmc.search.invariants.stated import StatedInvariants
 from dsmc.search.invariants.task import Attempt, Task
-from tests.search.test_invariant_soundness import claim
 from tests.support import oracle
 from tests.support.common import system_of
 from tests.support.invariants import list_proved, make_task, sample_briefly
+from tests.support.proofs import claim
 
 # ---------------------------------------------------------------- the formulas
 

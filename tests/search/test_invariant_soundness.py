@@ -6,30 +6,21 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.audit.lemmas import audit_invariant
 from dsmc.checker.run.invariants import find_invariant
 from dsmc.engine.doubts import ReductionError
-from dsmc.search.invariants.api import enter_workspace, learn_invariant
+from dsmc.search.invariants.api import enter_workspace
 from dsmc.search.invariants.atoms import Vocabulary
 from dsmc.search.invariants.confirmation import RejectedError, confirm
 from dsmc.search.invariants.encoding import Encoding
 from dsmc.search.invariants.judging import weigh_property
 from dsmc.search.invariants.stated import StatedInvariants
-from tests.search.test_invariants import LATE, LOCK, assert_true, prove
 from tests.support.common import system_of
 from tests.support.invariants import (
     bound_hastily,
-    claim_everything,
     confirm_again,
     learn,
     list_proved,
     make_task,
 )
-
-
-def claim(text):
-    """Return why Z3 rejects a learner's claim that all properties are inductive, without an audit."""
-    system = system_of(text)
-    with bound_hastily(), claim_everything():
-        return set(learn_invariant(system, make_task(system)).reasons.values())
-
+from tests.support.proofs import LATE, LOCK, assert_true, claim, prove
 
 # ---------------------------------------------------------------- bounds
 

@@ -10,34 +10,15 @@ from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.api import learn_invariant
 from dsmc.search.invariants.atoms import Test as AtomTest
 from dsmc.search.invariants.confirmation import RejectedError
-from tests.support import oracle
 from tests.support.common import compile_once, small_jobs, system_of
 from tests.support.invariants import (
     confirm_again,
-    find_excluded_state,
     learn,
     list_proved,
     make_task,
 )
+from tests.support.proofs import LATE, LOCK, assert_true, prove
 
-LOCK = """spec mutex
-message Acquire
-message Grant
-message Release
-role Server {
-  var holder: option<Client> = none
-  on Acquire from c when holder == none { holder := some(c); send Grant to c }
-  on Release from c { holder := none }
-}
-role Client[3] {
-  var asked: bool = false
-  var inside: bool = false
-  action ask when not asked { asked := true; send Acquire to Server }
-  on Grant { inside := true }
-  action leave when inside { inside := false; send Release to Server }
-}
-invariant exclusive { forall a in Client, b in Client: a.inside and b.inside implies a == b }
-"""
 MORE = """
 quiescent free { Server.holder == none or exists c in Client: c.inside }
 quiescent held { Server.holder != none or forall c in Client: not c.asked }
@@ -45,18 +26,6 @@ transition once { forall c in Client: old(c.asked) implies c.asked }
 reachable entered { exists c in Client: c.inside }
 reachable unasked { exists c in Client: c.inside and not c.asked }
 """
-
-
-def prove(text):
-    """Return the names of the proved properties, and the reasons for the others."""
-    learnt = learn(system := system_of(text))
-    reasons = {system.properties[n].name: reason for n, reason in learnt.reasons.items()}
-    return list_proved(system, learnt), reasons
-
-
-def assert_true(system, learnt):
-    assert not list_proved(system, learnt) & oracle.explore(system).decided.keys()
-    assert find_excluded_state(learnt.invariant, 3_000) is None
 
 
 @pytest.mark.parametrize("network", ["", "network fifo\n"])
@@ -120,13 +89,6 @@ def test_a_request_does_not_prevent_rest():
     quiescent early { t < 250 }
     """
     assert prove(text)[0] == {"no_range_error"}
-
-
-#: The first random runs are too short to see what follows the wait.
-LATE = """spec s
-var t: 0..250 = 0
-action wait when t < 250 { t += 1 }
-"""
 
 
 def test_the_bound_of_a_sequence_is_proved():

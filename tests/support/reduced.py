@@ -9,7 +9,7 @@ from dsmc.ir import system as y
 from dsmc.ir.system import System
 from dsmc.reduce.interface import Goal, Reduced
 from dsmc.reduce.passes import reduce_system
-from dsmc.reduce.plan import Reductions
+from dsmc.reduce.plan import SWITCHES, Reductions, at_once
 from dsmc.released.search import search as search_plainly
 from dsmc.traces.replay import replay
 from dsmc.traces.runs.validate import decides
@@ -62,3 +62,9 @@ def told(machine: PythonMachine, number: int, run: Run) -> None:
     if run.states:
         trace = replay(machine, machine.system.properties[number], run, spec="s", model="")
         assert len(trace.states) >= len(run.states)
+
+
+def allow(*switches):
+    """Only these switches and those that they need, even among those that share a flag."""
+    on = {*switches, *(SWITCHES[switch].needs for switch in switches)}
+    return at_once(Reductions(pays=1.0).without(SWITCHES.keys() - on))

@@ -5,8 +5,6 @@ from contextlib import closing
 
 import pytest
 
-from dsmc.backends.c.codegen.generate import read_header
-from dsmc.backends.c.toolchain import build
 from dsmc.backends.handles import expressions
 from dsmc.backends.handles.interface import Question
 from dsmc.backends.python.machine import PythonMachine
@@ -26,9 +24,10 @@ from dsmc.search.space import LostTraceError
 from tests.support.common import is_many_profile
 from tests.support.generator import load_text
 from tests.support.skips import NotCompared
+from tests.support.symbolic.cases import CASES, HEAD, assert_no_difference
 from tests.support.symbolic.compare import Mismatch, compare_handles
+from tests.support.symbolic.planting import plant
 from tests.support.symbolic.trial import run_trial
-from tests.symbolic.test_against_reference import CASES, HEAD, assert_no_difference
 
 #: Each needs one part of the search in C to be exact.
 OWN_CASES = {
@@ -178,18 +177,6 @@ def compile_case(name):
 def unaudited(monkeypatch):
     """The audit would find most faults before the comparison."""
     monkeypatch.setattr("dsmc.search.handles.space.audit_by_runs", lambda *_: "")
-
-
-def plant(monkeypatch, file, old, new):
-    text = read_header(file)
-    assert text.count(old) == 1
-    if file.endswith(".c"):
-        runtime = build.search_text().replace(old, new)
-        monkeypatch.setattr(build, "search_text", lambda: runtime)
-    else:
-        edited = {file: text.replace(old, new)}
-        reader = "dsmc.backends.handles.generate.read_header"
-        monkeypatch.setattr(reader, lambda name: edited.get(name) or read_header(name))
 
 
 @pytest.mark.usefixtures("unaudited")

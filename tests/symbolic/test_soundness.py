@@ -30,9 +30,9 @@ from dsmc.search.symbolic.space import SymbolicSpace
 from dsmc.smt.linear.constraints import AT_LEAST, AT_MOST, DIFFERENT, Constraint, name_unknown
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 from tests.support.generator import load_text
+from tests.support.symbolic.cases import HEAD
 from tests.support.symbolic.compare import compare_engines, compare_handles
 from tests.support.symbolic.points import list_points
-from tests.symbolic.test_against_reference import HEAD
 
 PUT = "action put(v in Amount) when n == 0 { n := 1; x := v }\n"
 RISE = "action rise(v in 0..1) when x + v in Amount { x += v }\n"

@@ -8,8 +8,8 @@ from dsmc.checker.api import Options, check, load
 from tests.support.common import is_many_profile, words
 from tests.support.engines import run_engine
 from tests.support.generator.shapes.amounts import write_timed_amounts
+from tests.support.symbolic.cases import assert_no_difference
 from tests.support.symbolic.trial import run_trial
-from tests.symbolic.test_against_reference import assert_no_difference
 
 TILL = """const TOP = {top}
 type Money = 0..TOP

@@ -16,15 +16,15 @@ from dsmc.engine.outcome import Precision
 from dsmc.reduce.delays.step import add_delays
 from dsmc.reduce.plan import Reductions
 from dsmc.search.handles.oracle import Oracle
-from tests.reduce.test_delay_step import TIMED_MODELS
 from tests.support.common import ROOT
 from tests.support.generator import load_text
 from tests.support.generator.shapes.stamps import write_stamps
 from tests.support.hunts import edit_share, run_at_once
 from tests.support.laws.law import AGREES
 from tests.support.laws.zones import compare_zones
+from tests.support.specs import TIMED_MODELS
 from tests.support.symbolic.compare import Mismatch, compare_handles
-from tests.symbolic.test_handles import plant
+from tests.support.symbolic.planting import plant
 
 LEASE = """role Host {
   clock now: 0..5

@@ -1,18 +1,12 @@
 """Fails every test of this folder in which code that builds a trace drops the parts of a phrase."""
 
 import sys
-from pathlib import Path
 
 import pytest
 
-import dsmc.traces
 from dsmc.traces.record.phrases import Phrase
+from tests.support.phrases import BUILDERS
 
-#: The code that builds phrases. The other layers print them.
-BUILDERS = tuple(
-    str(Path(dsmc.traces.__file__).with_name(name))
-    for name in ("record", "explanation", "selection", "wording", "story", "replay.py")
-)
 #: The operations that make a plain string of a phrase: f-strings and `format`, and `+`.
 LOSSY = {
     "__format__": str.__format__,

@@ -9,10 +9,9 @@ from dsmc.traces.record.graph import Dependence
 from dsmc.traces.selection.picture import Keep, Layout, Omit, select, select_lines
 from dsmc.traces.story.build import build_full_story
 from dsmc.traces.story.captions import TRIGGER
-from tests.laws.test_sentences import edit, list_kinds
+from tests.support.explanations import draw, edit, list_kinds
 from tests.support.laws.sentences.reading import FALSE, confirm_sentences
 from tests.support.meaning.sample import open_text
-from tests.traces.test_dependences import draw
 
 UNLOGGED_VOTE = """message Ask
 message Yes

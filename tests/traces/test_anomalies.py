@@ -17,7 +17,7 @@ from dsmc.traces.wording import words
 from tests.support.common import ROOT
 from tests.support.geometry import SVG, find_collisions
 from tests.support.pages import read_page
-from tests.traces.test_traces_renderers import (
+from tests.support.pictures.svg import (
     drawn,
     find_ends,
     find_lanes,

@@ -10,7 +10,7 @@ from dsmc.traces.explanation import certainty
 from dsmc.traces.minimal.budget import SOLVING, Budget, Spent
 from dsmc.traces.record import findings
 from dsmc.traces.wording.causes import state_causes
-from tests.laws.test_causes import list_differences
+from tests.support.explanations import list_differences
 from tests.support.generator import load_text
 
 WOULD, COULD = "this violation would not have occurred", "the run could have avoided this violation"

@@ -5,9 +5,9 @@ import re
 import pytest
 
 from tests.support.common import ROOT
+from tests.support.explanations import list_traces
 from tests.support.pictures.facts import find_falsehoods
 from tests.support.pictures.reading import Picture
-from tests.traces.test_drawn_facts import list_traces
 
 
 def read(text):

@@ -5,24 +5,8 @@ import json
 import pytest
 
 import dsmc
+from tests.support.specs.explained import GUARD, THREAD
 
-GUARD = """
-const CHECK = false
-message Val(n: 0..2)
-role A { on start { send Val(1) to B.1 } }
-role B {
-  var stamp: 0..2 = 2
-  var valid: bool = false
-  on Val(s) { if s == stamp or not CHECK { valid := true } }
-}
-invariant safe { not B.1.valid }
-"""
-THREAD = """
-const UNDO = false
-var held: bool = false
-role A { process { held := true; if UNDO { held := false } } }
-quiescent released { not held }
-"""
 STALE = """
 var phase: 0..8 = 0
 var cache: 0..1 = 0

@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc.backends.python.wide import build_machine
-from dsmc.checker.api import Options, check
+from dsmc.checker.api import check
 from dsmc.checker.run.magnitudes import lower_magnitudes
 from dsmc.engine.outcome import Run
 from dsmc.ir.labels import label_variable
@@ -11,21 +11,8 @@ from dsmc.traces.explanation import continuation
 from dsmc.traces.render import RENDERERS
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.words import UNTESTED
+from tests.support.explanations import draw
 from tests.support.generator import load_text
-from tests.support.laws.causes import confirm_report
-from tests.support.meaning.sample import open_text
-from tests.support.pictures.facts import find_falsehoods
-
-
-def draw(text):
-    """Return the trace of `p`, and the text of each row of its picture. Every sentence must be true."""
-    with open_text(f"spec s\n{text}") as sample:
-        report = check(job := sample.load(), Options(("p",), engine="python"))
-        assert not [outcome for outcome in confirm_report(job, report) if outcome.differences]
-    trace = report.result("p").trace
-    assert not find_falsehoods(trace)
-    rows = build_story(trace).rows
-    return trace, {row.number: "\n".join(line.text for line in row.captions) for row in rows}
 
 
 def test_a_condition_stands_where_the_violation_depends_on_it():

@@ -15,9 +15,9 @@ from dsmc.reports.wrapping import wrap_lines
 from dsmc.traces.formats import Detail
 from dsmc.traces.story.build import build_story
 from tests.support.common import ROOT
+from tests.support.explanations import list_traces
 from tests.support.geometry import SVG, find_collisions
 from tests.support.pictures.facts import find_falsehoods
-from tests.traces.test_drawn_facts import list_traces
 
 CHAIN = """spec chain
 record Stamped { first_origin: Relay, latest_origin: Relay, clock: map<Relay, 0..1> }

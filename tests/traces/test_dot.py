@@ -9,7 +9,7 @@ import pytest
 
 from dsmc.reports.stale_traces import is_replaceable
 from dsmc.traces.story.build import build_story
-from tests.traces.test_traces_renderers import RUNS, trace_of
+from tests.support.pictures.svg import RUNS, trace_of
 
 each_run = pytest.mark.parametrize(("text", "name"), RUNS, ids=[n for _, n in RUNS])
 needs_dot = pytest.mark.skipif(shutil.which("dot") is None, reason="Graphviz is not installed")

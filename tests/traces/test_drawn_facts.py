@@ -5,16 +5,14 @@
 
 import re
 from collections import Counter
-from functools import cache, partial
+from functools import partial
 
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import Options, check
-from dsmc.engine.outcome import Limits
 from tests.support import generator, readme
+from tests.support.explanations import list_traces
 from tests.support.meaning import tiny
-from tests.support.meaning.sample import open_text
 from tests.support.pictures.facts import Comparison, find_falsehoods
 from tests.support.pictures.reading import Picture
 
@@ -25,14 +23,6 @@ SOURCES = {
     "timed": partial(generator.generate, shapes=["heartbeats", "leases"]),
     "tiny": tiny.generate,
 }
-
-
-@cache
-def list_traces(text):
-    options = Options(engine="python", limits=Limits(states=3000), hunt=False)
-    with open_text(text) as sample:  # it may have a library or an abstract spec
-        results = check(sample.load(), options).results
-    return [result.shown for result in results if result.shown and result.shown.execution]
 
 
 @pytest.mark.parametrize(

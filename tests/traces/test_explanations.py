@@ -23,7 +23,7 @@ from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording.labels import list_labels
 from dsmc.traces.wording.values import abbreviate
 from tests.support.golden import MODELS
-from tests.traces.test_traces_renderers import drawn, of_class, texts
+from tests.support.pictures.svg import drawn, of_class, texts
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.outcome import Run
 from dsmc.traces.minimal import keep_orders, minimal
-from tests.laws.test_causes import explain
+from tests.support.explanations import explain
 
 
 def test_a_run_that_was_shown_keeps_its_order():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.checker.test_kinds import SEATS
+from tests.support.specs import SEATS
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ from dsmc.base.frozen import replace
 from dsmc.traces.model import Culprit
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.styles import ORANGE
+from tests.support.explanations import list_traces
 from tests.support.pictures.reading import Picture
-from tests.traces.test_drawn_facts import list_traces
 
 LOST_UPDATE = """var x: 0..2 = 0
 role Host {

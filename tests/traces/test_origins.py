@@ -2,8 +2,8 @@
 
 import pytest
 
+from tests.support.explanations import find_trace
 from tests.support.pictures.facts import find_falsehoods
-from tests.traces.test_time_axis import find_trace
 
 VOTER = """
 message Ask

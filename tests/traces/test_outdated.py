@@ -4,11 +4,9 @@ import pytest
 
 from dsmc.checker.api import Options, check
 from dsmc.traces.record.findings import Outdated
-from tests.laws.test_causes import explain, falsify, list_differences
-from tests.laws.test_sentences import edit, list_kinds
+from tests.support.explanations import draw, edit, explain, falsify, list_differences, list_kinds
 from tests.support.laws.sentences.reading import FALSE, confirm_sentences
 from tests.support.meaning.sample import open_text
-from tests.traces.test_dependences import draw
 
 OLD_ANSWER = """message Save(v: 1..2)
 message Saved

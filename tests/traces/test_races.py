@@ -17,13 +17,8 @@ from dsmc.traces.record.locations import describe_value
 from tests.support.generator import load_text
 from tests.support.laws.causes import confirm_causes
 from tests.support.pictures.facts import find_falsehoods
+from tests.support.specs.explained import LOST_UPDATE
 
-LOST_UPDATE = """
-var other: bool
-var cell: map<0..1, 0..2>
-role Host { process w[2] { other := true; let seen = cell[1]; cell[1] := seen + 1 } }
-quiescent p { cell[1] == 2 }
-"""
 TWO_HANDLERS = """
 message Book
 message Cancel

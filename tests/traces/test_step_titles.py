@@ -4,7 +4,7 @@ import pytest
 
 from dsmc.checker.api import Options, check, load
 from dsmc.traces.page.trace_view import view_trace
-from tests.traces.test_traces_renderers import trace_of
+from tests.support.pictures.svg import trace_of
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from dsmc.traces.explanation import races
 from dsmc.traces.explanation.conflicts import Footprints
 from dsmc.traces.record.findings import Race
 from dsmc.traces.story.build import build_story
-from tests.laws.test_sentences import edit, list_kinds
+from tests.support.explanations import edit, list_kinds
 from tests.support.laws.causes import confirm_report
 from tests.support.laws.sentences.reading import FALSE, confirm_sentences
 from tests.support.laws.subject import Spec, Subject

@@ -6,15 +6,11 @@ import pytest
 
 from dsmc.checker.api import Options, check, load
 from dsmc.traces.story.tail import take_tail
-from tests.support.generator import load_text
+from tests.support.explanations import find_trace
 from tests.support.geometry import find_collisions
 from tests.support.golden import ROOT
 from tests.support.pictures.facts import find_falsehoods
 from tests.support.pictures.reading import Picture
-
-
-def find_trace(text):
-    return check(load_text(f"spec s\n{text}"), Options(("p",), engine="python")).result("p").trace
 
 
 def draw(text):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import random
 import re
 import shutil
 import subprocess
@@ -14,35 +13,27 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
-from dsmc.engine.outcome import Limits
-from dsmc.traces.model import Lane, Message, Step, Trace
+from dsmc.traces.model import Trace
 from dsmc.traces.render import RENDERERS, shapes
 from dsmc.traces.render.svg import serialise
 from tests.support import trace_specs
 from tests.support.common import ROOT
 from tests.support.geometry import SVG, find_collisions, parse_points
+from tests.support.pictures.svg import (
+    RUNS,
+    drawn,
+    find_ends,
+    find_lanes,
+    make_random_trace,
+    of_class,
+    shown,
+    texts,
+    trace_of,
+)
 
 #: The class of a message in the picture, by its fate.
 CLASSES = {"received": "received", "lost": "lost", "dropped": "dropped", "in flight": "flying"}
-RUNS = (
-    (trace_specs.UNORDERED, "everything"),
-    (trace_specs.UNORDERED, "in_flight"),
-    (trace_specs.FIFO, "overtaken"),
-    (trace_specs.SYNCHRONOUS, "half"),
-    (trace_specs.LOCKS, "no_deadlock"),
-    ("spec alone\nvar n: -1..3 = 0\naction up when n < 3 { n += 1 }\ninvariant p { n < 2 }", "p"),
-)
-
-
-def trace_of(folder: Path, text: str, name: str) -> Trace:
-    path = folder / "spec.dsm"
-    path.write_text(text, encoding="utf-8")
-    (job,) = load(path)
-    trace = check(job, Options((name,), Limits(5_000))).result(name).trace
-    assert trace is not None
-    return trace
 
 
 @pytest.fixture(params=RUNS, ids=[name for _, name in RUNS])
@@ -57,23 +48,6 @@ def everything(tmp_path: Path) -> Trace:
 
 
 # ---------------------------------------------------------------- SVG
-
-
-def drawn(trace: Trace, detail: str = "normal") -> ET.Element:
-    return ET.fromstring(trace.render("svg", detail))
-
-
-def of_class(picture: ET.Element, name: str) -> list[ET.Element]:
-    return [e for e in picture.iter() if name in e.get("class", "").split()]
-
-
-def texts(element: ET.Element) -> list[str]:
-    return [shown(e) for e in element.iter(f"{SVG}text")]
-
-
-def shown(text: ET.Element) -> str:
-    """What is seen of a text: not its tooltip."""
-    return (text.text or "") + "".join(child.tail or "" for child in text)
 
 
 def test_each_node_has_a_lane_or_is_listed_as_idle(trace: Trace) -> None:
@@ -97,16 +71,6 @@ def test_an_arrow_for_each_message(trace: Trace) -> None:
     for message, arrow in zip(trace.messages, arrows, strict=True):
         assert CLASSES[message.fate] in arrow.get("class", "").split()
         assert ("duplicate" in arrow.get("class", "")) == (message.copy_of is not None)
-
-
-def find_ends(message):
-    points = parse_points(message.find(f"{SVG}path").get("d"))
-    head = message.find(f"{SVG}polygon")
-    return points[0], points[-1] if head is None else parse_points(head.get("points"))[0]
-
-
-def find_lanes(picture):
-    return [float(lane.find(f"{SVG}rect").get("x")) + 0.75 for lane in of_class(picture, "lane")]
 
 
 def test_where_arrows_begin_and_end(everything: Trace) -> None:
@@ -228,34 +192,6 @@ def test_the_geometry_check_finds_collisions():
 @pytest.mark.parametrize(("nodes", "length"), [(2, 30), (4, 40), (7, 200)])
 def test_random_traffic_does_not_collide(nodes, length):
     assert not find_collisions(RENDERERS["svg"](make_random_trace(nodes, length, seed=1)))
-
-
-def make_random_trace(nodes, length, seed):
-    rng = random.Random(seed)
-    steps, messages = [Step(0, None, "start", "start", "", "", "", (), (), (), (), ())], []
-    for number in range(1, length + 1):
-        lane, first = rng.randrange(nodes), len(messages)
-        waiting = [m.number for m in messages[-20:] if m.receiver == lane and m.ended is None]
-        received = tuple(rng.sample(waiting, min(1, len(waiting))))
-        for n in received:
-            messages[n] = replace(messages[n], ended=number, fate="received")
-        for to in rng.sample(range(nodes), rng.randrange(3)):
-            messages.append(
-                Message(
-                    len(messages), "Ping", "Ping", lane, to, number, None, "in flight", label="Ping"
-                )
-            )
-        steps.append(
-            replace(
-                steps[0],
-                number=number,
-                lane=lane,
-                sent=tuple(range(first, len(messages))),
-                received=received,
-            )
-        )
-    lanes = tuple(Lane(f"N.{n}", "N") for n in range(nodes))
-    return Trace("s", "", "p", "violated", "", "", lanes, tuple(steps), tuple(messages), (), (), ())
 
 
 LONG = """

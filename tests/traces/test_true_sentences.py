@@ -5,6 +5,7 @@ import pytest
 from dsmc.checker.api import Options, check
 from tests.support.laws.causes import confirm_report
 from tests.support.laws.subject import Spec, open_subject
+from tests.support.specs.explained import ACKS, ASKS, PUSH, RETRY, UNDO, UPDATE, WORKER
 
 
 def explain(text, name="p"):
@@ -16,16 +17,8 @@ def explain(text, name="p"):
     return report.result(name).trace.render()
 
 
-WORKER = """const ON = false
-message Job(n: 0..1) %s
-message Ask(v: 0..1) synchronous
-role Source { var k: 0..1 = 0; on start { send Job(1) to Worker }; %s }
-role Worker { var free: set<0..1> = {}; var cur: 0..1 = 0; var done: bool = false; %s }
-eventually p { Worker.done }
-"""
 BLOCKED = "`on Job` (line 6) cannot complete: "
 REFUSED = f"{BLOCKED}Source does not accept the synchronous Ask(v: 0)"
-ASKS = "on Job(n) { send Ask(cur) to Source; done := true }"
 
 
 @pytest.mark.parametrize("network", ["", "fifo"])
@@ -61,12 +54,6 @@ def test_a_receive_that_the_cycle_passes_is_not_said_to_be_out_of_reach():
     assert ", Worker does not accept it: `done` is false\n" in text
 
 
-ACKS = """message Ack %s
-role S { on start { %s } }
-role W[3] { process { if self == W.1 { receive { Ack { skip } } } } }
-"""
-
-
 @pytest.mark.parametrize("network", ["", "fifo", "delay at most 1"])
 @pytest.mark.parametrize(
     ("sends", "reason"),
@@ -78,26 +65,6 @@ role W[3] { process { if self == W.1 { receive { Ack { skip } } } } }
 )
 def test_a_message_to_another_node_is_in_flight(network, sends, reason):
     assert f"(line 4): {reason}\n" in explain(ACKS % (network, sends), "no_deadlock")
-
-
-UPDATE = """message Acquire
-message Granted
-message Put(value: 0..1)
-message Copy(value: 0..1)
-message Stored
-history h: register<0..1> = 0
-var log: 0..1 = 0
-role Locks { on Acquire { reply Granted } }
-role Db { on Put(value) { %s } }
-role Backup { on Copy(_) { send Stored to Writer } }
-role Writer { process {
-  begin h.write(1)
-  send Acquire to Locks; receive { Granted { skip } }
-  send Put(1) to Db; receive { Stored { end h.write } }
-} }
-role Reader { action get { begin h.read; end h.read -> 0 } }
-guarantee linearizable(h)
-"""
 
 
 @pytest.mark.parametrize(
@@ -116,27 +83,6 @@ def test_nothing_is_said_about_who_knows_an_update_that_is_in_a_shared_variable(
     assert "heard from" not in explain(UPDATE % "log := value; reply Stored", "linearizable")
 
 
-UNDO = """message Undo
-message Unknown
-message Done
-role Co {
-  var open: bool = true
-  var status: 0..2 = 0
-  timeout expire when status == 0 { status := 1 }
-  %s
-  on Unknown { open := false }
-  on Done { open := false }
-}
-role Rm {
-  var st: 0..2 = 0
-  process { st := 1 }
-  on Undo { if st == 0 { reply Unknown } else { st := 2; reply Done } }
-}
-p: Rm.st == 1 leads to Rm.st == 2
-"""
-RETRY = "timeout %s when status == 1 %s { if open { send Undo to Rm } else { status := 2 } }\n"
-
-
 @pytest.mark.parametrize(
     "timeouts", [RETRY % ("retry", ""), RETRY % ("first", "and open") + RETRY % ("again", "")]
 )
@@ -146,15 +92,6 @@ def test_a_step_that_would_not_write_a_variable_does_not_race_on_it(timeouts):
     assert "race on Rm.st" in text
 
 
-PUSH = """message Push(v: 0..3) synchronous
-role R[3] {
-  var cell: 0..3 = self.index + 1
-  var done: bool = false
-  action push when self == R.1 and not done { %s; if cell == 1 { done := true } else { cell := 0 } }
-  on Push(v) %s
-}
-invariant p { R.1.done implies R.3.cell == R.1.cell }
-"""
 KEEPS = "`v > cell` is false: 1 <= 3, so skips `cell := v`"
 
 

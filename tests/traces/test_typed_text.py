@@ -14,7 +14,7 @@ from dsmc.traces.record.terms import Shown, expand
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.evaluations import describe_test
 from tests.support.common import ROOT
-from tests.traces.conftest import BUILDERS
+from tests.support.phrases import BUILDERS
 
 TRACES = ROOT / "dsmc/traces"
 #: The methods that search a string or take it apart.

@@ -1,14 +1,11 @@
 """One asynchronous service, tested through the shipped protocol modules and through `check_code`."""
 
 import json
-import shutil
-import subprocess
-import sys
 
 import pytest
 
 from dsmc import CodeMismatch, check_code
-from tests.analyses.drive.test_examples import DRIVERS, needs_node
+from tests.support.drivers import LANGUAGES, exchange, needs_node, write_program
 
 STORE = """import "std/database.dsm"
 use db: Database<1..2, bool>
@@ -96,7 +93,6 @@ async function handle({ op, fields: { key } = {}, choices, disk: saved }) {
 }
 serve(() => {}, handle, { inspect: () => ({ state: { active, ...disk }, disk }) });
 """
-LANGUAGES = pytest.mark.parametrize("language", ["py", pytest.param("js", marks=needs_node)])
 #: Replacements in the code of either language, and a part of the mismatch.
 BUGS = pytest.mark.parametrize(
     ("edits", "reason"),
@@ -117,12 +113,6 @@ def edit(code, edits):
     for old, new in edits.items():
         code = code.replace(old, new)
     return code
-
-
-def write_program(spec, language, code):
-    path = spec(code, f"program.{language}")
-    shutil.copy(DRIVERS / f"order_service/protocol.{language}", path.parent)
-    return ["node", path] if language == "js" else [sys.executable, "-S", path]
 
 
 def drive_store(run_drive, spec, language, edits):
@@ -172,14 +162,6 @@ def test_a_wrong_object_differs(spec, edits, reason):
     with pytest.raises(CodeMismatch) as caught:
         check_store(spec, edits)
     assert reason in caught.value.trace.reasons[-1]
-
-
-def exchange(command, *ops):
-    """Return the answers to requests with these `op`s."""
-    text = "".join(json.dumps({"id": n, "op": op, "node": "A"}) + "\n" for n, op in enumerate(ops))
-    done = subprocess.run(command, input=text, capture_output=True, text=True, check=True)
-    assert not done.stderr
-    return list(map(json.loads, done.stdout.splitlines()))
 
 
 #: `start` leaves a timer behind, which expires during `action`.

@@ -8,7 +8,7 @@ from contextlib import closing
 import pytest
 
 from dsmc import CodeMismatch, check_code
-from tests.analyses.test_driver_values import make_class
+from tests.support.drivers import make_class
 
 DATABASE = 'import "std/database.dsm"\n'
 COUNTER = "role A { var n: 0..200 = 0\n timeout add when n < 200 { n += 1 } }"

@@ -12,15 +12,14 @@ import pytest
 import dsmc
 from dsmc.cli.shipped_examples import copy_examples
 from tests.support.common import ROOT
+from tests.support.drivers import DRIVERS, needs_node
 from tests.support.manual import find_blocks
 
 COMMIT, RAFT = ROOT / "specs/guide/atomic_commit.dsm", ROOT / "specs/etcd_raft.dsm"
 ORDERS = ROOT / "specs/order_service.dsm"
-DRIVERS = ROOT / "specs/drivers"
 GOPATH = Path("/usr/share/gocode")
 
 needs_go = pytest.mark.skipif(not shutil.which("go"), reason="Go is not installed")
-needs_node = pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")
 needs_raft = pytest.mark.skipif(
     not (GOPATH / "src/go.etcd.io/etcd/raft").is_dir(),
     reason="golang-etcd-server-dev is not installed",

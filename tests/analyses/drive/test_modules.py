@@ -2,8 +2,7 @@
 
 import pytest
 
-from tests.analyses.drive.test_async_code import LANGUAGES, exchange, write_program
-from tests.analyses.drive.test_examples import needs_node
+from tests.support.drivers import LANGUAGES, exchange, needs_node, write_program
 
 GO = "event done\nrole A { on start { emit done } }"
 LOGGING = {

@@ -8,9 +8,8 @@ import threading
 import pytest
 
 from dsmc import CodeMismatch, check_code
-from tests.analyses.drive.test_examples import needs_node
-from tests.analyses.test_driver_values import make_class
 from tests.support.common import ROOT
+from tests.support.drivers import make_class, needs_node
 
 pytestmark = pytest.mark.slow
 

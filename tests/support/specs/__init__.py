@@ -134,3 +134,78 @@ invariant quiet {{ B.1.heard < 2 }}
 invariant deaf {{ B.1.heard == 0 }}
 reachable silent {{ not A.1.up }}
 """
+
+SEATS = """spec seats
+message Book
+message Restore
+role Guest[3] { on start { either { send Book to Hall } or { send Restore to Hall } } }
+role Hall {
+  var sold: 0..3 = 0
+  on Book { if sold <= 1 { sold += 1 } }
+  on Restore { sold += 1 }
+}
+invariant p { Hall.sold <= 1 }
+"""
+
+DEEP = """var x: map<0..11, 0..9>
+action count(i in 0..11) when x[i] < 9 { x[i] += 1 }
+invariant small { sum(x[i] * (i + 1) for i in 0..11) != 400 }
+"""
+
+SYMMETRIC = """role A[4] {
+  var n: 0..9 = 0
+  fair action count when n < 9 { n += 1 }
+}
+invariant small { forall a in A: a.n < 10 }
+invariant uneven { sum(a.n for a in A) != 30 }
+"""
+
+#: `shallow` is violated during the first attempt, and `deep` needs a second one.
+TWO_COUNTERS = """spec two
+var x: 0..99
+var y: 0..99
+action right when x < 99 { x += 1 }
+action up when y < 99 { y += 1 }
+invariant shallow { x < 2 }
+invariant deep { x + y < 999 }
+"""
+
+SERVICE = """import "std/rpc.dsm"
+import "std/database.dsm"
+use api: RemoteCall<Client, Server, bool, bool>
+use db: Database<0..0, 0..1>
+record Period {
+  start:
+    0..1
+}
+init { db.rows[0] := 1 }
+role Client[2] { process { let r = api.call(Server, true); if r == some(true) { skip } } }
+role Server {
+  on api.serve(client, request) {
+    db.begin(serializable); let v = db.read(0); db.write(0, 0); db.commit(); return true
+  }
+}
+faults { restart Server at most 1; lose api.Call at most 1 }
+"""
+
+NESTED_TYPES = """
+enum Answer { yes, nope }
+enum Result { ok(v: 0..2), failed(why: Answer), busy }
+record Span { low: 0..2, high: option<0..2> }
+symbols Colour[2]
+const K = 1
+"""
+
+AVAILABILITY_FORMS = {
+    "available": "",
+    "available_majority": ", majority",
+    "available_sticky": ", sticky",
+}
+
+TIMED_MODELS = [
+    "commit_wait",
+    "redlock",
+    "lease_renew_forever",
+    "guide/fenced_lock",
+    "wall_clock_timeout",
+]

@@ -1,0 +1,47 @@
+"""Loads spec files, and lists their diagnostics or verdicts."""
+
+from pathlib import Path
+
+from dsmc import check, load
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.checker.api import compile_job, warnings
+from dsmc.frontend.hints import suggest_bindings
+from dsmc.frontend.project import Overrides, jobs_in
+from dsmc.frontend.typecheck.program import check_spec
+
+
+def load_files(tmp_path, text, overrides=Overrides(), **files):  # noqa: B008
+    for name, content in {**files, "main": text}.items():
+        (tmp_path / f"{name}.dsm").write_text(content)
+    return load(tmp_path / "main.dsm", overrides)
+
+
+def check_verdicts(job):
+    return {result.name: result.verdict.value for result in check(job).results}
+
+
+def list_diagnostics(path: Path) -> tuple[Diagnostic, ...]:
+    """All mistakes in a file; of one without mistakes, what is warned of."""
+    try:
+        jobs = load(path)
+        for job in jobs:
+            compile_job(job)
+    except Mistakes as mistakes:
+        return mistakes.diagnostics
+    return tuple(w for job in jobs for w in warnings(job))
+
+
+def list_errors(path):
+    try:
+        for job in load(path):
+            compile_job(job)
+    except Mistakes as mistakes:
+        return [f"{error.message}: {error.help}" for error in mistakes.diagnostics]
+    return []
+
+
+def list_problems(tmp_path, text):
+    (tmp_path / "main.dsm").write_text(text)
+    job = jobs_in(tmp_path / "main.dsm", Overrides())[0]
+    found = check_spec(job.files, job.instance)
+    return [*suggest_bindings(found.problems, job.files), *found.ambiguities]
