@@ -13,7 +13,7 @@ class StaleFault(Exception):
 class Edit(NamedTuple):
     """Replaces `old`, which must occur exactly once. The module's name is relative to `dsmc`.
 
-    A C file of the search counts as a module too: `backends.c.runtime.level` is `level.c`.
+    A C file of the search counts as a module too: `backends.c.runtime.search.level` is `search/level.c`.
     """
 
     module: str

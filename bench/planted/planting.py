@@ -49,7 +49,8 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
 def edit_source(module: str, edits: Iterable[Edit | Skip]) -> tuple[str, str, str]:
     """Return the path of a module, its text, and the edited text. Raises `StaleFault`."""
     if module.startswith(_RUNTIME_PREFIX):
-        path = str(RUNTIME / f"{module.removeprefix(_RUNTIME_PREFIX)}.c")
+        stem = module.removeprefix(_RUNTIME_PREFIX).replace(".", "/")
+        path = str(RUNTIME / f"{stem}.c")
     else:
         path = str(importlib.import_module(f"dsmc.{module}").__file__)
     source = edited = Path(path).read_text(encoding="utf-8")

@@ -82,31 +82,35 @@ MECHANISMS = (
     Mechanism(
         "unions in subsumption",
         _LOCK,
-        lambda: _edit_header("regions.h", "return unite(c, first, second, may_add);", "return 0;"),
+        lambda: _edit_header(
+            "symbolic/regions.h", "return unite(c, first, second, may_add);", "return 0;"
+        ),
     ),
     Mechanism(
         "states that include their delays",
         _LOCK,
-        lambda: _edit_header("handles.h", "HAS_DELAYS ?", "0 ?"),
+        lambda: _edit_header("symbolic/handles.h", "HAS_DELAYS ?", "0 ?"),
     ),
     Mechanism(
         "deadlines",
         _FIELD / "cluster_lease_fixed.dsm",
-        lambda: _edit_header("deadlines.h", "#define BIT", "#define HAS_DEADLINES 0\n#define BIT"),
+        lambda: _edit_header(
+            "symbolic/deadlines.h", "#define BIT", "#define HAS_DEADLINES 0\n#define BIT"
+        ),
         "",
         has_side_work=True,
     ),
     Mechanism(
         "zones stored in one piece",
         _FIELD / "hybrid_clock_fixed.dsm",
-        lambda: _edit_header("paths.h", ".is_whole = 1", ".is_whole = 0"),
+        lambda: _edit_header("symbolic/paths.h", ".is_whole = 1", ".is_whole = 0"),
         "",
         has_side_work=True,
     ),
     Mechanism(
         "large zones first",
         _FIELD / "hybrid_clock_fixed.dsm",
-        lambda: _edit_header("regions.h", "~measure_zone(view_zone(store->item))", "0ull"),
+        lambda: _edit_header("symbolic/regions.h", "~measure_zone(view_zone(store->item))", "0ull"),
         "",
         has_side_work=True,
     ),

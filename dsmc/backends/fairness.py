@@ -93,7 +93,7 @@ def _list_keys(action: Action) -> tuple[Key, ...] | None:
 
 
 def split_tag(tag: int) -> tuple[int | None, int, int]:
-    """Split a tag of `runtime/flows.h`: that of its constraint, if any, what it drains and what it feeds."""
+    """Split a tag of `model/flows.h`: that of its constraint, if any, what it drains and what it feeds."""
     rest, fed = divmod(tag, SUPPLIES)
     group, drained = divmod(rest, SUPPLIES)
     return (group - 1 if group else None), drained, fed

@@ -381,7 +381,7 @@ def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_change_to_the_store_is_checked_against_saved_states():
     """If the store still reads the same states, renew this hash. If not, raise `identity.ENCODING`."""
-    files = ("store.c", "boxes.c", "tree.c", "shapes.h")
+    files = ("storage/keys.c", "storage/boxes.c", "storage/tree.c", "storage/box_layouts.h")
     code = "little " + "".join((RUNTIME / name).read_text() for name in files)
     words = re.sub(r"(?s)/\*.*?\*/", " ", code).split()
-    assert identity.hash_text(" ".join(words)).startswith("606c2db61e17f6a7")
+    assert identity.hash_text(" ".join(words)).startswith("fd809f9d22ed4da3")

@@ -16,9 +16,10 @@ from tests.support.common import ROOT, system_of
 
 DEEP = ROOT / "tests/data/platforms/deep.dsm"
 CODE = {
-    path.name: re.sub(r"(?s)/\*.*?\*/", " ", path.read_text("utf-8")) for path in RUNTIME.iterdir()
+    path.relative_to(RUNTIME).as_posix(): re.sub(r"(?s)/\*.*?\*/", " ", path.read_text("utf-8"))
+    for path in RUNTIME.rglob("*.[ch]")
 }
-IMPLEMENTATIONS = {"platform_posix.h": tinycc._POSIX, "platform_windows.h": tinycc._WINDOWS}
+IMPLEMENTATIONS = {"platform/posix.h": tinycc._POSIX, "platform/windows.h": tinycc._WINDOWS}
 #: Compilers expand these themselves, or call them to copy a struct.
 BUILT_IN = {"memcpy", "memmove", "memset"}
 #: Runs dsmc on a thread with 1 MiB of stack, and gives threads of C 512 KiB by default, as macOS does.
@@ -47,7 +48,9 @@ def list_linked(table):
 
 @pytest.mark.parametrize("name", IMPLEMENTATIONS)
 def test_each_system_implements_the_whole_interface(name):
-    declared = set(re.findall(r"(?m)^static inline [\w *]+?(\w+)\(.*\);$", CODE["platform.h"]))
+    declared = set(
+        re.findall(r"(?m)^static inline [\w *]+?(\w+)\(.*\);$", CODE["platform/platform.h"])
+    )
     defined = set(re.findall(r"(?m)^static inline [\w *]+?(\w+)\(", CODE[name]))
     assert len(declared) > 20
     assert declared <= defined
@@ -62,7 +65,7 @@ def test_tinycc_links_what_an_implementation_declares(name, table):
 def test_no_other_file_depends_on_the_system():
     functions = "|".join(list_linked(tinycc._POSIX) | list_linked(tinycc._WINDOWS))
     pattern = rf"\b(?:{functions})\(|pthread_|_WIN32|__APPLE__|__linux__|#include <|\blong\b"
-    for name in CODE.keys() - {"compiler.h", *IMPLEMENTATIONS}:
+    for name in CODE.keys() - {"platform/compiler.h", *IMPLEMENTATIONS}:
         assert not re.findall(pattern, CODE[name].replace("long long", "")), name
 
 

@@ -142,7 +142,7 @@ reachable all_ones { b and a[0] }
 def test_no_warning(compiler: str, flags: tuple[str, ...], part: str) -> None:
     """Each file on its own."""
     command = [compiler, *flags, "-std=gnu11", "-pthread", "-Wall", "-Wextra", "-Werror", "-c"]
-    done = _done([*command, "-o", "/dev/null", str(FOLDER / part)])
+    done = _done([*command, f"-I{FOLDER}", "-o", "/dev/null", str(FOLDER / part)])
     assert done.returncode == 0, done.stderr
 
 

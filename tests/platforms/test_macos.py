@@ -70,7 +70,7 @@ def test_a_library_is_built(name, target):
 
 @pytest.mark.parametrize("target", TARGETS)
 def test_the_constants_for_tinycc_are_those_of_the_headers(target):
-    text = (RUNTIME / "platform_posix.h").read_text("utf-8")
+    text = (RUNTIME / "platform/posix.h").read_text("utf-8")
     for_macos = text[text.index("enum {") : text.index("#else")]
     constants = re.findall(r"(\w+) = (\w+)", for_macos)
     assert len(constants) == for_macos.count("=") > 0

@@ -11,7 +11,7 @@ from dsmc.search.native.binding import signatures as c
 from dsmc.search.native.binding.search import TraceStatus
 from tests.support.common import ROOT
 
-SOURCE = "\n".join(path.read_text() for path in sorted(RUNTIME.iterdir()) if path.is_file())
+SOURCE = "\n".join(path.read_text() for path in sorted(RUNTIME.rglob("*.[ch]")))
 TYPES = {
     "void": None,
     "int": c.INT,

@@ -111,56 +111,61 @@ quiescent renewed { exists n in Peer: n.lease > 0 }
 FAULTS = {
     "renumbering: the handles keep their names": (
         "swapped terms",
-        "handles.h",
+        "symbolic/handles.h",
         "	if (is_renamed)\n",
         "	if (0)\n",
     ),
     "renumbering: a narrowed path keeps its store": (
         "a test without an update",
-        "handles.h",
+        "symbolic/handles.h",
         "is_in_order && !w->path.forks && ",
         "is_in_order && ",
     ),
     "zones: a related choice is shifted": (
         "a related choice",
-        "deadlines.h",
+        "symbolic/deadlines.h",
         "!are_independent(z, cut, i, j)",
         "0",
     ),
     "zones: a shift forgets its range": (
         "a clock",
-        "deadlines.h",
+        "symbolic/deadlines.h",
         "above[i] = BOUND(z, old, from)",
         "above[i] = -BOUND(z, from, old)",
     ),
     "zones: timers are independent of all else": (
         "one falls as another rises",
-        "deadlines.h",
+        "symbolic/deadlines.h",
         "if (!(starts & (starts - 1)))",
         "if (1)",
     ),
     "subsumption: upper bounds are ignored": (
         "a longer range",
-        "regions.h",
+        "symbolic/regions.h",
         "bound_gap(&inner, nodes[i], nodes[j]) > BOUND(&outer, i, j)",
         "0",
     ),
     "subsumption: equal terms are ignored": (
         "equal and unrelated terms",
-        "regions.h",
+        "symbolic/regions.h",
         "given != (wanted < SMALL ? wanted : matched[wanted - SMALL])",
         "wanted < SMALL && given != wanted",
     ),
-    "subsumption: a union closes a gap": ("a hole in a hull", "zones.h", " + 2 <= ", " + 3 <= "),
+    "subsumption: a union closes a gap": (
+        "a hole in a hull",
+        "symbolic/zones.h",
+        " + 2 <= ",
+        " + 3 <= ",
+    ),
     "rest: one step is enabled everywhere": (
         "partial rest",
-        "handles.h",
+        "symbolic/handles.h",
         "	if (!w->path.forks)\n",
         "	if (1)\n",
     ),
     "memo: the condition is not part of a question": (
         "one test under two conditions",
-        "observe.c",
+        "search/observe.c",
         "u64 found = m->room ? m->slot[slot_of(m, head, words, count)] : 0;",
         "u64 found = 0; for (u64 at = 0; count == 4 && at < m->used; at += length_of(m->kept[at]) + 2)"
         " if (m->kept[at] == head && m->kept[at + 1] == words[0] && m->kept[at + 3] == words[2]"
@@ -212,7 +217,7 @@ def test_states_include_their_delays(most_minimised, monkeypatch):
 
 @pytest.mark.usefixtures("unaudited")
 def test_a_fault_in_including_delays_is_caught(monkeypatch):
-    plant(monkeypatch, "regions.h", "(!may_add && has_gap(&hull, &added))", "0")
+    plant(monkeypatch, "symbolic/regions.h", "(!may_add && has_gap(&hull, &added))", "0")
     with pytest.raises(Mismatch, match="state"):
         compare_handles(add_delays(compile_job(load_text(TIMED))))
 

@@ -81,47 +81,47 @@ EXACT, COARSE, FEW = Precision
 #: For each fault, its case and precision, a file of the runtime, and the text that is replaced there.
 FAULTS = {
     "deadlines: the links are lost": (
-        *("a stopped clock", EXACT, "deadlines.h"),
+        *("a stopped clock", EXACT, "symbolic/deadlines.h"),
         *("tree->links[node] = MAKE_LINK(parent, is_reversed)", "tree->links[node] = 0"),
     ),
     "deadlines: a moved term keeps node 0": (
-        *("a lease", EXACT, "deadlines.h"),
+        *("a lease", EXACT, "symbolic/deadlines.h"),
         *("d->minus == from ? to : d->minus ? d->minus : from", "d->minus"),
     ),
     "deadlines: a distance is lost": (
-        *("a stopped clock", EXACT, "deadlines.h"),
+        *("a stopped clock", EXACT, "symbolic/deadlines.h"),
         *("if (done & blocks[i])", "if (0)"),
     ),
     "deadlines: rest ignores a move": (
-        *("a guard on a sum", EXACT, "sums.h"),
+        *("a guard on a sum", EXACT, "symbolic/sums.h"),
         *("p->is_moved |= is_stored", "p->is_moved = 0"),
     ),
     "deadlines: a quotient is skipped": (
-        *("a time of day", EXACT, "terms.h"),
+        *("a time of day", EXACT, "symbolic/terms.h"),
         *("fork_path(c, (u64)count)", "0"),
     ),
     "relaxation: a range is too short": (
-        *("related sums", COARSE, "sums.h"),
+        *("related sums", COARSE, "symbolic/sums.h"),
         *("added->origin, low, high)", "added->origin, low, high - 1)"),
     ),
     "relaxation: different sums share a node": (
-        *("two sums", COARSE, "sums.h"),
+        *("two sums", COARSE, "symbolic/sums.h"),
         *("wide->plus && known->plus == narrow.plus", "wide->plus"),
     ),
     "relaxation: a relaxed guard prevents rest": (
-        *("related sums", COARSE, "handles.h"),
+        *("related sums", COARSE, "symbolic/handles.h"),
         *("if (WORKSPACE(c)->path.is_relaxed)", "if (0)"),
     ),
     "hull: one side is left out": (
-        *("a corner", COARSE, "regions.h"),
+        *("a corner", COARSE, "symbolic/regions.h"),
         *("= bound_hull(&hull, &added, i, j)", "= BOUND(&added, i, j)"),
     ),
     "hull: it is not expanded": (
-        *("a corner", COARSE, "cover.c"),
+        *("a corner", COARSE, "symbolic/subsumption.c"),
         *("w->c.precision != COARSE || !one->is_united", "1"),
     ),
     "few zones: unpinned values are at rest": (
-        *("related sums", FEW, "sums.h"),
+        *("related sums", FEW, "symbolic/sums.h"),
         *("WORKSPACE(c)->resting = 0;", ""),
     ),
 }

@@ -34,7 +34,11 @@ FAULTS = {
     ),
     "backlogs: an unknown write feeds all, in C": Fault(
         f"{_RULE}a_write_of_unknown_form_feeds_every_backlog[c]",
-        Edit("backends.c.runtime.live_fair", " && f->fed[SUPPLY_ALL_BACKLOGS] != own", ""),
+        Edit(
+            "backends.c.runtime.liveness.fair_components",
+            " && f->fed[SUPPLY_ALL_BACKLOGS] != own",
+            "",
+        ),
     ),
     "backlogs: a new head of a queue has new copies": Fault(
         f"{_STAYS}[later entries-python]", Edit(_FLOWS, "write and is_queued(write)", "False")
@@ -53,7 +57,8 @@ FAULTS = {
         f"{_STAYS}[pairs-python]", Edit("engine.liveness.fairness", "drained - fed", "drained")
     ),
     "backlogs: a fed one may be drained, in C": Fault(
-        f"{_STAYS}[pairs-c]", Edit("backends.c.runtime.live_fair", "f->fed[supply] != own && ", "")
+        f"{_STAYS}[pairs-c]",
+        Edit("backends.c.runtime.liveness.fair_components", "f->fed[supply] != own && ", ""),
     ),
     "backlogs: the rest of a component is searched": Fault(
         f"{_STAYS}[beside a backlog-python]",
@@ -62,7 +67,7 @@ FAULTS = {
     "backlogs: the rest of a component is searched, in C": Fault(
         f"{_STAYS}[beside a backlog-c]",
         Edit(
-            "backends.c.runtime.live_fair",
+            "backends.c.runtime.liveness.fair_components",
             "\t\t\treturn look_again(",
             "\t\t\treturn 1 || look_again(",
         ),

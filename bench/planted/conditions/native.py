@@ -246,6 +246,6 @@ UNCAUGHT: dict[str, str] = {
         "`mark_level` enforces this in C, and these faults are planted in Python."
     ),
     "cluster: the successors of a dry run are discarded": (
-        "`partition.c` enforces this in C, and these faults are planted in Python."
+        "`search/partition.c` enforces this in C, and these faults are planted in Python."
     ),
 }

@@ -69,7 +69,7 @@ FAULTS = {
     "stuck: C follows only work backwards": Fault(
         f"{_REDUCED}[plain action]",
         Edit(
-            "backends.c.runtime.live_reach",
+            "backends.c.runtime.liveness.reachability",
             "label != NOBODY && labels[label]",
             "labels && label != NOBODY",
         ),

@@ -1,4 +1,4 @@
-"""Writes the C file of a system with handles. `runtime/handles.h` has the code that all of them share.
+"""Writes the C file of a system with handles. `symbolic/handles.h` has the code that all of them share.
 
 Example: for `action pay(c in Client) when open[c] { … }`, the choice of `c` and the guard become a loop and
 an `if`. The rest becomes a function that follows one path, and is called again while a fork has an untried
@@ -100,19 +100,31 @@ class _Writer:
         state_code = self._write_state_code(channels)
         if symmetric:
             canonical = Canonical(system, self._layout, self._pool, symmetric)
-            state_code += ["#define IS_SYMMETRIC", *canonical.lines(read_header("canonical.h"))]
+            state_code += [
+                "#define IS_SYMMETRIC",
+                *canonical.lines(read_header("model/canonical.h")),
+            ]
         actions = list(self._write_actions())
         model = self._write_model("load" if channels else "0")
 
         lines = [
-            *map(read_header, ("model.h", "values.h")),
+            *map(read_header, ("model/model.h", "model/values.h")),
             *self._write_constants(uses_zones=uses_zones),
-            *map(read_header, ("zones.h", "deadlines.h", "paths.h", "sums.h", "terms.h")),
+            *map(
+                read_header,
+                (
+                    "symbolic/zones.h",
+                    "symbolic/deadlines.h",
+                    "symbolic/paths.h",
+                    "symbolic/sums.h",
+                    "symbolic/terms.h",
+                ),
+            ),
             *self._pool.lines,
             *functions,
             *(line for _, shared in self._pool.shared.values() for line in shared),
             *state_code,
-            *map(read_header, ("regions.h", "handles.h")),
+            *map(read_header, ("symbolic/regions.h", "symbolic/handles.h")),
             *actions,
             *model,
         ]

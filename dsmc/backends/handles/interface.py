@@ -1,4 +1,4 @@
-"""What rewritten code, `runtime/paths.h` and the oracle in Python agree on.
+"""What rewritten code, `runtime/symbolic/paths.h` and the oracle in Python agree on.
 
 Example: the handle 5 is the number 5, and the handle 192 names the first term of the path. `generate` writes
 these constants into the C file, so the two languages cannot disagree.
@@ -35,7 +35,7 @@ STORE = x.Global("#store", t.Seq(t.Int(0, (1 << 64) - 1)))
 
 
 class Primitive(enum.Enum):
-    """The functions of `runtime/terms.h` that rewritten code calls, by their names in lower case."""
+    """The functions of `runtime/symbolic/terms.h` that rewritten code calls, by their names in lower case."""
 
     HOLD_INTEGER = enum.auto()
     SETTLE_TERM = enum.auto()

@@ -1,7 +1,7 @@
 """Breadth-first prefixes of a large graph, which are searched for a lasso before the full graph.
 
 A violation usually shows near the initial states. A prefix can only refute a property, never prove
-it. `runtime/live_near.c` builds the same prefixes with the same node numbers.
+it. `runtime/liveness/prefix.c` builds the same prefixes with the same node numbers.
 """
 
 from __future__ import annotations

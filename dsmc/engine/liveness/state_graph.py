@@ -19,7 +19,7 @@ Successors: TypeAlias = Callable[[int], Iterable[Edge]]
 #: A fairness constraint: the name of its group of actions, followed by the values of its key.
 Constraint: TypeAlias = tuple[object, ...]
 
-#: The numbers of supplies (`runtime/live.h` has the same). No step feeds `LOSSES`, and one that feeds
+#: The numbers of supplies (`liveness/liveness.h` has the same). No step feeds `LOSSES`, and one that feeds
 #: `ALL_BACKLOGS` may send any message. The backlogs of single messages follow.
 NO_SUPPLY, LOSSES, ALL_BACKLOGS, FIRST_BACKLOG = range(4)
 

@@ -1,4 +1,4 @@
-"""Reachability along the edges with certain labels. `runtime/live_reach.c` is its twin in C."""
+"""Reachability along the edges with certain labels. `runtime/liveness/reachability.c` is its twin in C."""
 
 from __future__ import annotations
 

@@ -9,7 +9,7 @@ Properties (FMSD 2006). `analysis` computes the tables, and has an example. A st
 3. keep each target within reach (`_Selection.cover`).
 
 Where these rules leave a choice, a heuristic prefers few enabled transitions. Soundness does not rest on it,
-but `backends/c/runtime/stubborn.h` makes the same choices in C.
+but `backends/c/runtime/model/stubborn.h` makes the same choices in C.
 
 A set of transitions is an integer with one bit for each, and a condition is an index into `conditions`.
 """

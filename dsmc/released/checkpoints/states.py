@@ -33,7 +33,7 @@ def has_states_of(
     identity = manifest.identity
     if ENCODING != "1 little" or identity.get("encoding") not in _ENCODINGS:
         return False
-    code = re.sub(_UNHASHED, "", code.removeprefix((RUNTIME / "model.h").read_text("utf-8")))
+    code = re.sub(_UNHASHED, "", code.removeprefix((RUNTIME / "model/model.h").read_text("utf-8")))
     code = code.replace("(address)", "(unsigned long)")  # the same type where those versions ran
 
     def matches(header: str) -> bool:

@@ -33,7 +33,7 @@ _ATTEMPTS = 4
 _RESTART_RETRIES = 20
 #: An actor that is still busy this long after the search is killed.
 _CLOSE_SECONDS = 2.0
-#: As in `runtime/search.h`.
+#: As in `runtime/search/search.h`.
 _MOST_THREADS = 64
 
 

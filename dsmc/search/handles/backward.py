@@ -1,7 +1,7 @@
 """Finds a concrete run along a trace of C, from its last state back to its first.
 
 With a delay step, a stored state also has values that only a further delay reaches (`include_delays` in
-`runtime/handles.h`). So one edge of the trace stands for a step that may or may not be followed by a
+`runtime/symbolic/handles.h`). So one edge of the trace stands for a step that may or may not be followed by a
 delay, and which it is depends on the values that the run must end with.
 
 The search therefore starts from concrete values of the last state. It solves for values of the previous

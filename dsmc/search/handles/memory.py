@@ -1,7 +1,7 @@
 """Writes tables, boxes and states into memory that C reads.
 
 A *word* has 64 bits, and a *table* is an array of words. A *box* holds a value without a fixed width,
-such as a sequence: it has a header, and then the words of the elements (`runtime/model.h`).
+such as a sequence: it has a header, and then the words of the elements (`runtime/model/model.h`).
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
-"""Translates between constraints and the zones of `runtime/zones.h`.
+"""Translates between constraints and the zones of `runtime/symbolic/zones.h`.
 
 A *zone* is a difference-bound matrix: `bounds[i][j]` is the largest value of node `i` minus node `j`.
 Node 0 is the number zero, and node `n + 1` is the unknown `n`. For example, `2 <= a <= 9` has
 `bounds[1][0] = 9` and `bounds[0][1] = -2`.
 
 The words of a zone are its number of nodes, the rows of its matrix, and a *link* for each node but the
-first. The node's term is its distance from the node that the link names (`runtime/deadlines.h`).
+first. The node's term is its distance from the node that the link names (`runtime/symbolic/deadlines.h`).
 
 The translation is exact, provided that:
 

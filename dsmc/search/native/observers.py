@@ -19,7 +19,7 @@ from dsmc.ir.system import Observer
 from dsmc.ir.types import Type
 from dsmc.reduce.symmetry.observed import list_swappable
 
-#: The answer for an event that is a range error, as in `runtime/observe.h`.
+#: The answer for an event that is a range error, as in `runtime/search/observe.h`.
 IMPOSSIBLE = (1 << 32) - 1
 
 #: The numbers of an observer, an event and the observer's state, then the words of the event's arguments.
@@ -48,7 +48,7 @@ def make_resolver(observers: Sequence[Observer]) -> Resolver:
 
         event_count = len(observers[observer].occasions)
         if event >= event_count:
-            # The numbers past the events stand for swaps (`runtime/canonical.h`).
+            # The numbers past the events stand for swaps (`runtime/model/canonical.h`).
             swapped_type = swappable_types[observer][event - event_count]
             return automaton.swap(state, swapped_type, *arguments)
 

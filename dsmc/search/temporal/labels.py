@@ -47,7 +47,7 @@ def read_tag(system: System, tag: int) -> Label:
 def read_log(constraint: Constraint | None, log: Iterable[object]) -> list[Label]:
     """Return the labels of a step of generated Python, given the marks that it has logged.
 
-    A step that feeds several backlogs becomes parallel edges, as in `runtime/flows.h`.
+    A step that feeds several backlogs becomes parallel edges, as in `runtime/model/flows.h`.
     """
     drained: Hashable = NO_SUPPLY
     fed: list[Hashable] = []

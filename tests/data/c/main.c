@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "live.h"
+#include "liveness/liveness.h"
 
 extern const model dsmc_model;
 

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "simulate.h"
+#include "simulation/simulate.h"
 
 extern const model dsmc_model;
 

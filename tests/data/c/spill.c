@@ -17,7 +17,7 @@ static ssize_t write_little(int file, const void *from, size_t bytes, off_t offs
 #define pwrite write_little
 #define madvise(at, bytes, advice) ((void)0)
 #endif
-#include "platform.h"
+#include "platform/platform.h"
 
 #define BYTES (8u << 20)
 

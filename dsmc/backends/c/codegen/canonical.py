@@ -1,4 +1,4 @@
-"""One state for all that differ in names only, in C: what `runtime/canonical.h` needs to know of a
+"""One state for all that differ in names only, in C: what `runtime/model/canonical.h` needs to know of a
 system.
 """
 
@@ -41,7 +41,7 @@ class Canonical:
         self._relational = {n: of for n, of in self._named.items() if not tells_all(of, renamed)}
 
     def lines(self, header: str) -> list[str]:
-        """Return the lines that define `canonical`, with the text of `canonical.h` in them."""
+        """Return the lines that define `canonical`, with the text of `model/canonical.h` in them."""
         unary, relational = self._look(relational=False), self._look(relational=True)
         functions = [
             *self._rename(),

@@ -10,7 +10,7 @@ from dsmc.backends.c.codegen.pool import Pool
 from dsmc.ir import expr as x
 from dsmc.ir.system import Fires, NoDeadlock, Quiescent, System, Transition
 
-#: Which bit of the word behind a state says that it is beyond the bound: as in `runtime/simulate.h`.
+#: Which bit of the word behind a state says that it is beyond the bound: as in `simulation/simulate.h`.
 _BEYOND = 31
 
 

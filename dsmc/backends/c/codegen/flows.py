@@ -1,4 +1,4 @@
-"""Generates the code that logs the marks of `backends.flows`, with `runtime/flows.h`."""
+"""Generates the code that logs the marks of `backends.flows`, with `runtime/model/flows.h`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from dsmc.engine.liveness.state_graph import ALL_BACKLOGS, FIRST_BACKLOG, LOSSES
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 
-#: What precedes `runtime/flows.h`.
+#: What precedes `runtime/model/flows.h`.
 FLOW_CONSTANTS = (
     f"enum {{ {NO_SUPPLY = }, {LOSSES = }, {ALL_BACKLOGS = }, {FIRST_BACKLOG = }, {SUPPLIES = } }};"
 )

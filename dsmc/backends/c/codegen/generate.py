@@ -24,7 +24,7 @@ from dsmc.ir.system import Fires, Invariant, NoDeadlock, NoError, Quiescent, Rea
 from dsmc.reduce.partial_order.sets import StubbornSets
 from dsmc.reduce.symmetry.permute import Symmetric
 
-#: The number of what `runtime/model.h` says.
+#: The number of what `runtime/model/model.h` says.
 ABI = 7
 #: So many conditions have two bits each in a word, beside the one that is always set.
 _CONDITIONS = 31
@@ -42,7 +42,7 @@ def generate(
 
     With `stubborn` sets, a state has only the successors that those select.
     If it is `walked`, every step is kept, also one that leads nowhere new or beyond the bound, and a
-    word behind each state says which step it is by: `runtime/simulate.h` says how.
+    word behind each state says which step it is by: `runtime/simulation/simulate.h` says how.
     Raises `UnrepresentableError`.
     """
     tags = Tags.WHO if walked else Tags.NONE
@@ -82,7 +82,7 @@ class _Module:
 
     def text(self) -> str:
         """The whole file."""
-        headers = [read_header(name) for name in ("model.h", "values.h")]
+        headers = [read_header(name) for name in ("model/model.h", "model/values.h")]
         deciders = self._deciders
         functions = Functions(self._system, self._layout, self._pool).lines()
         body = [
@@ -90,7 +90,7 @@ class _Module:
             *self._steps.lines(selects=self._stubborn is not None),
             *deciders.looks(), *deciders.ends("rest", Quiescent), *deciders.ends("stuck", NoDeadlock),
             *write_load(self._channels(), self._layout, self._pool),
-            *(self._canonical.lines(read_header("canonical.h")) if self._canonical else ()),
+            *(self._canonical.lines(read_header("model/canonical.h")) if self._canonical else ()),
             *self._whole_runs(),
         ]  # fmt: skip
         offered = self._offered()
@@ -106,7 +106,7 @@ class _Module:
         if not self._whole:
             return []
         owing = Steps(self._system, self._layout, self._pool, Tags.OWED)
-        flows = [FLOW_CONSTANTS, read_header("flows.h")] if self._system.has_backlogs else []
+        flows = [FLOW_CONSTANTS, read_header("model/flows.h")] if self._system.has_backlogs else []
         return ["#undef DONE", *flows, *owing.owing(), *self._deciders.facts()]
 
     # ------------------------------------------------------------ what is offered
@@ -120,13 +120,13 @@ class _Module:
     def _selection(self) -> list[str]:
         if self._stubborn is None:
             return []
-        return generate_selection(self._stubborn, self._deciders, read_header("stubborn.h"))
+        return generate_selection(self._stubborn, self._deciders, read_header("model/stubborn.h"))
 
     def _ranking(self) -> list[str]:
         """Stubborn sets differ between symmetric states, so other canonical forms would change counts."""
         if self._canonical is None or self._stubborn is not None:
             return []
-        lines = self._canonical.rank(read_header("ranking.h"))
+        lines = self._canonical.rank(read_header("model/ranking.h"))
         return ["/*begin ranking*/", *lines, "/*end ranking*/"] if lines else []
 
     def _offered(self) -> list[str]:

@@ -1,4 +1,4 @@
-"""Generates the parts and tables from which `runtime/ranking.h` finds canonical forms."""
+"""Generates the parts and tables from which `runtime/model/ranking.h` finds canonical forms."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Generates the tables and conditions from which `runtime/stubborn.h` selects stubborn sets."""
+"""Generates the tables and conditions from which `runtime/model/stubborn.h` selects stubborn sets."""
 
 from __future__ import annotations
 

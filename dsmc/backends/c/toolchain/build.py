@@ -33,17 +33,51 @@ from dsmc.base.limits import Interrupts, poll
 
 #: The parts of the search that are C files.
 PARTS = (
-    "table.c", "store.c", "records.c", "put.c", "grow.c", "worker.c", "level.c", "search.c",
-    "depth.c", "trace.c", "checkpoint.c", "cold.c", "live_graph.c", "live_cycles.c",
-    "live_inside.c", "live_near.c", "live_ways.c", "live_fair.c", "live_reduced.c", "observe.c",
-    "partition.c", "boxes.c", "tree.c", "cover.c", "whole.c", "live_reach.c",
-)  # fmt: skip
-_PLATFORM = ("model.h", "compiler.h", "platform.h", "platform_posix.h", "platform_windows.h")
-_COMMON = (*_PLATFORM, "thresholds.h", "values.h", "observe.h")
-_HEADERS = (*_COMMON, "table.h", "search.h", "shapes.h", "live.h")
+    "storage/table.c",
+    "storage/keys.c",
+    "storage/records.c",
+    "search/expand.c",
+    "storage/growth.c",
+    "search/worker.c",
+    "search/level.c",
+    "search/search.c",
+    "search/depth_first.c",
+    "search/trace.c",
+    "search/checkpoint.c",
+    "storage/spill.c",
+    "liveness/graph.c",
+    "liveness/acyclicity.c",
+    "liveness/subgraph.c",
+    "liveness/prefix.c",
+    "liveness/shortest_paths.c",
+    "liveness/fair_components.c",
+    "liveness/reduced.c",
+    "search/observe.c",
+    "search/partition.c",
+    "storage/boxes.c",
+    "storage/tree.c",
+    "symbolic/subsumption.c",
+    "storage/interned_boxes.c",
+    "liveness/reachability.c",
+)
+_PLATFORM = (
+    "model/model.h",
+    "platform/compiler.h",
+    "platform/platform.h",
+    "platform/posix.h",
+    "platform/windows.h",
+)
+_COMMON = (*_PLATFORM, "thresholds.h", "model/values.h", "search/observe.h")
+_HEADERS = (
+    *_COMMON,
+    "storage/table.h",
+    "search/search.h",
+    "storage/box_layouts.h",
+    "liveness/liveness.h",
+)
 #: Those of what takes random runs.
-SIMULATION = ("path.c", "simulate.c", "observe.c")
-_SIMULATION_HEADERS = (*_COMMON, "simulate.h")
+SIMULATION = ("simulation/path.c", "simulation/simulate.c", "search/observe.c")
+_SIMULATION_HEADERS = (*_COMMON, "simulation/simulate.h")
 #: The search is compiled once for a machine; models are compiled while somebody waits.
 SEARCH_FLAGS = ("-O3", "-march=native", "-std=gnu11", "-pthread")
 MODEL_FLAGS = ("-O1", "-march=native", "-std=gnu11", "-fno-strict-aliasing", "-w")
@@ -77,7 +111,7 @@ def compiler() -> tuple[str, ...]:
     """The command of the system's C compiler: `CC`, or one of the usual names. Raises `CompileError`
     if there is none.
     """
-    if os.name != "posix":  # `platform_windows.h` is written for TinyCC
+    if os.name != "posix":  # `platform/windows.h` is written for TinyCC
         raise CompileError("on Windows only TinyCC is used; WSL can use gcc")
     try:
         wanted = shlex.split(os.environ.get("CC", ""))

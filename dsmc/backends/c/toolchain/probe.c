@@ -1,4 +1,4 @@
-/* The model of the compilers' self-test (`probe.py`). It follows `model.h` and `values.h`.
+/* The model of the compilers' self-test (`probe.py`). It follows `model/model.h` and `model/values.h`.
  *
  * A state is a number that crosses a word boundary, and a bag of at most two bits. Every number below
  * SEEDS is initial, so the first level is large enough for several threads.

@@ -23,7 +23,7 @@ from dsmc.backends.c.toolchain.tinycc import CompileError, InMemory
 MARK = "dsmc self-test: "
 #: Some compilers reject this flag, and are used without it.
 NATIVE = "-march=native"
-#: The events of `runtime/search.h`.
+#: The events of `runtime/search/search.h`.
 _PAUSED = 1
 _DECIDED = 2
 _NO_MEMORY = 4

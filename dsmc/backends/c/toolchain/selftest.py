@@ -41,7 +41,7 @@ class SelfTestError(CompileError):
 @functools.cache
 def read_probe() -> str:
     """Return the test's model as one C file."""
-    parts = (RUNTIME / "model.h", RUNTIME / "values.h", files(__package__) / "probe.c")
+    parts = (RUNTIME / "model/model.h", RUNTIME / "model/values.h", files(__package__) / "probe.c")
     return "\n".join(part.read_text(encoding="utf-8") for part in parts)
 
 

@@ -9,7 +9,7 @@ import sys
 import threading
 from pathlib import Path
 
-#: The platforms that `runtime/platform.h` is implemented for.
+#: The platforms that `runtime/platform/platform.h` is implemented for.
 _LIBRARIES = {"linux": "libtcc.so", "darwin": "libtcc.dylib", "win32": "libtcc.dll"}
 _IS_WINDOWS = sys.platform == "win32"
 #: Whether the runtime that TinyCC compiles starts threads. On Windows no faster code replaces it.

@@ -1,4 +1,4 @@
-"""The state graph of a search in C, and the liveness algorithms on it (`runtime/live.h`).
+"""The state graph of a search in C, and the liveness algorithms on it (`runtime/liveness/liveness.h`).
 
 This module only passes arguments and results. `search.temporal` decides what they prove.
 
@@ -71,7 +71,7 @@ class GraphArrays(NamedTuple):
 
 
 class Target(IntEnum):
-    """A condition on the last edge of a path, with a number as its argument (`runtime/live_ways.c`)."""
+    """A condition on the last edge of a path, with a number as its argument (`liveness/shortest_paths.c`)."""
 
     VISIT = 0  # it enters a node with one of these facts
     FULFIL = 1  # it has this label
@@ -216,7 +216,7 @@ class Graph(Resource):
 class PendingSubgraph(Graph):
     """The states where a pattern is pending after its trigger, and one sink for all other states.
 
-    It needs an exhausted search. See `runtime/live_inside.c`.
+    It needs an exhausted search. See `runtime/liveness/subgraph.c`.
     """
 
     def __init__(self, search: Search, pattern: ViolationPattern, *, fair: bool) -> None:
@@ -330,7 +330,7 @@ class FairComponents(Resource):
 class QuiescenceCheck(Resource):
     """Tries to exclude a pattern without a graph, by showing that every matching run becomes quiescent.
 
-    See `runtime/live_cycles.c` for the argument. It needs an exhausted search of states without
+    See `runtime/liveness/acyclicity.c` for the argument. It needs an exhausted search of states without
     boxes. `field_masks` gives, for each bit of a state, the bits of its field within its word.
     """
 

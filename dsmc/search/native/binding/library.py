@@ -18,7 +18,7 @@ from dsmc.search.native.observers import IMPOSSIBLE, PartialResolver, make_resol
 WORD_BYTES = 8
 #: The largest 64-bit word, which C uses for "none" and "no limit".
 MAX_WORD = (1 << 64) - 1
-#: Makes generated code abandon its step because the observer gave no answer (`runtime/observe.h`).
+#: Makes generated code abandon its step because the observer gave no answer (`runtime/search/observe.h`).
 _NO_ANSWER = IMPOSSIBLE - 1
 
 

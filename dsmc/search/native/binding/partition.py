@@ -1,4 +1,4 @@
-"""One worker's share of a distributed visited set (`runtime/partition.c`)."""
+"""One worker's share of a distributed visited set (`runtime/search/partition.c`)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The `Reachability` of a state graph in C (`runtime/live_reach.c`)."""
+"""The `Reachability` of a state graph in C (`runtime/liveness/reachability.c`)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The visited set and the frontier of one search in C (`runtime/search.h`)."""
+"""The visited set and the frontier of one search in C (`runtime/search/search.h`)."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ class Counts(NamedTuple):
 
 
 class Covering(NamedTuple):
-    """The effort of subsumption in a search whose states stand for many (`runtime/cover.c`)."""
+    """The effort of subsumption in a search whose states stand for many (`symbolic/subsumption.c`)."""
 
     comparisons: int
     #: The attempts to unite two regions.

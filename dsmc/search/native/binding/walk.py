@@ -1,4 +1,4 @@
-"""Random walks in C (`runtime/simulate.h`)."""
+"""Random walks in C (`runtime/simulation/simulate.h`)."""
 
 from __future__ import annotations
 

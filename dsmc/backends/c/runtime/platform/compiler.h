@@ -1,0 +1,73 @@
+/* What TinyCC lacks of GCC and Clang: atomic words, vectors, and hints for the optimiser. */
+#ifndef DSMC_COMPILER_H
+#define DSMC_COMPILER_H
+
+#include "model/model.h"
+
+#ifdef __TINYC__
+/* No header is included, because the machine may have none. */
+typedef __SIZE_TYPE__ size_t;
+void *memcpy(void *, const void *, size_t);
+void *memset(void *, int, size_t);
+#ifndef NULL
+#define NULL ((void *)0)
+#endif
+#define PREFETCH(p) ((void)(p))
+#define LIKELY(x) (x)
+#define OWN_FRAME
+#define KEEP_LOOP 0
+/* TinyCC reorders nothing, and on x86-64 every load acquires and every store releases. On other processors
+ * its code has one thread. */
+#define LOAD(p) (*(p))
+#define STORE(p, v) (*(p) = (v))
+#ifdef __x86_64__
+static inline u64 locked_add(void *word, u64 size, u64 value)
+{
+	if (size == sizeof(u64))
+		__asm__ volatile("lock; xaddq %%rax, (%%rcx)" : "+a"(value) : "c"(word) : "memory");
+	else
+		__asm__ volatile("lock; xaddl %%eax, (%%rcx)" : "+a"(value) : "c"(word) : "memory");
+	return value;
+}
+
+static inline int locked_swap_if(void *word, u64 size, void *expected, u64 value)
+{
+	u64 old = size == sizeof(u64) ? *(u64 *)expected : *(u32 *)expected, found = old;
+	if (size == sizeof(u64)) {
+		__asm__ volatile("lock; cmpxchgq %%rdx, (%%rcx)" : "+a"(found) : "c"(word), "d"(value) : "memory");
+		*(u64 *)expected = found;
+	} else {
+		__asm__ volatile("lock; cmpxchgl %%edx, (%%rcx)" : "+a"(found) : "c"(word), "d"(value) : "memory");
+		*(u32 *)expected = (u32)found;
+	}
+	return found == old;
+}
+#define ADD(p, v) locked_add(p, sizeof *(p), v)
+#define SWAP_IF(p, old, v) locked_swap_if(p, sizeof *(p), old, v)
+#else
+#define ADD(p, v) ((*(p) += (v)) - (v))
+#define SWAP_IF(p, old, v) (*(p) == *(old) ? (*(p) = (v), 1) : (*(old) = *(p), 0))
+#endif
+
+#else
+#define _GNU_SOURCE /* before any header of the system */
+#include <stddef.h>
+#include <string.h>
+#ifdef __AVX2__
+#include <immintrin.h>
+#endif
+/* GCC drops calls of a function that only prefetches, unless it has a side effect. */
+#define PREFETCH(p) do { __builtin_prefetch(p); __asm__ volatile(""); } while (0)
+#define LIKELY(x) __builtin_expect(!!(x), 1)
+#define OWN_FRAME __attribute__((noinline)) /* its variables are not those of who marked a place */
+#define KEEP_LOOP __extension__({ __asm__(""); }) /* in a short loop that GCC would replace by a call */
+#define LOAD(p) __atomic_load_n(p, __ATOMIC_ACQUIRE)
+#define STORE(p, v) __atomic_store_n(p, v, __ATOMIC_RELEASE)
+#define ADD(p, v) __atomic_fetch_add(p, v, __ATOMIC_RELAXED)
+#define SWAP_IF(p, old, v) \
+	__atomic_compare_exchange_n(p, old, v, 0, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE)
+typedef u64 quad __attribute__((vector_size(32), aligned(4), may_alias));
+#define QUAD(p) (*(quad *)(p))
+#endif
+
+#endif

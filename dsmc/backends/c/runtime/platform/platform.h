@@ -1,0 +1,106 @@
+/* All that the runtime needs of the operating system: memory, files, a clock, threads and jumps.
+ * `platform/posix.h` and `platform/windows.h` implement it, and no other file calls the system.
+ *
+ * Code from one compiler may continue a search that another began, so every type has a fixed size.
+ */
+#ifndef DSMC_PLATFORM_H
+#define DSMC_PLATFORM_H
+
+#include "platform/compiler.h"
+
+/* Asked where one state takes long: shall all of it end? */
+typedef int (*over)(void);
+
+/* ---- memory. NULL or false means that there is none. */
+
+static inline void *allocate(u64 bytes);
+static inline void *allocate_zeroed(u64 count, u64 size);
+static inline void *reallocate(void *at, u64 bytes);
+static inline void deallocate(void *at);
+
+/* Zeroed pages, which go back to the system when they are unmapped. */
+static inline void *map_pages(u64 bytes);
+static inline void unmap_pages(void *at, u64 bytes);
+/* Hints: these pages are read at random; they are about to be written. */
+static inline void prefer_large_pages(void *at, u64 bytes);
+static inline void populate_pages(void *at, u64 bytes);
+
+/* Addresses for an array that grows in place. A part must be committed before it is used, and is then 0. */
+typedef struct reservation {
+	void *at;
+	u64 bytes;
+	u64 in_file; /* so many bytes at the start are a read-only view of a file */
+	i64 file;    /* that file, which must stay open */
+} reservation;
+
+static inline int reserve_addresses(reservation *r, u64 bytes);
+static inline int commit_pages(void *at, u64 bytes);
+static inline void release_addresses(reservation *r);
+
+/* ---- files, given by a descriptor or a Windows handle */
+
+/* Write some bytes at the end of a file, which is at `offset`, and return how many; 0 on failure. */
+static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset);
+/* Replace the first `bytes` (whole pages) of a reservation by the same bytes of a file. The array may move:
+ * then only its first `used` bytes are kept and committed. On failure it stays as it is. */
+static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used);
+/* Give back the memory of a part (whole pages) of the view. It can be read again, even meanwhile. */
+static inline void evict_pages(const reservation *r, u64 offset, u64 bytes);
+
+/* ---- a clock that never goes back */
+
+static inline double seconds_now(void);
+
+/* ---- threads. Where THREADS is 0, none can be started. */
+
+typedef struct mutex { u64 words[16]; } mutex;
+typedef struct condition { u64 words[16]; } condition;
+typedef struct os_thread { u64 handle; } os_thread;
+
+static inline int start_thread(os_thread *t, void *(*run)(void *), void *argument, u64 stack_bytes);
+static inline void join_thread(os_thread *t);
+static inline void init_mutex(mutex *m);
+static inline void lock_mutex(mutex *m);
+static inline void unlock_mutex(mutex *m);
+static inline void init_condition(condition *c);
+static inline void wake_all(condition *c);
+static inline void wait_on(condition *c, mutex *m);
+/* False: the time ran out. */
+static inline int wait_at_most(condition *c, mutex *m, double seconds);
+
+/* ---- jumps
+ *
+ * Generated code cannot be ended by a result. Its caller marks a place with AGAIN(&place), which gives 0, and
+ * gives something else after GO_BACK(&place). */
+
+typedef struct place { u64 words[48]; } place;
+
+#include "platform/posix.h"
+#include "platform/windows.h"
+
+/* ---- the same on every system */
+
+#define LARGE_PAGE (2ull << 20)
+
+/* Where the first large page begins that is no earlier. */
+static inline u64 large_page_after(const void *room)
+{
+	return ((u64)room + LARGE_PAGE - 1) & ~(LARGE_PAGE - 1);
+}
+
+/* Large room that is looked at here and there is found with fewer steps in large pages. */
+static inline void *in_large_pages(void *room, u64 bytes)
+{
+	u64 begin = large_page_after(room);
+	if (room && bytes > 2 * LARGE_PAGE)
+		prefer_large_pages((void *)begin, ((u64)room + bytes - begin) & ~(LARGE_PAGE - 1));
+	return room;
+}
+
+/* The same, all 0. */
+static inline void *zeroed(u64 count, u64 size)
+{
+	return in_large_pages(allocate_zeroed(count, size), count * size);
+}
+
+#endif

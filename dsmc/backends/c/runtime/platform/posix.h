@@ -1,0 +1,194 @@
+/* `platform/platform.h` for Linux and macOS. */
+#ifndef _WIN32
+
+#ifdef __TINYC__
+/* What the headers would declare. `toolchain/tinycc.py` links the same functions. */
+void *malloc(size_t);
+void *calloc(size_t, size_t);
+void *realloc(void *, size_t);
+void free(void *);
+void *mmap(void *, size_t, int, int, int, long);
+int munmap(void *, size_t);
+long pwrite(int, const void *, size_t, long);
+enum { PROT_READ = 1, PROT_WRITE = 2, MAP_PRIVATE = 2, MAP_FIXED = 0x10 };
+#ifdef __APPLE__
+enum { MAP_ANONYMOUS = 0x1000, MAP_NORESERVE = 0x40, CLOCK_MONOTONIC = 6 };
+#else
+enum { MAP_ANONYMOUS = 0x20, MAP_NORESERVE = 0x4000, CLOCK_MONOTONIC = 1 };
+#endif
+#define MAP_FAILED ((void *)-1)
+struct timespec { long tv_sec, tv_nsec; };
+int clock_gettime(int, struct timespec *);
+typedef u64 jmp_buf[1];
+int _setjmp(jmp_buf);
+void _longjmp(jmp_buf, int);
+#else
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <time.h>
+#include <unistd.h>
+#endif
+
+/* ---- memory */
+
+static inline void *allocate(u64 bytes) { return malloc(bytes); }
+static inline void *allocate_zeroed(u64 count, u64 size) { return calloc(count, size); }
+static inline void *reallocate(void *at, u64 bytes) { return realloc(at, bytes); }
+static inline void deallocate(void *at) { free(at); }
+
+static inline void *map_anonymous(u64 bytes, int flags)
+{
+	void *at = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);
+	return at == MAP_FAILED ? NULL : at;
+}
+
+static inline void *map_pages(u64 bytes) { return map_anonymous(bytes, 0); }
+static inline void unmap_pages(void *at, u64 bytes) { munmap(at, bytes); }
+
+static inline void prefer_large_pages(void *at, u64 bytes)
+{
+	(void)at, (void)bytes;
+#ifdef MADV_HUGEPAGE
+	madvise(at, bytes, MADV_HUGEPAGE);
+#endif
+}
+
+static inline void populate_pages(void *at, u64 bytes)
+{
+	(void)at, (void)bytes;
+#ifdef MADV_POPULATE_WRITE
+	u64 before = (u64)at % 4096;
+	madvise((char *)at - before, before + bytes, MADV_POPULATE_WRITE);
+#endif
+}
+
+static inline int reserve_addresses(reservation *r, u64 bytes)
+{
+	r->at = map_anonymous(bytes, MAP_NORESERVE);
+	r->bytes = r->at ? bytes : 0;
+	r->in_file = 0;
+	return r->at != NULL;
+}
+
+/* The system gives a page when it is first touched. */
+static inline int commit_pages(void *at, u64 bytes)
+{
+	(void)at, (void)bytes;
+	return 1;
+}
+
+static inline void release_addresses(reservation *r)
+{
+	if (r->at)
+		munmap(r->at, r->bytes);
+	r->at = NULL;
+}
+
+/* ---- files */
+
+static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
+{
+	u64 most = 1u << 30; /* macOS refuses more than INT_MAX bytes at once */
+	i64 done = pwrite((int)file, from, bytes < most ? bytes : most, (i64)offset);
+	return done > 0 ? (u64)done : 0;
+}
+
+static inline int map_part(const reservation *r, i64 file, u64 offset, u64 bytes)
+{
+	void *at = (char *)r->at + offset;
+	return mmap(at, bytes, PROT_READ, MAP_PRIVATE | MAP_FIXED, (int)file, (i64)offset) == at;
+}
+
+/* Other threads may be reading the pages, so Linux leaves the mapping in place. On macOS, MADV_DONTNEED is
+ * only a hint. There an equal mapping, which has no resident pages, replaces it. */
+static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
+{
+#if defined(__linux__) && defined(MADV_DONTNEED)
+	madvise((char *)r->at + offset, bytes, MADV_DONTNEED);
+#else
+	map_part(r, r->file, offset, bytes);
+#endif
+}
+
+/* Mapping the earlier part again also evicts what was read there, but not in order. */
+static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
+{
+	(void)used;
+	if (!map_part(r, file, 0, bytes))
+		return 0;
+	r->in_file = bytes;
+	r->file = file;
+	return 1;
+}
+
+/* ---- the clock */
+
+static inline double seconds_now(void)
+{
+	struct timespec t;
+	clock_gettime(CLOCK_MONOTONIC, &t);
+	return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
+}
+
+/* ---- threads */
+
+#ifdef __TINYC__
+/* TinyCC's code runs only until the system compiler's is ready, and needs no threads for that. */
+#define THREADS 0
+static inline int start_thread(os_thread *t, void *(*run)(void *), void *argument, u64 stack_bytes) { return 0; }
+static inline void join_thread(os_thread *t) {}
+static inline void init_mutex(mutex *m) {}
+static inline void lock_mutex(mutex *m) {}
+static inline void unlock_mutex(mutex *m) {}
+static inline void init_condition(condition *c) {}
+static inline void wake_all(condition *c) {}
+static inline void wait_on(condition *c, mutex *m) {}
+static inline int wait_at_most(condition *c, mutex *m, double seconds) { return 1; }
+#else
+#define THREADS 1
+_Static_assert(sizeof(pthread_t) <= sizeof(os_thread), "a thread does not fit");
+_Static_assert(sizeof(pthread_mutex_t) <= sizeof(mutex), "a mutex does not fit");
+_Static_assert(sizeof(pthread_cond_t) <= sizeof(condition), "a condition does not fit");
+_Static_assert(sizeof(jmp_buf) <= sizeof(place), "a place does not fit");
+
+static inline int start_thread(os_thread *t, void *(*run)(void *), void *argument, u64 stack_bytes)
+{
+	pthread_attr_t attributes;
+	pthread_t made;
+	if (pthread_attr_init(&attributes))
+		return 0;
+	int is_started = !pthread_attr_setstacksize(&attributes, stack_bytes)
+	    && !pthread_create(&made, &attributes, run, argument);
+	pthread_attr_destroy(&attributes);
+	if (is_started)
+		t->handle = (u64)made;
+	return is_started;
+}
+
+static inline void join_thread(os_thread *t) { pthread_join((pthread_t)t->handle, NULL); }
+static inline void init_mutex(mutex *m) { pthread_mutex_init((void *)m, NULL); }
+static inline void lock_mutex(mutex *m) { pthread_mutex_lock((void *)m); }
+static inline void unlock_mutex(mutex *m) { pthread_mutex_unlock((void *)m); }
+static inline void init_condition(condition *c) { pthread_cond_init((void *)c, NULL); }
+static inline void wake_all(condition *c) { pthread_cond_broadcast((void *)c); }
+static inline void wait_on(condition *c, mutex *m) { pthread_cond_wait((void *)c, (void *)m); }
+
+static inline int wait_at_most(condition *c, mutex *m, double seconds)
+{
+	struct timespec until;
+	clock_gettime(CLOCK_REALTIME, &until);
+	i64 nanoseconds = until.tv_nsec + (i64)(seconds * 1e9);
+	until.tv_sec += nanoseconds / 1000000000;
+	until.tv_nsec = nanoseconds % 1000000000;
+	return !pthread_cond_timedwait((void *)c, (void *)m, &until);
+}
+#endif
+
+/* ---- jumps */
+
+#define AGAIN(p) _setjmp((void *)(p))
+#define GO_BACK(p) _longjmp((void *)(p), 1)
+
+#endif
