@@ -15,6 +15,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime, require_time
 from dsmc.checker.configuration import evaluate_constants, read_configuration
 from dsmc.checker.recording import LONG_RUN, limit_recording
+from dsmc.checker.shown_values import add_shown_values
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -63,7 +64,7 @@ def explain_run(
     from dsmc.traces.wording.causes import state_causes
 
     known = _explained.setdefault(machine, {})
-    key = (job.name, number, run, tests_causes)
+    key = (job.name, number, run, tests_causes, job.shown)
     if key in known:
         return Explanation(known[key])
     with limit_recording(run):
@@ -81,6 +82,7 @@ def explain_run(
             note = f"the search for its causes stopped: {limit}"
     trace = expand_stretches(add_lanes(state_causes(trace)))
     trace = replace(trace, constants=read_configuration(job, evaluate_constants(job)).constants)
+    trace = add_shown_values(job, machine.system, trace)
     if not note:
         known[key] = trace
     return Explanation(trace, note)

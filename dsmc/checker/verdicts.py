@@ -51,6 +51,10 @@ from dsmc.traces.scenarios.matching import find_unmatchable
 SAFETY_REFINEMENT = "safety refinement; abstract fairness is not checked"
 PROBABILISTIC = "unless two fingerprints collided"
 _DOUBTS = {Artefact.MISSING_STEP, Artefact.MISSING_ARRIVAL}
+_UNREACHABLE = (
+    "`dsmc check --coverage` lists the guards that are never true, and `--reach EXPR` tries a part of"
+    " an unreachable goal"
+)
 _TRACING = "building a trace"
 _INCONCLUSIVE = "some histories are inconclusive"
 _ENDED_EARLY = "the search ended when all other properties were decided"
@@ -353,7 +357,8 @@ class Evidence:
         if isinstance(prop, y.Scenario):
             return self._describe_scenario(number, verdict, prop)
         if verdict is Verdict.VIOLATED:
-            return Result(prop, verdict, note=entry.note)
+            hint = _UNREACHABLE if isinstance(prop, y.Reachable | y.Fires) else ""
+            return Result(prop, verdict, note=entry.note, hint=hint)
         assumptions = [SAFETY_REFINEMENT] if y.find_refinement(prop) else []
         if isinstance(entry, Proved) and entry.is_probabilistic:
             assumptions.append(PROBABILISTIC)
@@ -467,11 +472,13 @@ class Evidence:
         if enacted.stuck is not None and scenario.impossible:
             vacuity = self._find_vacuity(scenario, enacted.undefined)
             return Result(scenario, verdict, vacuity=vacuity)
+        from dsmc.checker.shown_values import add_shown_values
         from dsmc.traces.wording.components import add_lanes
 
         with contain_defect(_TRACING):
             trace = self._replay_scenario(number, scenario)
             assert trace is not None
+            trace = add_shown_values(self._job, self.system, trace)
             steps = trace.length if enacted.stuck is None else None
             return Result(scenario, verdict, steps, add_lanes(trace))
         return Result(scenario, verdict)

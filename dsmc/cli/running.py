@@ -29,6 +29,7 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.pictures import Pictures, write_smaller_traces
 from dsmc.cli.process.facts import forget_verdicts, keep
+from dsmc.cli.questions import NO_QUESTIONS, Questions
 from dsmc.cli.viewing import Page, get_scenario_folder, save_scenarios
 from dsmc.cli.writing import within_memory, write_all
 from dsmc.engine.stop import stop_of
@@ -266,6 +267,7 @@ def run(
     options: Options,
     reporter: Reporter[Report],
     cache: Cache | None,
+    questions: Questions = NO_QUESTIONS,
 ) -> int:
     """Check every job of the files; the exit code."""
     from dsmc.cli.process.progress import check_and_announce
@@ -276,7 +278,8 @@ def run(
     reports: list[Report] = []
 
     def check(job: Job) -> Report:
-        report = check_and_announce(job, options, cache, reporter.preview)
+        job, own_options = questions.apply(job, options)
+        report = check_and_announce(job, own_options, cache, reporter.preview)
         if folder is not None:
             reports.append(report)
         return report

@@ -54,6 +54,14 @@ class Overrides(Frozen):
                 raise TypeError(f"faults must be like 'lose; duplicate', not {self.faults!r}")
 
 
+class AskedProperty(Frozen):
+    """A property from the command line, which a spec would declare as `KEYWORD NAME { CONDITION }`."""
+
+    keyword: str
+    name: str
+    condition: str
+
+
 class Job(Frozen):
     """One thing to check: the files of a spec, an instance of it, what is expected of it.
 
@@ -73,6 +81,10 @@ class Job(Frozen):
     #: See `Program`.
     specialises: bool = True
     acceptances: tuple[Acceptance, ...] = ()
+    #: The properties of `--invariant` and `--reach`. The first `files` declare them.
+    asked: tuple[AskedProperty, ...] = ()
+    #: The expressions of `--show`.
+    shown: tuple[str, ...] = ()
 
     @property
     def all_files(self) -> tuple[Parsed, ...]:

@@ -921,6 +921,25 @@ CODES: dict[str, Page] = {
         " events with a bag or an unbounded sequence. `dsmc check` and `dsmc simulate` run such a spec"
         " in Python.",
     ),
+    "D722": Page(
+        "not one expression",
+        "`--invariant`, `--reach` and `--show` each take one expression, as it would stand between the"
+        " braces of an `invariant`. Put it in quotes, as in `--reach 'x == 2'`, and repeat the option"
+        " for a further one.",
+    ),
+    "D723": Page(
+        "no value in a single state",
+        "`--show` and the explorer evaluate an expression in each state of a run. A guarantee or a"
+        " temporal property has no value there. Neither has a part of the state that is stored only if"
+        " a checked property reads it, such as a message that no step can receive; use it in"
+        " `--invariant` or `--reach` too.",
+    ),
+    "D724": Page(
+        "options that exclude each other",
+        "`--strict` judges all properties and code of a spec, so it cannot be combined with"
+        " `--invariant` or `--reach`. `--show` adds values to traces, so with `--quiet` it needs"
+        " `--out` or `--json`.",
+    ),
     "D725": Page(
         "no usable fault budgets",
         "`dsmc tolerate` needs faults to vary, and their budgets may have at most 100,000"

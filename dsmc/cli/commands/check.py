@@ -43,6 +43,7 @@ from dsmc.cli.pictures import (
     update_smaller_traces,
     update_traces,
 )
+from dsmc.cli.questions import INVARIANT, REACH, SHOW, Questions, reject_conflicts
 from dsmc.cli.running import Reporter, run
 from dsmc.cli.viewing import SAVE_SCENARIOS, page_options
 from dsmc.cli.watch.option import WATCH, start_watching
@@ -64,7 +65,7 @@ def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
 #: How many rounds are looked at with `--strategy lineage`.
 _ROUNDS = 10
 _COMMON = (
-    "--model --property -D --faults --strict --watch --detail --quiet"
+    "--model --property --invariant --reach --show -D --faults --strict --watch --detail --quiet"
     " --out --html --json --max-time"
 )
 _EXAMPLES = """\b
@@ -78,6 +79,9 @@ Example:
 @FILES
 @MODEL
 @PROPERTY
+@INVARIANT
+@REACH
+@SHOW
 @DEFINE
 @FAULTS
 @STRICT
@@ -204,7 +208,8 @@ def check(
     as_json: bool, engine: str, strategy: str, rounds: int | None, fault_rounds: int | None,
     depth: int | None, threads: int, reductions: Reductions, explain_reductions: bool, coverage: bool,
     no_hunt: bool, cluster: str, workers: int, watch: bool, explain_fully: bool, explain_pruning: bool,
-    counterexamples: int, strict: bool,
+    counterexamples: int, strict: bool, invariants: tuple[str, ...], goals: tuple[str, ...],
+    shown: tuple[str, ...],
 ) -> None:  # fmt: skip
     """Check safety and liveness properties exhaustively.
 
@@ -236,6 +241,8 @@ def check(
     except ValueError as error:
         raise click.UsageError(str(error)) from None
     overrides = Overrides(define, faults)
+    questions = Questions(invariants, goals, shown)
+    reject_conflicts(questions, is_strict=strict, exports_traces=as_json or out is not None)
 
     def build(report: Report) -> Document:
         document = build_check_document(
@@ -258,4 +265,5 @@ def check(
     if watch:
         sys.exit(start_watching(files, out, max_memory))
     stay_connected(cluster, workers, load_quietly(files, model, overrides))
-    sys.exit(run(files, model, overrides, options, reporter, None if no_cache else known_answers()))
+    cache = None if no_cache else known_answers()
+    sys.exit(run(files, model, overrides, options, reporter, cache, questions))

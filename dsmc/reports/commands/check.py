@@ -46,6 +46,7 @@ from dsmc.reports.document import (
     title,
 )
 from dsmc.reports.kinds import describe_further_kinds, list_further_traces, list_kind_rows
+from dsmc.reports.questions import describe_questions, list_requested
 from dsmc.reports.symbolic import describe_symbolic
 from dsmc.reports.text import TextOptions, render_text, table
 from dsmc.traces.formats import Detail
@@ -84,11 +85,19 @@ def build_check_document(
 ) -> Document:
     """Return the counterexamples, the verdicts, and the search behind them.
 
-    The properties that the user has `selected` are listed even if they are inside a component.
+    The properties that the user has `selected` are listed even if they are inside a component, and
+    their runs are printed even if they show no bug.
     """
-    notes = _list_notes(report, lists_attempts=lists_attempts)
+    runs = list(_traces(report, printed))
+    for result in list_requested(report, selected):
+        if result.shown and not _is_violation(report.job, result):
+            runs.append(result.shown)
+    has_run = bool(runs or printed or report.list_smaller_violations())
+
+    notes = list(describe_questions(report, has_run=has_run))
+    notes += _list_notes(report, lists_attempts=lists_attempts)
     document = _build_verdicts(report, notes, get_basis(report), selected)
-    document = replace(document, traces=list(_traces(report, printed)), states_basis=True)
+    document = replace(document, traces=runs, states_basis=True)
     if report.is_compiled and report.system.roles:
         document = replace(document, roles_of=report.job)
     if printed:

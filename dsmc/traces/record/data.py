@@ -410,6 +410,20 @@ class Anomaly(Frozen):
     dependencies: tuple[Dependency, ...]
 
 
+class ShownValue(Frozen):
+    """The value of an expression from some step on."""
+
+    step: int
+    value: str
+
+
+class ShownExpression(Frozen):
+    """An expression of `--show`, with its value at the start and after each step that changes it."""
+
+    text: str
+    values: tuple[ShownValue, ...]
+
+
 class Execution(Frozen):
     """The machine-level run behind a trace. It takes no part in the equality of traces."""
 
@@ -510,6 +524,7 @@ class TraceData(Frozen):
     clause_of: str = ""
     #: Whether `--counterexamples` added the run. Its `needs` are then those of its kind of violation.
     is_further_kind: bool = False
+    shown: tuple[ShownExpression, ...] = ()
 
     @property
     def property_name(self) -> str:

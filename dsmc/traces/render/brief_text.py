@@ -8,6 +8,7 @@ from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import equate
 from dsmc.traces.record.timers import has_drifting_clocks
+from dsmc.traces.render.shown_values import list_shown_lines
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.captions import describe_crash, describe_losses
 from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, Marker, Story
@@ -43,6 +44,7 @@ def render_brief(trace: TraceData) -> str:
     ending += [caption.text for caption in story.end]
     ending += [edge.because for edge in story.edges if edge.kind == RACE]
     ending += story.reasons
+    ending += list_shown_lines(trace, range(len(trace.steps)))  # of the omitted steps too
     if ending:
         lines += ["", *(f"  {line}" for line in ending)]
     return "\n".join(lines) + "\n"

@@ -20,6 +20,8 @@ from dsmc.traces.record.data import (
     Lane,
     Message,
     Need,
+    ShownExpression,
+    ShownValue,
     Step,
     TraceData,
 )
@@ -37,6 +39,8 @@ _KEYS: dict[type, list[str]] = {
     Step: "number lane title sort fault action place sent received lost dropped changes labels"
     " crashed restarted cut error said emits abstract picks calculations leap unsynced".split(),
     Need: "fault steps most verdict text".split(),
+    ShownExpression: "text values".split(),
+    ShownValue: "step value".split(),
     Dependency: "before after kind key because steps".split(),
 }
 #: The keys that are written only if they have a value.
@@ -78,6 +82,7 @@ def as_data(trace: TraceData) -> dict[str, Any]:
         "states": states,
         **({"operations": _data(trace.operations)} if trace.operations else {}),
         **({"needs": _data(trace.needs)} if trace.needs else {}),
+        **({"shown": _data(trace.shown)} if trace.shown else {}),
         **({"causes": list(trace.causes)} if trace.causes else {}),
         **({} if trace.loop is None else {"loop": trace.loop}),
         **({"anomaly": _describe_anomaly(trace, trace.diagnosis)} if trace.diagnosis else {}),

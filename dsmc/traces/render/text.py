@@ -8,6 +8,7 @@ from operator import attrgetter
 from dsmc.base.frozen import replace
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.render.shown_values import list_shown_lines
 from dsmc.traces.selection.picture import list_kept, select_lines
 from dsmc.traces.story.decisions import add_arithmetic_lines
 from dsmc.traces.story.repetitions import (
@@ -123,11 +124,15 @@ def render_steps(
     lanes = ThreadLanes(trace, trace.steps)
     decisions = list_kept(select_lines(trace))
     width = max((len(track.name) for track in lanes.tracks), default=0)
+    previous = -1
     for step in steps:
         stated = decisions.get(step.number, []) if step.distances else []
         if detail is Detail.FULL:
             stated = [*step.branches, *step.sources]
         lines += _step(trace, step, lanes.name_actor(step), width, stated)
+        shown = list_shown_lines(trace, range(previous + 1, step.number + 1))
+        lines += _indent(shown, width)
+        previous = step.number
         if step.number == trace.loop:
             lines.append(f"       == {words.goes_on(trace)} ==")
     return lines
@@ -148,7 +153,12 @@ def _step(trace: TraceData, step: Step, name: str, width: int, decisions: list[s
         inside.append(f"error: {step.error}")
     abstract = words.describe_abstract(step)
     inside += [f"{'|  ' if n else '|'} {line}" for n, line in enumerate(abstract)]
-    return [head, *(f"{'':>{width + 9}}{line}" for line in inside)]
+    return [head, *_indent(inside, width)]
+
+
+def _indent(lines: Iterable[str], width: int) -> list[str]:
+    """Put lines below the title of a step, given the width of the column of nodes."""
+    return [f"{'':>{width + 9}}{line}" for line in lines]
 
 
 def _changes(trace: TraceData, step: Step) -> list[str]:

@@ -73,10 +73,17 @@ def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
     while any(prop.name == name for prop in trace.execution.system.properties):
         name += "_2"
 
+    lines = []
+    for asked in job.asked:
+        if asked.name == trace.property_name:  # the spec does not declare it
+            lines.append(f"{asked.keyword} {asked.name} {{ {asked.condition} }}\n")
     if is_violation:
-        lines = [f"## A run that violated {trace.property_name}.", f"scenario {name} impossible {{"]
+        lines += [
+            f"## A run that violated {trace.property_name}.",
+            f"scenario {name} impossible {{",
+        ]
     else:
-        lines = [f"scenario {name} {{"]
+        lines.append(f"scenario {name} {{")
     lines += [*_write_script(job, trace), "}\n", *_write_model(job, trace, name)]
     header = f'import "{spec_path}"' if can_import(spec_path) else _RENAME
     return f"{header}\n\n" + format_source(name, "\n".join(lines))
@@ -95,8 +102,11 @@ def reproduces(job: Job, exported: str) -> bool:
     parsed = parse(Source("scenario", exported))
     if parsed.problems:
         return False
-    (name,) = (item.name.text for item in parsed.file.items if isinstance(item, ast.Scenario))
-    system = compile_job(replace(job, files=(parsed, *job.files)), (name,))
+    (script,) = (item for item in parsed.file.items if isinstance(item, ast.Scenario))
+    parsed = replace(
+        parsed, file=ast.File((script,))
+    )  # the job has all else that the file declares
+    system = compile_job(replace(job, files=(parsed, *job.files)), (script.name.text,))
     (scenario,) = (prop for prop in system.properties if isinstance(prop, y.Scenario))
     return enact(build_machine(system), scenario, within=lambda n: n <= _STATE_LIMIT).stuck is None
 

@@ -34,6 +34,7 @@ from dsmc.ir.selections import fits
 from dsmc.ir.simplify import simplify
 from dsmc.ir.types import Value
 from dsmc.traces.record.faulty import fault_in
+from dsmc.traces.record.in_flight import get_first_lane, list_in_flight
 
 _PLAIN = (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
 _OF_PROCESS = (y.Kind.STEP, y.Kind.HANDLER, y.Kind.TIMEOUT)
@@ -125,7 +126,7 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
     events = (
         event
         for name in system.channels
-        for event in _list_in_flight(system.variable(name), values[name])
+        for event in list_in_flight(system.variable(name), values[name])
     )
     return any(_has_labels(_label_message(event), line) for event in events)
 
@@ -134,28 +135,6 @@ def has_free_copies(system: y.System, line: y.Take) -> bool:
     """Is the message that a line names subject to `duplicate` without a budget?"""
     copying = (a for a in system.actions if a.origin.fault == "duplicate" and a.origin.role)
     return any(_may_commit(system, replace(line, name="duplicate"), a) for a in copying)
-
-
-def _list_in_flight(variable: y.Variable, channel: Value) -> Iterator[MessageEvent]:
-    """Yield the messages of a channel in the form of their events."""
-    match variable.type:
-        case t.Bag(t.Record(_, ((_, senders), (_, receivers), *fields))):  # unordered
-            kind = t.Message((t.MessageKind(variable.subject, tuple(fields)),))
-            for _, sender, receiver, *content in channel:
-                link = _get_first_lane(senders) + sender, _get_first_lane(receivers) + receiver
-                yield MessageEvent("", (*link, (0, *content)), (senders, receivers, kind))
-        case t.Map(nodes, t.Map(_, t.Seq(messages))):  # a queue for each link
-            for sender, queues in enumerate(channel):
-                for receiver, queue in enumerate(queues):
-                    for message in queue:
-                        yield MessageEvent(
-                            "", (sender, receiver, message), (nodes, nodes, messages)
-                        )
-
-
-def _get_first_lane(node_type: t.Type) -> int:
-    """Return the number, among all nodes, of the node that a type numbers 0."""
-    return node_type.first if isinstance(node_type, t.Role) else 0
 
 
 def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]:
@@ -212,7 +191,7 @@ def _may_be(action: y.Action, node: x.Expr, ordinal: int | None) -> bool:
         return True
     while isinstance(node, x.Convert):
         node = node.of
-    value = x.Lit(ordinal - _get_first_lane(node.type), node.type)
+    value = x.Lit(ordinal - get_first_lane(node.type), node.type)
 
     def bind(e: x.Expr) -> x.Expr:
         return value if e == node else x.map_children(bind, e)
