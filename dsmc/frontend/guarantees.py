@@ -19,6 +19,7 @@ from dsmc.ir.fresh import code_of
 from dsmc.ir.history import (
     ALONE,
     CANCEL,
+    CAUGHT_UP,
     DATABASE,
     GLOBAL,
     PER_KEY,
@@ -77,8 +78,8 @@ def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
         return tuple(map(_adapt_to_database, parts))
     if isinstance(promise, RowsPromise):
         return (_extend_to_rows(first, history),)
-    if judges_mirrors(history, promise):
-        return (replace(first, progress="A mirror that has lagged has caught up"),)
+    if CAUGHT_UP in promise.words:
+        return (replace(first, safety="", progress="A mirror that has lagged has caught up"),)
     if first.family is Family.ORDER:
         return (_modify_order(first, promise.words),)
     if first.uses_sessions and RECOVERED in promise.words:
@@ -94,11 +95,6 @@ def _extend_to_rows(declaration: Declaration, history: History) -> Declaration:
         progress="The rows are judged like a recovery",
         needs=tuple(need for need in declaration.needs if RECOVER not in need.methods),
     )
-
-
-def judges_mirrors(history: History, promise: Promise) -> bool:
-    """Return whether a guarantee requires that mirrors have caught up at quiescence."""
-    return bool(history.mirrors) and promise.guarantee == "atomicity" and not promise.words
 
 
 def compares_recoveries(history: History, promise: Promise) -> bool:

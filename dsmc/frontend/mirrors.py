@@ -2,24 +2,24 @@
 
 A *mirror* is one of several stores. Its `tx.recover` lists every key, from variables that a handler or a
 process assigns, so a copy that is in flight can still change them. Its recovery may therefore lack an
-uncommitted transaction (`histories/observing/mirrors.py`).
+uncommitted transaction (`histories/observing/mirrors.py`), if it then catches up
+(`checker/stuck/mirrors.py`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.frontend.guarantees import is_recovery
+from dsmc.base.frozen import replace
+from dsmc.frontend.guarantees import find_history, is_recovery
 from dsmc.frontend.listed_keys import lists_all_keys
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
-from dsmc.ir.build import default, read, up_of
 from dsmc.ir.fresh import list_blocks
-from dsmc.ir.history import History, MirrorRole
+from dsmc.ir.history import CAUGHT_UP, History, MirrorRole, ProgressForm, Promise, allows_lag
 from dsmc.ir.names import SELF, own
-from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program, RoleCode
 from dsmc.ir.traversal import walk_with_calls
 
@@ -29,6 +29,8 @@ def find_mirrors(program: Program, history: History) -> tuple[MirrorRole, ...]:
     stated = {promise.guarantee for promise in program.promises if promise.history == history.name}
     if "durability" in stated and "atomicity" not in stated:
         return ()  # only atomicity would notice that a lag never ends
+    if program.within != x.TRUE:
+        return ()  # a run could leave the `explore while` bound before its lag is judged
 
     recoveries = {
         code.role: list(_list_recovered(program, code, history)) for code in program.codes
@@ -72,21 +74,27 @@ def _can_catch_up(program: Program, code: RoleCode, rows: x.Expr) -> bool:
     return not s.assigned(statements).isdisjoint(stored)
 
 
-def map_live_rows(program: Program, mirror: MirrorRole) -> x.Expr:
-    """Return each node's rows as a partial map, which is empty while the node is down."""
+def map_rows(mirror: MirrorRole) -> x.Expr:
+    """Return the map from each node of a role to its rows."""
     role = mirror.role
     node = x.Local(own("mirror"), role)
     rows = x.substitute(mirror.rows, {SELF: node})
-    if not t.is_partial(rows.type):
-        key_type, value_type = t.parts(rows.type)
-        partial = t.partial_map(key_type, value_type)
-        key = x.Local(own("mirrored"), key_type)
-        entry = x.Make(partial.value, (x.Apply(Op.GET, (rows, key), value_type),), case=1)
-        every_key = x.Binder(key.name, key_type, x.whole(key_type), x.TRUE)
-        rows = x.Fold(x.Quantifier.MAP, (every_key,), entry, partial)
-
-    up = up_of(role)
-    if any(variable.name == up.name for variable in program.variables):
-        rows = x.Cond(read(up, node), rows, default(rows.type), rows.type)
     every_node = x.Binder(node.name, role, x.whole(role), x.TRUE)
     return x.Fold(x.Quantifier.MAP, (every_node,), rows, t.Map(role, rows.type))
+
+
+def forbid_lag(program: Program) -> Program:
+    """A `Rewrite` in which each recovery must fit those of the other stores at once."""
+    histories = tuple(replace(history, mirrors=()) for history in program.histories)
+    return replace(program, histories=histories)
+
+
+def require_catching_up(program: Program) -> Program:
+    """A `Rewrite` in which `atomicity` says that a lagging mirror can always catch up."""
+
+    def restate(promise: Promise) -> Promise:
+        if not allows_lag(find_history(program, promise), promise):
+            return promise
+        return replace(promise, words=(CAUGHT_UP,), progress=ProgressForm.NEVER_STUCK)
+
+    return replace(program, promises=tuple(map(restate, program.promises)))

@@ -49,6 +49,8 @@ WHOLE, KNOWN_SHAPES = "whole", "known shapes"
 #: The word with which atomicity and durability judge each recovery alone, as release 0.8.0 did. No spec
 #: can write it: it serves only to compare the counts in `expect` lines.
 ALONE = "alone"
+#: The word with which atomicity requires that lagging mirrors catch up (`checker/stuck/mirrors.py`).
+CAUGHT_UP = "caught up"
 #: The words that select a monitor of atomicity or durability. The last only rejects misplaced events.
 PROMPT, LATEST, SINGLE_STORE, UNCHECKED = "prompt", "latest", "single store", "unchecked"
 #: With this further word, the first two assume that an abandoned transaction counts only with all keys.
@@ -225,11 +227,16 @@ def list_required_steps(history: History, promise: Promise) -> tuple[Value, ...]
     return promise.steps if isinstance(promise, SagaWithSteps) else history.list_steps()
 
 
+def allows_lag(history: History, promise: Promise) -> bool:
+    """Return whether a guarantee lets a mirror lag, on the condition that it catches up."""
+    return bool(history.mirrors) and promise.guarantee == "atomicity" and not promise.words
+
+
 class Occasion(Frozen):
     """A sort of event: `begin`, `end`, `refused`, `unknown` or `does` of a method, or `crash`, with the
     types of what it is about: the node and the thread of the client, then arguments or answer; or
-    `rest`: nothing is left to do. A `rest` of the method `recover` is about the rows of a `RowsPromise`,
-    and then those of each `MirrorRole`.
+    `rest`: nothing is left to do. A `rest` of the method `recover` is about the rows of a `RowsPromise`.
+    With the word `CAUGHT_UP`, those rows are empty, and the rows of each `MirrorRole` follow.
     """
 
     kind: str

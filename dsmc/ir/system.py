@@ -17,7 +17,7 @@ from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir.expr import TRUE, Expr, Rewrite
 from dsmc.ir.expr import Function as Function  # noqa: PLC0414 - part of a system
 from dsmc.ir.faults import BYZANTINE
-from dsmc.ir.history import History, Occasion, Promise
+from dsmc.ir.history import History, Occasion, Promise, allows_lag
 from dsmc.ir.stmt import Block, map_exprs
 from dsmc.ir.temporal import Formula, map_conditions
 from dsmc.ir.types import Role, Type, Value
@@ -607,6 +607,14 @@ def order_actions(actions: Iterable[Action]) -> tuple[Action, ...]:
 def is_time_passes(prop: Property) -> bool:
     """Is it the assertion without which the other properties may hold only because time stops?"""
     return isinstance(prop, Assertion) and prop.doc in STANDSTILLS
+
+
+def awaits_mirrors(system: System, prop: Property) -> bool:
+    """Return whether a property holds only if, beyond its condition, each lagging mirror catches up."""
+    return any(
+        prop.name in observer.properties and allows_lag(observer.history, observer.promise)
+        for observer in system.observers
+    )
 
 
 def is_never_stuck(prop: Property) -> bool:

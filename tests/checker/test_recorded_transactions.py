@@ -60,43 +60,6 @@ def test_designs(run, name, edits, remark):
     assert list_remarks(run(name, *edits)) == {remark} - {None}
 
 
-@pytest.mark.parametrize(
-    ("guarantee", "name"),
-    [
-        ("acid(tx)", "atomicity_at_rest"),
-        ("acid(tx) never stuck", "atomicity_at_rest"),
-        ("acid(tx, Primary.rows)", "atomicity"),
-    ],
-)
-def test_a_mirror_must_catch_up(run, guarantee, name):
-    design = "../correct_designs/mirrored_store"
-    stated = ("acid(tx)", guarantee)
-    assert run(design, stated).result(name).word == "holds"
-
-    no_resend = [("send Copy(rows[1]) to Mirror; ", ""), ("send Again to Primary; ", "")]
-    diagnosis = run(design, stated, *no_resend).result(name).trace.diagnosis
-    assert diagnosis.name == "split outcome"
-    assert "Mirror never catches up" in diagnosis.sentence
-
-
-def test_durability_alone_lets_no_mirror_lag(checked):
-    report = checked("""message Copy
-    history tx: transactions<1..1, 0..2> = 0
-    role Primary {
-      stable rows: map<1..1, 0..2>
-      on start { atomic { tx.begin; tx.write(1, 1); rows[1] := 1 }; send Copy to Mirror }
-      on restart { tx.recover(rows); if rows[1] == 1 { tx.begin; tx.write(1, 2) } }
-    }
-    role Mirror {
-      stable rows: map<1..1, 0..2>
-      on Copy { rows[1] := 1 }
-      on restart { tx.recover(rows) }
-    }
-    faults { restart Primary at most 1; restart Mirror at most 1 }
-    guarantee durability(tx)""")
-    assert report.result("durability").word == "violated"
-
-
 def test_a_late_prepare_must_not_take_effect(run):
     report = run(
         "late_prepare",

@@ -62,12 +62,12 @@ def check_declaration(graph, code):
         if word in OF_RECOVERIES and find_rows(code):
             found = add_rows_at_rest(graph, code, word, found)
         if word == "atomicity" and histories.find_recorder(code).kind == "transactions":
-            found = add_mirrors_at_rest(graph, code, found)
+            found = add_stale_mirrors(graph, code, found)
         verdicts |= found
     return verdicts
 
 
-def add_mirrors_at_rest(graph, code, verdicts):
+def add_stale_mirrors(graph, code, verdicts):
     """Return the verdicts of atomicity, given those that let a mirror lag forever."""
     recorder = histories.find_recorder(code)
     mirrors = recorder.list_mirrors()
@@ -82,16 +82,13 @@ def add_mirrors_at_rest(graph, code, verdicts):
         return outcomes.is_stale(dict(record.logs)[None], initial, mirrors, mirror)
 
     def judge(state):
-        live = set(list_correct(recorder, state, ["recovered"])).intersection(mirrors)
-        if any(is_stale(state, mirror) for mirror in live):
+        if any(is_stale(state, mirror) for mirror in mirrors):
             return False
         return check_transactions(recorder, recorder.get(state), "atomicity")
 
-    *_, name = verdicts
-    at_rest = combine_verdicts(graph.judge_at_rest(judge, is_never_stuck=code.node.is_never_stuck))
-    if not find_rows(code):
-        return verdicts | {f"{name}_at_rest": at_rest}
-    return verdicts | {name: at_rest} if at_rest == "violated" else verdicts
+    if False in graph.judge_at_rest(judge, is_never_stuck=True):
+        return dict.fromkeys(verdicts, "violated")
+    return verdicts
 
 
 def add_rows_at_rest(graph, code, word, of_recoveries):

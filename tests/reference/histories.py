@@ -462,6 +462,8 @@ class Events(Recorder):
         stated = {code.node.name for code in own if find_recorder(code) is self}
         if "durability" in stated and stated.isdisjoint(("atomicity", "acid")):
             return []
+        if self.spec.constraints:
+            return []
         stores = self.list_nodes("recover")
         return [store for store in stores if len(stores) > 1 and find_mirrored_rows(store.group)]
 

@@ -309,6 +309,7 @@ FAULTS["observers, rows: a doubt at rest proves nothing"] = Fault(
 
 _COMPLETENESS = "histories.observing.completeness"
 _READINESS = "histories/test_recording.py::test_readiness_follows_its_definition"
+_MIRRORS = "checker/test_mirrors.py"
 _LAG = "histories/test_recording.py::test_a_mirror_may_only_lag"
 FAULTS |= {
     "observers, ready: a commit needs it": Fault(
@@ -329,8 +330,16 @@ FAULTS |= {
         _LAG, Edit("histories.observing.mirrors", "views.get(node) is not None", "True")
     ),
     "observers, mirrors: a lag must end": Fault(
-        "checker/test_recorded_transactions.py::test_a_mirror_must_catch_up",
+        f"{_MIRRORS}::test_a_mirror_must_catch_up[at rest]",
         Edit("histories.observing.mirrors", "lagging |= {node}", "pass"),
+    ),
+    "observers, mirrors: a busy run must catch up too": Fault(
+        f"{_MIRRORS}::test_a_mirror_must_catch_up[busy]",
+        Edit("frontend.mirrors", "ProgressForm.NEVER_STUCK", "ProgressForm.QUIESCENT"),
+    ),
+    "observers, mirrors: no lag under a bound": Fault(
+        f"{_MIRRORS}::test_a_mirror_must_catch_up[bounded]",
+        Edit("frontend.mirrors", "program.within != x.TRUE", "False"),
     ),
     "observers, mirrors: the owner decides": Fault(
         _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")

@@ -134,6 +134,8 @@ class Announcer:
             return
         with catch_stop(self._notice):
             for number, prop in enumerate(self._properties):
+                if y.awaits_mirrors(self._target.system, prop):
+                    continue
                 is_final = not (isinstance(prop, y.Temporal) or y.is_never_stuck(prop))
                 if number in found.ledger.proved and is_final:
                     self._announce(found, number)

@@ -27,7 +27,7 @@ from dsmc.checker.options import Report, Shortcut
 from dsmc.checker.plan import schedule, variants
 from dsmc.checker.plan.requests import Supervisor, follow
 from dsmc.checker.plan.supervisors import Deadline
-from dsmc.checker.plan.variants import Checked, Variant, plan_side_check, plan_variants
+from dsmc.checker.plan.variants import Checked, Decision, Variant, plan_side_check, plan_variants
 from dsmc.checker.results import Result, Surprise, Vacuous, explain_vacuity_doubt
 from dsmc.checker.run.costs import estimate_setup
 from dsmc.checker.run.unordered_audit import audit_unordered
@@ -151,6 +151,18 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         done.append(run_nested(check, step, step.purpose))
         return done[-1].checked
 
+    def add_stuck_states(variant: Variant, at_rest: Decision) -> Decision:
+        if not any(map(y.is_never_stuck, at_rest.evidence.system.properties)):
+            return at_rest
+        from dsmc.checker.stuck.verdicts import complete_never_stuck
+
+        completed, sources = complete_never_stuck(check, variant, at_rest, list_holding)
+        done.extend(sources)
+        return replace(at_rest, ledger=completed)
+
+    def decide_variant(variant: Variant) -> Decision:
+        return add_stuck_states(variant, follow(plan_variants(variant, confirm=confirm), run))
+
     folder = check.runner.folder
     confirm = functools.partial(audit_unordered, check.runner, check.options.audit_length)
     original = replace(
@@ -167,12 +179,12 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
         announced = one.checked.announced  # a check of fewer properties numbers them differently
         announced = announced.transfer(Relation.REFINEMENT, one.checked.evidence, own.system)
         ledger = _keep_announced(ledger, announced)
-    if any(map(y.is_never_stuck, own.system.properties)):
-        from dsmc.checker.stuck.verdicts import complete_never_stuck
+    decision = add_stuck_states(original, replace(decision, ledger=ledger))
+    ledger = decision.ledger
+    if any(observer.history.mirrors for observer in own.system.observers):
+        from dsmc.checker.stuck.mirrors import judge_mirrors
 
-        at_rest = replace(decision, ledger=ledger)
-        ledger, sources = complete_never_stuck(check, original, at_rest, list_holding)
-        done += sources
+        ledger = judge_mirrors(check, original, decision, list_holding, decide_variant)
     notes = explain_counterexamples(
         check,
         list_cited(done, ledger, own),
@@ -239,7 +251,7 @@ def _may_unorder(check: Check, variant: Variant) -> bool:
 def list_holding(
     check: Check, program: Program, system: y.System, names: tuple[str, ...], work: float
 ) -> list[str]:
-    """Check some liveness properties for the search for stuck states, and return those that hold."""
+    """Check some properties for the search for stuck states, and return those that hold."""
     deadline = None
     if work < math.inf:
         deadline = Deadline(work)

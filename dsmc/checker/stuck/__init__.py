@@ -6,5 +6,6 @@ from them to a state in which the property's condition is true.
 
 `graphs` searches the state graph of an `abstraction`, and `counterexamples` confirms what it finds.
 `proofs` has the static arguments, and `search` chooses among all these. `verdicts` uses the result for
-`never stuck`, and `readings` for the stricter reading. docs/design/stuck-states.md has more.
+`never stuck`, `readings` for the stricter reading, and `mirrors` for a store that never catches up.
+docs/design/stuck-states.md has more.
 """

@@ -16,7 +16,7 @@ from dsmc.frontend.guarantees import (
     is_recovery,
     is_temporal,
     is_update_request,
-    judges_mirrors,
+    list_properties,
     sees_crashes,
 )
 from dsmc.frontend.lower.available import Availability
@@ -27,7 +27,7 @@ from dsmc.frontend.lower.occurrences import Occurrence, OccurrenceFlags
 from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.frontend.lower.related_messages import RelatedMessages
 from dsmc.frontend.lower.work_steps import restate_as_recurring
-from dsmc.frontend.mirrors import map_live_rows
+from dsmc.frontend.mirrors import map_rows
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -36,6 +36,7 @@ from dsmc.ir.build import apply, assign, default, internal, lit, read
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import (
     BROKEN,
+    CAUGHT_UP,
     INITIAL,
     MOST,
     RECOVER,
@@ -150,19 +151,31 @@ class _Histories:
             if one.promise == promise:
                 return (Temporal(name, promise.guarantee, one.formula, doc).at(promise.span),)
         variable = next(v for p, v in self._observing[promise.history] if p == promise)
+        if CAUGHT_UP in promise.words:
+            parts = list_properties(self._program, promise)
+            return tuple(self._state_progress(part, promise, variable) for part in parts)
+
         kept = apply(Op.NE, read(variable), lit(BROKEN, _NUMBER))
         has_safety = any(part.safety for part in find_parts(self._program, promise))
         safety_name, _ = promise.list_names()
         always = (Invariant(safety_name, kept, doc).at(promise.span),) if has_safety else ()
         if not has_quiescent_part(self._program, promise):
             return always
-        ended = apply(Op.NE, self._observe_rest(promise, variable), lit(BROKEN, _NUMBER))
         name = promise.name_quiescent_part() if always else name
-        is_never_stuck = promise.progress is ProgressForm.NEVER_STUCK
-        at_rest = Quiescent(name, ended, doc, is_never_stuck=is_never_stuck).at(promise.span)
+        progress = self._state_progress(name, promise, variable)
         if promise.progress is ProgressForm.ALWAYS_EVENTUALLY:
-            return (restate_as_recurring(at_rest),)
-        return (*always, at_rest)
+            return (progress,)
+        return (*always, progress)
+
+    def _state_progress(self, name: str, promise: Promise, variable: Variable) -> Property:
+        """Return the property for what a guarantee requires once the work is done."""
+        ended = apply(Op.NE, self._observe_rest(promise, variable), lit(BROKEN, _NUMBER))
+        is_never_stuck = promise.progress is ProgressForm.NEVER_STUCK
+        at_rest = Quiescent(name, ended, promise.doc, is_never_stuck=is_never_stuck)
+        at_rest = at_rest.at(promise.span)
+        if promise.progress is ProgressForm.ALWAYS_EVENTUALLY:
+            return restate_as_recurring(at_rest)
+        return at_rest
 
     def _observe_rest(self, promise: Promise, variable: Variable) -> x.Expr:
         """Return the state of an observer if the run ends here."""
@@ -238,14 +251,12 @@ class _Histories:
 
 
 def _list_rows_at_rest(program: Program, promise: Promise) -> list[x.Expr]:
-    """Return the rows that a guarantee judges at quiescence: its own, and then those of mirrors."""
-    history = find_history(program, promise)
-    stated = [promise.rows] if isinstance(promise, RowsPromise) else []
-    if not judges_mirrors(history, promise):
-        return stated
-    if not stated:
-        stated = [default(t.partial_map(*history.get_row_types()))]
-    return [*stated, *(map_live_rows(program, mirror) for mirror in history.mirrors)]
+    """Return the rows that a guarantee judges at quiescence: its own, or those of mirrors."""
+    if CAUGHT_UP in promise.words:
+        history = find_history(program, promise)
+        no_rows = default(t.partial_map(*history.get_row_types()))
+        return [no_rows, *map(map_rows, history.mirrors)]
+    return [promise.rows] if isinstance(promise, RowsPromise) else []
 
 
 def _types(event: s.Event, of: History) -> tuple[t.Type, ...]:

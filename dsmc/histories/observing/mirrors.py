@@ -9,8 +9,8 @@ A mirror's recovery that contradicts the other stores is ignored, provided that:
 2. it shows no transaction that was rolled back;
 3. the mirror has no interrupted transaction of its own, which the recovery would decide.
 
-This only postpones the verdict. At quiescence no copy is on its way, so the rows of such a mirror must fit
-the other stores by then.
+This only postpones the verdict. The rows of such a mirror must come to fit the other stores, which the
+event `rest` tests if it lists them (`checker/stuck/mirrors.py`).
 """
 
 from __future__ import annotations

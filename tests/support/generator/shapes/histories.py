@@ -439,6 +439,7 @@ def mirrored(either):
     """A primary copies a row to a mirror, and both record their recoveries."""
     store, copy = "rows[1] := true", "send Copy to Mirror.1"
     steps = either((store, copy), (store, copy), (copy, store), (store, "h.commit", copy))
+    heartbeat = either("", "var beat: bool; timeout tick { beat := not beat }")
     text = f"""message Copy
 history h: transactions<1..1, bool> = false
 role Primary {{
@@ -449,6 +450,7 @@ role Primary {{
 role Mirror {{
   stable rows: map<1..1, bool>
   on Copy {{ {store} }}
+  {heartbeat}
   on restart {{ h.recover(rows) }}
 }}"""
     return (

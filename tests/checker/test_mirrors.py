@@ -1,0 +1,72 @@
+"""A mirror may recover while a copy is in flight, but `atomicity` is violated unless it can catch up."""
+
+import pytest
+
+from dsmc import Options, check, load
+from dsmc.checker.stuck import mirrors
+from tests.support.common import ROOT, words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+CORRECT = (ROOT / "tests/data/correct_designs/mirrored_store.dsm").read_text()
+NO_RESEND = CORRECT.replace("send Again to Primary; ", "")
+HEARTBEAT = "role Clock { var beat: bool; timeout tick { beat := not beat } }"
+COUNTER = "role Clock { var n: 0..2; timeout tick { n += 1 } }\nexplore while Clock.n < 1"
+STALE = {
+    "at rest": NO_RESEND,
+    "busy": NO_RESEND + HEARTBEAT,
+    "busy with rows": NO_RESEND.replace("acid(tx)", "acid(tx, Primary.rows)") + HEARTBEAT,
+    "bounded": NO_RESEND + COUNTER,
+    "down": CORRECT.replace("faults {", "faults { crash Mirror at most 1;"),
+}
+ONLY_ATOMICITY = Options(properties=("atomicity",), minimise=False, hunt=False)
+
+
+@pytest.mark.parametrize("name", STALE)
+def test_a_mirror_must_catch_up(spec, name):
+    announced = []
+    report = check(*load(spec(STALE[name])), ONLY_ATOMICITY, announce=announced.append)
+    assert report.result("atomicity").trace.diagnosis.name == "split outcome"
+    assert {result.word for result in announced} == {"violated"}
+
+
+@pytest.mark.parametrize("further_role", ["", HEARTBEAT], ids=["at rest", "busy"])
+def test_a_mirror_may_lag(spec, further_role):
+    report = check(*load(spec(CORRECT + further_role)), ONLY_ATOMICITY)
+    assert words(report) == {"atomicity": "holds"}
+
+
+def test_an_interrupt_leaves_a_lag_undecided(spec, monkeypatch):
+    def interrupt(_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(mirrors, "require_catching_up", interrupt)
+    report = check(*load(spec(NO_RESEND)), ONLY_ATOMICITY)
+    assert report.result("atomicity").word == "unknown"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("text", [CORRECT, STALE["busy with rows"]], ids=["correct", "stale"])
+def test_the_reference_interpreter_agrees(text):
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert not outcome.skipped
+    assert not outcome.differences
+
+
+def test_durability_alone_lets_no_mirror_lag(checked):
+    report = checked("""message Copy
+    history tx: transactions<1..1, 0..2> = 0
+    role Primary {
+      stable rows: map<1..1, 0..2>
+      on start { atomic { tx.begin; tx.write(1, 1); rows[1] := 1 }; send Copy to Mirror }
+      on restart { tx.recover(rows); if rows[1] == 1 { tx.begin; tx.write(1, 2) } }
+    }
+    role Mirror {
+      stable rows: map<1..1, 0..2>
+      on Copy { rows[1] := 1 }
+      on restart { tx.recover(rows) }
+    }
+    faults { restart Primary at most 1; restart Mirror at most 1 }
+    guarantee durability(tx)""")
+    assert report.result("durability").word == "violated"
