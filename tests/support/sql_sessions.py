@@ -54,23 +54,40 @@ class Run:
         self._aborted = set()
 
     def answer(self, steps):
-        """Return the answers to the steps, as `bench.postgres.Run` does."""
-        late = {number for number, text in steps if text == "begin"}
-        for number in {number for number, _ in steps} - late:
-            next(self._run_statement(number - 1, "begin"), None)
-        lines, running = {}, {}
-        for step, (number, text) in enumerate(steps):
-            assert number not in running, f"session {number} still waits"
-            running[number] = step, self._run_statement(number - 1, text)
-            for session in (number, *[other for other in running if other != number] * 2):
-                try:
-                    if session in running:
-                        next(running[session][1])
-                except StopIteration as done:
-                    lines[running.pop(session)[0]] = done.value
-        assert not running
+        """Return the answer to each step and the final rows, as `bench.postgres.Run` does.
+
+        A step is a session, numbered from 1, and the text of a statement.
+        """
+        sessions = {session for session, _ in steps}
+        with_own_begin = {session for session, text in steps if text == "begin"}
+        for session in sessions - with_own_begin:
+            next(self._run_statement(session - 1, "begin"), None)
+
+        answers = {}
+        unfinished = {}  # by session: the index of its step, and the suspended statement
+
+        def resume(session):
+            index, statement = unfinished[session]
+            try:
+                next(statement)
+            except StopIteration as finished:
+                answers[index] = finished.value
+                del unfinished[session]
+
+        for index, (session, text) in enumerate(steps):
+            assert session not in unfinished, f"session {session} still waits"
+            unfinished[session] = index, self._run_statement(session - 1, text)
+            resume(session)
+
+            # The statement may unblock a second session, and that one a third.
+            for _ in range(2):
+                waiting = [other for other in unfinished if other != session]
+                for other in waiting:
+                    resume(other)
+        assert not unfinished
+
         rows = self._read_rows(self._state["db.rows"])
-        return Answers(lines, tuple(f"{key}|{value}" for key, value in rows.items()))
+        return Answers(answers, tuple(f"{key}|{value}" for key, value in rows.items()))
 
     def list_violated(self):
         """Return the guarantees on the database's history that the run has violated."""

@@ -10,6 +10,7 @@ from collections import deque
 
 from dsmc.ir import system as y
 from dsmc.traces.record import findings as f
+from dsmc.traces.record.threads import find_thread
 from dsmc.traces.wording.causes import write_caption
 from tests.support.laws.evidence import (
     MOST_STATES,
@@ -82,15 +83,25 @@ def _finish_work(claim):
     return _begin_with(lambda step: step.key == work.key)
 
 
-def _succeed(claim):
+def _remove_failure(claim):
+    """Return the change that makes a failed step succeed.
+
+    A thread may have to wait before it can succeed, so the rest of the system may run first.
+    A step outside any thread must succeed at once.
+    """
     failed = claim.original[claim.finding.step - 1].step
-    if not claim.is_same_thread(failed, failed):  # it is the step of no thread
+    if not find_thread(claim.system, failed):
         return _begin_with(lambda step: step.key == failed.key and not is_failing(step))
 
-    def change(_stage, _state, steps):
-        others = [(step, 0) for step in steps if not claim.is_same_thread(step, failed)]
-        own = (step for step in steps if claim.is_same_thread(step, failed))
-        return [*others, *((step, None) for step in own if not is_failing(step))]
+    def change(stage, _state, steps):
+        other_moves = []
+        successes = []
+        for step in steps:
+            if not claim.is_same_thread(step, failed):
+                other_moves.append((step, stage))  # the change is still to be made
+            elif not is_failing(step):
+                successes.append((step, None))
+        return other_moves + successes
 
     return change
 
@@ -128,7 +139,7 @@ def _hold_time(claim):
 
 _CHANGES = {
     f.Missed: _deliver,
-    f.Failure: _succeed,
+    f.Failure: _remove_failure,
     f.Race: _exchange,
     f.Unfinished: _finish_work,
     f.Stall: _hold_time,

@@ -131,23 +131,35 @@ def _has_title(step, title):
     return any(is_titled(origin, title.removesuffix(ending)) for ending in endings)
 
 
-def _list_omitted(run):
-    """Return, for each obligation or unfair action that the cycle omits, its steps in each state."""
+def _identify_task(step):
+    """Return the task of a step: its fairness obligation, or its action and node if it is unfair."""
+    return step.owed or (step.action.name, find_node(step))
 
-    def identify(step):
-        return step.owed or (step.action.name, find_node(step))
 
-    taken, found = {identify(step) for step in run.steps[run.loop + 1 :]}, {}
-    for number in run.cycle:
-        for step in run.list_moves(number):
-            if identify(step) not in taken:
-                found.setdefault(identify(step), {n: [] for n in run.cycle})[number].append(step)
-    return list(found.values())
+def _list_untaken_tasks(run):
+    """Return the tasks that are enabled somewhere in the cycle, but that the cycle never takes.
+
+    Each is a dictionary from the number of every state of the cycle to the task's steps from that
+    state. The list of steps is empty where the task is disabled.
+    """
+    cycle_steps = run.steps[run.loop + 1 :]
+    taken = {_identify_task(step) for step in cycle_steps}
+
+    untaken = {}
+    for state_number in run.cycle:
+        for step in run.list_moves(state_number):
+            task = _identify_task(step)
+            if task in taken:
+                continue
+            if task not in untaken:
+                untaken[task] = {number: [] for number in run.cycle}
+            untaken[task][state_number].append(step)
+    return list(untaken.values())
 
 
 @REASON("{code}[ of {node}] is {excuse}")
 def is_omitted(scene, title, node, excuse):
-    for enabled in _list_omitted(scene.run):
+    for enabled in _list_untaken_tasks(scene.run):
         steps = (step for steps in enabled.values() for step in steps)
         named = [one for one in steps if find_node(one) == node and _has_title(one, title)]
         if named and excuse(named[0].action, enabled):
@@ -157,7 +169,7 @@ def is_omitted(scene, title, node, excuse):
 
 @REASON("enabled but never taken: {n} more")
 def are_more_omitted(scene, count):
-    return len(_list_omitted(scene.run)) >= _MOST_NAMED + count
+    return len(_list_untaken_tasks(scene.run)) >= _MOST_NAMED + count
 
 
 @EXCUSE("enabled, but no fairness constraint requires it to run")
