@@ -1,4 +1,4 @@
-"""Verdicts where language features meet, worked out by hand from the manual."""
+"""Verdicts where language features meet, derived from the manual."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Specs with assumptions, each with its state space written by hand from the manual.
+"""Specs with assumptions, each with its state space derived from the manual.
 
 A `Case` shares no code with the lowering passes. Both must reach the same number of states.
 """
