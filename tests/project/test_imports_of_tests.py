@@ -1,6 +1,7 @@
 """No test file is imported, so that each can be changed, renamed or deleted alone."""
 
 import grimp
+import pytest
 
 
 def is_test_file(module):
@@ -8,6 +9,7 @@ def is_test_file(module):
     return name.startswith("test_") or name == "conftest"
 
 
+@pytest.mark.quick
 def test_no_module_imports_a_test_file():
     graph = grimp.build_graph("tests", "bench", cache_dir=None)
     test_files = [module for module in graph.modules if is_test_file(module)]
