@@ -45,7 +45,7 @@ HISTORICAL = {
         Edit("frontend.lower.merged_sends", "for action in stuttering", "for action in ()"),
     ),
     "local steps cross `explore while`": Fault(
-        "checker/test_retry.py::test_one_reduced_search_decides",
+        "checker/test_failed_reductions.py::test_one_reduced_search_decides",
         Skip("reduce.protocol.fusion", "Fusion._may_leave_constraint", "False"),
         Edit("traces.lifting.expand", "if is_within(self._source, state) else", "if True else"),
         Edit("traces.runs.validate", "machine.is_within is None or", "True or"),
@@ -71,13 +71,13 @@ HISTORICAL = {
         Edit("reduce.symmetry.resets", "point not in self._variable.live_at", "True"),
     ),
     "postponed crashes read a renamed local": Fault(
-        "checker/test_retry.py::test_one_reduced_search_decides",
+        "checker/test_failed_reductions.py::test_one_reduced_search_decides",
         Edit(
             "reduce.symmetry.local_names", "self._rewrite_reads(system.expanded)", "system.expanded"
         ),
     ),
     "replay ignores a variable that is sometimes dead": Fault(
-        "checker/test_retry.py::test_one_reduced_search_decides",
+        "checker/test_failed_reductions.py::test_one_reduced_search_decides",
         Edit("traces.lifting.expand", "[v for v in shown if v.name in forgotten]", "[]"),
     ),
     "a quorum that updates its guard fires once": Fault(
@@ -160,7 +160,7 @@ SIDE_CONDITIONS = {
         Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),
     ),
     "abandoned requests: the server only copies the number": Fault(
-        "reduce/test_abandoned.py::test_a_number_that_matters_is_kept",
+        "reduce/test_abandoned_requests.py::test_a_number_that_matters_is_kept",
         Edit("reduce.protocol.echoes", "if flow.objections:", "if False:"),
     ),
     "dead messages: the condition survives crashes": Fault(

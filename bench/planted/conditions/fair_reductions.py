@@ -8,7 +8,7 @@ _DYING = "reduce.dying"
 _FOCUS = "reduce.subsystems.focus"
 _TEMPORAL = "reduce.subsystems.temporal"
 
-_MESSAGES = "reduce/test_dying.py::test_"
+_MESSAGES = "reduce/test_dead_messages_under_retries.py::test_"
 _SUBSYSTEMS = "reduce/test_temporal_subsystems.py::test_"
 
 FAULTS = {

@@ -6,11 +6,11 @@ _SMALL = "reduce/test_message_conditions.py::test_the_behaviours_are_kept"
 _PROTOCOL = "reduce/test_protocol.py"
 _TALLIES = "reduce/test_tallies.py"
 _COMPETITOR = "reduce/test_replies.py::test_a_reply_with_a_competitor_waits"
-_NUMBERS = "reduce/test_abandoned.py::test_a_number_that_matters_is_kept"
+_NUMBERS = "reduce/test_abandoned_requests.py::test_a_number_that_matters_is_kept"
 _DIRECT = "reduce/test_message_conditions.py::test_"
 _ALTERED = f"{_DIRECT}an_altered_system_keeps_its_behaviours"
 _UNREAD = f"{_DIRECT}a_collection_is_dropped_only_if_nothing_can_tell"
-_ABANDONED = "reduce/test_abandoned.py::test_"
+_ABANDONED = "reduce/test_abandoned_requests.py::test_"
 
 FAULTS = {
     "abandoned requests: none is sent again": Fault(

@@ -2,9 +2,11 @@
 
 from bench.planted.edits import Edit, Fault, Skip
 
-_NOTICED = "reduce/test_alarms.py::test_the_violation_is_noticed"
-_TEST = "reduce/test_alarms.py::test_"
-_SEQUENTIAL = "reduce/test_alarms.py::test_a_session_without_a_thread_of_its_own_is_not_sequential"
+_NOTICED = "reduce/test_monitor_checks.py::test_the_violation_is_noticed"
+_TEST = "reduce/test_monitor_checks.py::test_"
+_SEQUENTIAL = (
+    "reduce/test_monitor_checks.py::test_a_session_without_a_thread_of_its_own_is_not_sequential"
+)
 
 _BROADCAST = "reduce.monitors.broadcast"
 _COMMITMENT = "reduce.monitors.commitment"

@@ -8,7 +8,7 @@ _BY_ORACLE = f"{_TEST}the_oracle_agrees_with_the_reference"
 _NO_ZONE = f"{_TEST}no_zone_is_written_for"
 _CASE = "symbolic/test_against_reference.py::test_case"
 _IN_C = "symbolic/test_handles.py::test_"
-_IN_TURNS = "symbolic/test_turns.py::test_"
+_IN_TURNS = "symbolic/test_python_and_c_turns.py::test_"
 
 _SPACE = "search.symbolic.space"
 _STORE = "search.symbolic.store"
