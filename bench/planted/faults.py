@@ -18,11 +18,11 @@ HISTORICAL = {
     ),
     "only the first worker keeps self-loops": Fault(
         "search/test_machines.py::test_hidden_loops",
-        Edit("backends.c.runtime.search.search", "= s->self_loops;", "= s->self_loops && i == 0;"),
-    ),
-    "workers that join later drop self-loops": Fault(
-        "search/test_machines.py::test_hidden_loops",
-        Edit("backends.c.runtime.search.search", "return 0;\n\tconfigure_workers(s);", "return 0;"),
+        Edit(
+            "backends.c.runtime.search.worker",
+            "= &s->settings;",
+            "= w == s->workers ? &s->settings : allocate_zeroed(1, sizeof(settings));",
+        ),
     ),
     "a widened `none` is lost in SMT sets": Fault(
         "checker/test_audit.py::test_the_encoding_adds_a_widened_none_to_a_set",

@@ -384,4 +384,4 @@ def test_a_change_to_the_store_is_checked_against_saved_states():
     files = ("storage/keys.c", "storage/boxes.c", "storage/tree.c", "storage/box_layouts.h")
     code = "little " + "".join((RUNTIME / name).read_text() for name in files)
     words = re.sub(r"(?s)/\*.*?\*/", " ", code).split()
-    assert identity.hash_text(" ".join(words)).startswith("fd809f9d22ed4da3")
+    assert identity.hash_text(" ".join(words)).startswith("870dc49ec25b9d61")

@@ -51,16 +51,10 @@ def test_only_the_binding_names_functions_and_it_calls_all_it_declares():
 
 
 @pytest.mark.parametrize(
-    ("enum", "renamed"),
-    [
-        (Event, {"OVERLOADED": "LOADED", "STATE_LIMIT": "TOO_MANY"}),
-        (HitKind, {"NONE": "NOT"}),
-        (TraceStatus, {"NO_MEMORY": "NO_SPACE"}),
-        (Target, {}),
-    ],
+    ("enum", "prefix"), [(Event, ""), (HitKind, "HIT_"), (TraceStatus, "TRACE_"), (Target, "")]
 )
-def test_enums_are_those_of_the_runtime(enum, renamed):
-    names = [renamed.get(enum(value).name, enum(value).name) for value in range(len(enum))]
+def test_enums_are_those_of_the_runtime(enum, prefix):
+    names = [prefix + enum(value).name for value in range(len(enum))]
     assert f"enum {{ {', '.join(names)} }};" in SOURCE
 
 

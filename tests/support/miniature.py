@@ -21,15 +21,39 @@ from tests.support.instruments import compile_model, compile_runtime
 
 #: A value for each macro of `runtime/thresholds.h`, which a spec of 50 states crosses.
 THRESHOLDS = {
-    "UNIT": 1, "PARALLEL": 2, "SHARE": 2,
-    "BATCH": 2, "MANY": 4, "GROUP": 4, "FLIGHT": 2, "AHEAD": 1, "FIRST_CHOICES": 1,
-    "FIRST_STATES": 1, "FIRST_NODES": 1, "SUB_BITS": 1, "EXTRA_LINES": 2, "MANY_NUMBERS": 16,
-    "SMALL_TABLE": 4, "LARGE_TABLE": 16, "CACHE_BITS": 2, "RECENT": 32,
-    "CHUNK": 256, "COMMIT": 8, "PAGE": 512, "BLOCK": 512,
-    "FIRST_STEPS": 0, "TOGETHER": 2, "FEW": 1, "MEMO": 2, "WORTH_A_LOOK": 1,
-    "FIRST_ROOM": 2, "MOST_OWN": 4, "COVER_POLL": 2,
-    "PLACES": 4, "WALK_POLL": 4,
-}  # fmt: skip
+    "UNIT_STATES": 1,
+    "MIN_PARALLEL_STATES": 2,
+    "SHARE": 2,
+    "BATCH_STATES": 2,
+    "MAX_BUFFERED_STATES": 4,
+    "KEY_GROUP_SIZE": 4,
+    "PROBE_WINDOW": 2,
+    "PREFETCH_DISTANCE": 1,
+    "FIRST_CHOICES": 1,
+    "FIRST_STATES": 1,
+    "FIRST_NODES": 1,
+    "SHARD_BITS": 1,
+    "EXTRA_LINES": 2,
+    "MIN_POPULATED_KEYS": 16,
+    "SMALL_TABLE": 4,
+    "LARGE_TABLE": 16,
+    "NODE_CACHE_BITS": 2,
+    "RECENT": 32,
+    "CHUNK_BYTES": 256,
+    "COMMIT_WORDS": 8,
+    "SPILL_PAGE_WORDS": 512,
+    "SPILL_BLOCK_WORDS": 512,
+    "FIRST_STEPS": 0,
+    "TOGETHER": 2,
+    "FEW": 1,
+    "MEMO": 2,
+    "WORTH_A_LOOK": 1,
+    "FIRST_ROOM": 2,
+    "MOST_OWN": 4,
+    "COVER_POLL": 2,
+    "PLACES": 4,
+    "WALK_POLL": 4,
+}
 #: The same for the Python code that drives the runtime.
 _DRIVER_THRESHOLDS = {
     "dsmc.engine.progress._LEAST": 16,
@@ -48,14 +72,14 @@ _PREFIX_THRESHOLDS = {
 }
 
 #: Every worker calls this function for each state that it expands.
-_UNFOLD = "void unfold(worker *w, u64 handle)\n{"
+_LOAD_STATE = "void load_state(worker *w, u64 handle)\n{"
 #: Without a nap, the first worker finishes a small level before any other has started. The accesses
 #: are relaxed, because synchronisation would hide races from the thread sanitizer.
-_COUNTING_UNFOLD = f"""i64 shared_states, naps_left;
-{_UNFOLD}
-    if (w != w->s->workers)
+_COUNTING_LOAD_STATE = f"""i64 shared_states, naps_left;
+{_LOAD_STATE}
+    if (w != w->search->workers)
         __atomic_fetch_add(&shared_states, 1, __ATOMIC_RELAXED);
-    if (__atomic_load_n(&w->s->active, __ATOMIC_RELAXED) > 1
+    if (__atomic_load_n(&w->search->barrier.active, __ATOMIC_RELAXED) > 1
         && __atomic_fetch_sub(&naps_left, 1, __ATOMIC_RELAXED) > 0)
         usleep(1);
 """
@@ -100,8 +124,8 @@ class ScriptedRuntime:
     def _make_runtime_tier(self, text):
         if self.is_miniature:
             text = "".join(f"#define {name} {value}\n" for name, value in THRESHOLDS.items()) + text
-        assert text.count(_UNFOLD) == 1
-        library = compile_runtime(text.replace(_UNFOLD, _COUNTING_UNFOLD))
+        assert text.count(_LOAD_STATE) == 1
+        library = compile_runtime(text.replace(_LOAD_STATE, _COUNTING_LOAD_STATE))
         ctypes.c_int64.in_dll(library, "naps_left").value = _NAPS
         _libraries.add(library)
 

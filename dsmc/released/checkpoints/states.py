@@ -35,6 +35,7 @@ def has_states_of(
         return False
     code = re.sub(_UNHASHED, "", code.removeprefix((RUNTIME / "model/model.h").read_text("utf-8")))
     code = code.replace("(address)", "(unsigned long)")  # the same type where those versions ran
+    code = code.replace("c->settings->keeps_self_loops", "c->self_loops")
 
     def matches(header: str) -> bool:
         hashes = (_hash_code(header + code + observer) for observer in observers)

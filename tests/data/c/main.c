@@ -58,10 +58,10 @@ static void go_on(search *s, int event)
 {
 	u64 limit = 12, numbers[10];
 	FILE *file = must(tmpfile()); /* stays open, because a trace reads it */
-	while (event == PAUSED || event == DECIDED || event == LOADED) {
-		if (event == LOADED)
+	while (event == PAUSED || event == DECIDED || event == OVERLOADED) {
+		if (event == OVERLOADED)
 			dsmc_load_limit(s, limit *= 2, 0);
-		event = s->way ? dsmc_dive(s, 0.01) : dsmc_run(s, 0.01);
+		event = s->dfs.paths ? dsmc_dive(s, 0.01) : dsmc_run(s, 0.01);
 		dsmc_stats(s, numbers);
 		if (!dsmc_cool(s, fileno(file)))
 			exit(5);
@@ -75,7 +75,7 @@ static search *taken_over(search *from, u32 threads, const u64 *wanted, u32 *lev
 {
 	extent m;
 	u64 *had[3], *has[3];
-	search *s = must(dsmc_open(from->m, threads, wanted, ~0ull, 0));
+	search *s = must(dsmc_open(from->model, threads, wanted, ~0ull, 0));
 	dsmc_mark(from, &m);
 	if (!dsmc_arrays(from, &m, &had[0], &had[1], &had[2])
 	    || !dsmc_arrays(s, &m, &has[0], &has[1], &has[2]))
@@ -106,7 +106,7 @@ static void tell_state(search *s, u64 key)
 static void tell_way(search *s, u32 property, u32 kind, u32 levels)
 {
 	u64 *path = must(malloc((levels + 1) * sizeof(u64)));
-	if (s->way && s->way[property].count)
+	if (s->dfs.paths && s->dfs.paths[property].count)
 		dsmc_way(s, property, path);
 	else if (levels && !(dsmc_trace(s, property, kind, 0, levels, path, 1e9, 1)
 	                     && dsmc_trace(s, property, kind, 0, levels, path, 1e9, 0)))
@@ -138,7 +138,7 @@ static void live(search *s)
 {
 	for (int all = 0; all < 3; all++) {
 		int part = all == 2;
-		graph *g = must(part ? dsmc_near_open(s, 1, (s->initial + 1) / 2, s->kept / 2) : dsmc_graph_open(s, 1));
+		graph *g = must(part ? dsmc_near_open(s, 1, (s->initial_count + 1) / 2, s->stored_count / 2) : dsmc_graph_open(s, 1));
 		while (!(part ? dsmc_near_go(s, g, all) : dsmc_graph_go(s, g, all)) && all)
 			;
 		if (!all)
@@ -168,7 +168,7 @@ int main(int count, char **args)
 	int exact = !strcmp(manner, "exact");
 	search *s = must(dsmc_open(&dsmc_model, threads, wanted, exact ? 200 : ~0ull, !exact));
 	int event = dsmc_begin(s);
-	if (!s->level_at.count) { /* it has ended among the initial states */
+	if (!s->level_starts.count) { /* it has ended among the initial states */
 		dsmc_close(s);
 		s = must(dsmc_open(&dsmc_model, threads, wanted, ~0ull, !exact));
 		event = dsmc_begin(s);
@@ -184,7 +184,7 @@ int main(int count, char **args)
 	printf("%llu %llu %llu %llu\n", numbers[0], numbers[1], numbers[2], numbers[3] - 1);
 	dsmc_decided(s, level, kind);
 	for (u32 p = 0; p < properties; p++)
-		if (kind[p] != NOT)
+		if (kind[p] != HIT_NONE)
 			tell_way(s, p, kind[p], level[p]);
 	if (exact && dsmc_model.owing)
 		live(s);

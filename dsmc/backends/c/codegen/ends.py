@@ -71,7 +71,7 @@ class Ends:
         return [
             "static void flow_done(ctx *c, const u64 *s, u64 *p, u64 tag, const flow *f)",
             "{",
-            f"\tif (f->drained || f->fed || c->self_loops || {self._differs()})",
+            f"\tif (f->drained || f->fed || c->settings->keeps_self_loops || {self._differs()})",
             f"\t\tflow_emit(c, {self._layout.words}, tag, f);",
             "}",
             "",
@@ -98,7 +98,7 @@ class Ends:
 
     def _done_apart(self) -> list[str]:
         if self._tags is Tags.OWED:
-            skip = f"if (!(c->self_loops || {self._differs()})) return;"
+            skip = f"if (!(c->settings->keeps_self_loops || {self._differs()})) return;"
             return self._function_done([skip, *self._told("tag")])
         lines = ["c->count++;", *(["if (c->probing) return;"] * self._has(Fires)), *self._moved()]
         for number, prop in enumerate(self._system.properties):

@@ -8,11 +8,11 @@
 
 /* ---- Threads */
 
-#ifndef UNIT
-#define UNIT 256 /* states that a worker takes at once */
+#ifndef UNIT_STATES
+#define UNIT_STATES 256 /* states that a worker takes at once */
 #endif
-#ifndef PARALLEL
-#define PARALLEL 4096 /* states from which a level is expanded by several threads */
+#ifndef MIN_PARALLEL_STATES
+#define MIN_PARALLEL_STATES 4096 /* states from which a level is expanded by several threads */
 #endif
 #ifndef SHARE
 #define SHARE 512 /* nodes of a liveness graph that each thread expands in one round */
@@ -20,20 +20,20 @@
 
 /* ---- Successors */
 
-#ifndef BATCH
-#define BATCH 1024 /* successors that are collected before their memory is used again */
+#ifndef BATCH_STATES
+#define BATCH_STATES 1024 /* successors that are collected before their memory is used again */
 #endif
-#ifndef MANY
-#define MANY (16 * BATCH) /* successors of one state that are stored before its expansion ends */
+#ifndef MAX_BUFFERED_STATES
+#define MAX_BUFFERED_STATES (16 * BATCH_STATES) /* successors of one state that are stored before its expansion ends */
 #endif
-#ifndef GROUP
-#define GROUP 64 /* successors whose keys are computed together; at most the bits of a word */
+#ifndef KEY_GROUP_SIZE
+#define KEY_GROUP_SIZE 64 /* successors whose keys are computed together; at most the bits of a word */
 #endif
-#ifndef FLIGHT
-#define FLIGHT 32 /* successors whose places in the table are being prefetched */
+#ifndef PROBE_WINDOW
+#define PROBE_WINDOW 32 /* successors whose places in the table are being prefetched */
 #endif
-#ifndef AHEAD
-#define AHEAD 8 /* how far ahead states and nodes are prefetched; at least 1 */
+#ifndef PREFETCH_DISTANCE
+#define PREFETCH_DISTANCE 8 /* how far ahead states and nodes are prefetched; at least 1 */
 #endif
 #ifndef FIRST_CHOICES
 #define FIRST_CHOICES 64 /* choices in one step for which a worker has room at first */
@@ -47,8 +47,8 @@
 #ifndef FIRST_NODES
 #define FIRST_NODES (1 << 10) /* the same for the nodes of tree compression */
 #endif
-#ifndef SUB_BITS
-#define SUB_BITS 4 /* bits of a hash that select a part of a table */
+#ifndef SHARD_BITS
+#define SHARD_BITS 4 /* bits of a hash that select a part of a table */
 #endif
 #ifndef EXTRA_LINES
 #define EXTRA_LINES 8 /* cache lines that each part has beyond its expected need */
@@ -59,11 +59,11 @@
 #ifndef LARGE_TABLE
 #define LARGE_TABLE (1 << 16) /* lines from which it grows by a quarter, instead of doubling; at least 4 */
 #endif
-#ifndef MANY_NUMBERS
-#define MANY_NUMBERS (1u << 16) /* expected entries from which a table gets its pages at once */
+#ifndef MIN_POPULATED_KEYS
+#define MIN_POPULATED_KEYS (1u << 16) /* expected entries from which a table gets its pages at once */
 #endif
-#ifndef CACHE_BITS
-#define CACHE_BITS 13 /* bits of an index into a worker's cache of nodes */
+#ifndef NODE_CACHE_BITS
+#define NODE_CACHE_BITS 13 /* bits of an index into a worker's cache of nodes */
 #endif
 #ifndef RECENT
 #define RECENT (1u << 16) /* words in a thread's cache of the states that it sent to other machines */
@@ -71,17 +71,17 @@
 
 /* ---- Memory */
 
-#ifndef CHUNK
-#define CHUNK (1u << 18) /* bytes that are allocated at once for boxes */
+#ifndef CHUNK_BYTES
+#define CHUNK_BYTES (1u << 18) /* bytes that are allocated at once for boxes */
 #endif
-#ifndef COMMIT
-#define COMMIT (1u << 17) /* words of a reserved list that are committed ahead */
+#ifndef COMMIT_WORDS
+#define COMMIT_WORDS (1u << 17) /* words of a reserved list that are committed ahead */
 #endif
-#ifndef PAGE
-#define PAGE (1u << 13) /* words that are spilled to a file at once; whole pages of the system */
+#ifndef SPILL_PAGE_WORDS
+#define SPILL_PAGE_WORDS (1u << 13) /* words that are spilled to a file at once; whole pages of the system */
 #endif
-#ifndef BLOCK
-#define BLOCK (16 * PAGE) /* words of that file whose memory is released at once */
+#ifndef SPILL_BLOCK_WORDS
+#define SPILL_BLOCK_WORDS (16 * SPILL_PAGE_WORDS) /* words of that file whose memory is released at once */
 #endif
 
 /* ---- Liveness graphs */

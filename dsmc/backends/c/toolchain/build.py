@@ -33,6 +33,7 @@ from dsmc.base.limits import Interrupts, poll
 
 #: The parts of the search that are C files.
 PARTS = (
+    "storage/containers.c",
     "storage/table.c",
     "storage/keys.c",
     "storage/records.c",
@@ -71,8 +72,9 @@ _COMMON = (*_PLATFORM, "thresholds.h", "model/values.h", "search/observe.h")
 _HEADERS = (
     *_COMMON,
     "storage/table.h",
-    "search/search.h",
+    "storage/containers.h",
     "storage/box_layouts.h",
+    "search/search.h",
     "liveness/liveness.h",
 )
 #: Those of what takes random runs.

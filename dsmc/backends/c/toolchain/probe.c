@@ -69,6 +69,7 @@ typedef struct workspace {
 	ctx c;
 	u64 states[ROOM * WORDS], heap[ROOM], flags, wanted;
 	u32 choices[2], seen[1 << WIDTH];
+	settings settings;
 } workspace;
 
 const u64 probe_workspace_bytes = sizeof(workspace);
@@ -94,6 +95,7 @@ void probe_search(workspace *w, u64 *counts)
 	c->heap = (char *)w->heap, c->heap_end = (char *)(w->heap + ROOM);
 	c->choice = w->choices, c->room = 1;
 	c->flags = &w->flags, c->wanted = &w->wanted;
+	c->settings = &w->settings;
 	w->wanted = 1;
 	dsmc_model.initial(c);
 	for (u64 depth = 1; level < c->out; depth++) {

@@ -59,7 +59,7 @@ cycles *dsmc_cycles_open(const search *s, u32 fair, u64 begin, u64 stay, const u
 	y->again = again;
 	y->marks = marks;
 	y->field = field;
-	y->words = s->m->packed;
+	y->words = s->model->packed;
 	y->look = 1;
 	y->slot = allocate_zeroed(SLOTS, sizeof(u32));
 	y->effect = allocate_zeroed(2 * y->words + 1, sizeof(u64));
@@ -91,15 +91,15 @@ static u64 find_effect(cycles *y, const u64 *from, const u64 *to)
 		u64 fields = fields_of(y->field + 64 * i, from[i] ^ to[i]);
 		y->effect[2 * i] = from[i] & fields;
 		y->effect[2 * i + 1] = to[i] & fields;
-		hash = mix(hash ^ (from[i] & fields), 64) + i;
-		hash = mix(hash ^ (to[i] & fields), 64);
+		hash = hash_key(hash ^ (from[i] & fields), 64) + i;
+		hash = hash_key(hash ^ (to[i] & fields), 64);
 	}
 	return hash;
 }
 
 static int is_effect(const cycles *y, u64 number)
 {
-	const u64 *known = y->record.at + number * 2 * y->words;
+	const u64 *known = y->record.items + number * 2 * y->words;
 	for (u32 i = 0; i < 2 * y->words; i++)
 		if (known[i] != y->effect[i])
 			return 0;
@@ -168,8 +168,8 @@ static int open_left(const cycles *y, left *l)
 	l->gone = allocate_zeroed(y->count + 1, 1);
 	l->count = y->count;
 	for (u64 i = 0; l->in && l->out && i < y->from.count; i++) {
-		l->out[y->from.at[i]]++;
-		l->in[y->to.at[i]]++;
+		l->out[y->from.items[i]]++;
+		l->in[y->to.items[i]]++;
 	}
 	return l->in && l->out && l->gone;
 }
@@ -184,8 +184,8 @@ static void close_left(left *l)
 /* Does it change no field for good? */
 static int comes_back(const cycles *y, const left *l, u64 effect)
 {
-	for (u64 i = y->first.at[effect]; i < y->first.at[effect + 1]; i++)
-		if (!l->out[y->to.at[i]] || !l->in[y->from.at[i]])
+	for (u64 i = y->first.items[effect]; i < y->first.items[effect + 1]; i++)
+		if (!l->out[y->to.items[i]] || !l->in[y->from.items[i]])
 			return 0;
 	return 1;
 }
@@ -197,9 +197,9 @@ static int take_away(const cycles *y, left *l, u64 effect)
 		return 0;
 	l->gone[effect] = 1;
 	l->count--;
-	for (u64 i = y->first.at[effect]; i < y->first.at[effect + 1]; i++) {
-		l->out[y->from.at[i]]--;
-		l->in[y->to.at[i]]--;
+	for (u64 i = y->first.items[effect]; i < y->first.items[effect + 1]; i++) {
+		l->out[y->from.items[i]]--;
+		l->in[y->to.items[i]]--;
 	}
 	return 1;
 }
@@ -234,7 +234,7 @@ static int has_marks(const cycles *y, u64 facts)
 /* The effect of a step, if the property is broken where it leads, too. */
 static int note_step(worker *w, cycles *y, const u64 *to)
 {
-	u64 facts = w->s->m->facts(&w->c, to);
+	u64 facts = w->search->model->facts(&w->ctx, to);
 	y->steps++;
 	if (!has_all(facts, y->stay))
 		return GO_ON;
@@ -247,16 +247,16 @@ static int note_step(worker *w, cycles *y, const u64 *to)
 /* The steps from a state in which the property is broken; can a run stay there? */
 static int note_steps(worker *w, cycles *y, u64 facts)
 {
-	u64 words = w->s->m->words;
+	u64 words = w->search->model->words;
 	u32 is_owed = 0;
 	int found = GO_ON;
-	w->c.failed = 0;
-	w->s->m->owing(&w->c, w->state);
-	for (const u64 *at = w->out; found == GO_ON && at < w->c.out; at += words + 1) {
+	w->ctx.failed = 0;
+	w->search->model->owing(&w->ctx, w->state);
+	for (const u64 *at = w->successors; found == GO_ON && at < w->ctx.out; at += words + 1) {
 		is_owed |= at[words] != ~0ull;
 		found = note_step(w, y, at);
 	}
-	if (w->c.failed || (!(y->fair && is_owed) && has_marks(y, facts)))
+	if (w->ctx.failed || (!(y->fair && is_owed) && has_marks(y, facts)))
 		return found == NO_MORE ? NO_MORE : PERHAPS;
 	return found;
 }
@@ -264,11 +264,11 @@ static int note_steps(worker *w, cycles *y, u64 facts)
 static int look_at_next(search *s, cycles *y)
 {
 	worker *w = &s->workers[0];
-	if (y->scanned + AHEAD < s->kept)
-		ask_for_parts(s, s->states.at[y->scanned + AHEAD]);
-	reset_room(w);
-	unfold(w, s->states.at[y->scanned++]);
-	u64 facts = s->m->facts(&w->c, w->state);
+	if (y->scanned + PREFETCH_DISTANCE < s->stored_count)
+		prefetch_children(s, s->states.items[y->scanned + PREFETCH_DISTANCE]);
+	reset_buffers(w);
+	load_state(w, s->states.items[y->scanned++]);
+	u64 facts = s->model->facts(&w->ctx, w->state);
 	return has_all(facts, y->begin) ? note_steps(w, y, facts) : GO_ON;
 }
 
@@ -276,11 +276,11 @@ static int look_at_next(search *s, cycles *y)
 static int look_for_cycles(const search *s, cycles *y)
 {
 	int good, may = 0;
-	if (y->scanned < y->look && y->scanned < s->kept)
+	if (y->scanned < y->look && y->scanned < s->stored_count)
 		return GO_ON;
 	y->look *= 2;
 	may = may_go_round(y, &good);
-	return !good ? NO_MORE : may ? PERHAPS : y->scanned == s->kept ? AT_REST : GO_ON;
+	return !good ? NO_MORE : may ? PERHAPS : y->scanned == s->stored_count ? AT_REST : GO_ON;
 }
 
 /* Go on until the deadline. AT_REST: no run breaks the property; PERHAPS: that is not said; NO_MORE: there is
@@ -288,9 +288,9 @@ static int look_for_cycles(const search *s, cycles *y)
 int dsmc_cycles_go(search *s, cycles *y, double seconds)
 {
 	double deadline = seconds_now() + seconds;
-	u64 count = s->workers[0].c.count;
+	u64 count = s->workers[0].ctx.count;
 	int found = GO_ON;
-	if (AGAIN(&s->workers[0].back))
+	if (AGAIN(&s->workers[0].abort_point))
 		return NO_MORE;
 	for (u32 n = 1; found == GO_ON; n++) {
 		found = look_at_next(s, y);
@@ -299,8 +299,8 @@ int dsmc_cycles_go(search *s, cycles *y, double seconds)
 		if (n % WORTH_A_LOOK == 0 && seconds_now() > deadline)
 			break;
 	}
-	s->workers[0].c.count = count;
-	reset_room(&s->workers[0]);
+	s->workers[0].ctx.count = count;
+	reset_buffers(&s->workers[0]);
 	return found;
 }
 

@@ -117,7 +117,7 @@ static int count_labels(finder *f, u32 node, u32 own)
 static int are_met(const finder *f, u64 count, u32 own)
 {
 	for (u64 i = 0; i < f->touched.count; i++) {
-		u32 label = (u32)f->touched.at[i];
+		u32 label = (u32)f->touched.items[i];
 		if (!f->g->strong[label] && f->fulfilled[label] != own && f->count[label] == count)
 			return 0;
 	}
@@ -131,7 +131,7 @@ static int judged(finder *f, u64 count, u32 own)
 {
 	int found = are_met(f, count, own) ? FAIR : UNFAIR;
 	for (u64 i = 0; i < f->touched.count; i++) {
-		u32 label = (u32)f->touched.at[i];
+		u32 label = (u32)f->touched.items[i];
 		if (f->fulfilled[label] != own && f->g->strong[label]) {
 			f->refused[label] = own;
 			found = found == FAIR ? PARTLY : found;
@@ -166,7 +166,7 @@ static int judge(finder *f, const u32 *nodes, u64 count, u32 own)
 	} while (seen < count && (f->strict || (seen & (seen - 1)) || !are_met(f, seen, own)));
 	int found = judged(f, seen, own);
 	for (u64 i = 0; i < f->touched.count; i++)
-		f->count[f->touched.at[i]] = 0;
+		f->count[f->touched.items[i]] = 0;
 	f->touched.count = 0;
 	return found;
 }
@@ -193,7 +193,7 @@ static int look_again(finder *f, const u32 *nodes, u64 count, u32 own)
 			if (!list_add(&f->todo, nodes[i]))
 				return 0;
 		}
-	f->todo.at[place] = left;
+	f->todo.items[place] = left;
 	return 1;
 }
 
@@ -270,17 +270,17 @@ static int search_from(finder *f, u32 root)
 /* The next of the parts that are to be looked at. */
 static int search_part(finder *f)
 {
-	u64 count = f->todo.at[f->todo_at++], from = f->todo_at;
+	u64 count = f->todo.items[f->todo_at++], from = f->todo_at;
 	f->todo_at += count;
 	f->parts++;
 	f->entered = 0;
 	for (u64 i = 0; i < count; i++) {
-		u32 node = (u32)f->todo.at[from + i];
+		u32 node = (u32)f->todo.items[from + i];
 		f->at[node].part = f->parts;
 		f->at[node].number = f->at[node].component = 0;
 	}
 	for (u64 i = 0; i < count; i++)
-		if (!f->at[f->todo.at[from + i]].number && !search_from(f, (u32)f->todo.at[from + i]))
+		if (!f->at[f->todo.items[from + i]].number && !search_from(f, (u32)f->todo.items[from + i]))
 			return 0;
 	return 1;
 }
@@ -332,7 +332,7 @@ int find_fair_sets(breaking *b)
 			good = list_add(&f.todo, b->inside.nodes[i]);
 		}
 	if (good)
-		f.todo.at[0] = known;
+		f.todo.items[0] = known;
 	while (good && f.todo_at < f.todo.count)
 		good = search_part(&f);
 	close_finder(&f);

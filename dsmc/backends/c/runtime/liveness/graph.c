@@ -26,19 +26,19 @@ void dsmc_graph_close(graph *g)
 static int number_some(search *s, graph *g)
 {
 	worker *w = &s->workers[0];
-	u64 count = g->states - g->scanned < GROUP ? g->states - g->scanned : GROUP;
-	const u64 *keys = s->states.at + g->scanned;
-	if (s->m->canonical) {
-		reset_room(w);
+	u64 count = g->states - g->scanned < KEY_GROUP_SIZE ? g->states - g->scanned : KEY_GROUP_SIZE;
+	const u64 *keys = s->states.items + g->scanned;
+	if (s->model->canonical) {
+		reset_buffers(w);
 		for (u64 i = 0; i < count; i++) {
-			unfold(w, keys[i]);
-			begin_form_key(w, w->state);
+			load_state(w, keys[i]);
+			begin_canonical_key(w, w->state);
 		}
-		end_keys(w);
+		finish_keys(w);
 		keys = w->keys;
 	}
 	for (u64 i = 0; i < count; i++)
-		table_ask(&g->numbers, mix(keys[i], 64));
+		table_prefetch(&g->numbers, hash_key(keys[i], 64));
 	for (u64 i = 0; i < count; i++)
 		if (!table_add(&g->numbers, keys[i], (u32)g->scanned++))
 			return 0;
@@ -69,17 +69,17 @@ graph *open_graph(u64 states)
 /* The graph of all states; what follows on those of the last level is not known. NULL: no memory. */
 graph *dsmc_graph_open(const search *s, u32 fair)
 {
-	graph *g = open_graph(s->kept);
+	graph *g = open_graph(s->stored_count);
 	if (!g)
 		return NULL;
-	g->states = s->kept;
-	g->initial = s->initial;
+	g->states = s->stored_count;
+	g->initial = s->initial_count;
 	g->fair = fair;
 	if (!table_open(&g->numbers, g->states, 64, 1, 0)) {
 		dsmc_graph_close(g);
 		return NULL;
 	}
-	for (u64 i = s->kept_before; i < g->states; i++)
+	for (u64 i = s->count_before_frontier; i < g->states; i++)
 		g->unexpanded[i] = 1;
 	return g;
 }
@@ -89,7 +89,7 @@ u32 label_of(graph *g, u64 tag)
 	if (!g->fair || tag == ~0ull)
 		return NOBODY;
 	u32 *memo = &g->memo[tag % MEMO];
-	if (*memo < g->tag.count && g->tag.at[*memo] == tag)
+	if (*memo < g->tag.count && g->tag.items[*memo] == tag)
 		return *memo;
 	const u32 *known = table_find(&g->labels, tag);
 	u32 label = *memo = known ? *known : (u32)g->tag.count;
@@ -155,28 +155,28 @@ int add_step(graph *g, u64 from, u32 target, u32 label)
 /* The successors of a node come behind those of others; the places of those inside are asked for. */
 static void expand_node(worker *w, graph *g, u32 node)
 {
-	search *s = w->s;
-	u64 stride = s->m->words + 1, i = (u64)(w->c.out - w->out) / stride;
-	unfold(w, g->key ? g->key[node] : s->states.at[node]);
+	search *s = w->search;
+	u64 stride = s->model->words + 1, i = (u64)(w->ctx.out - w->successors) / stride;
+	load_state(w, g->key ? g->key[node] : s->states.items[node]);
 	if (!g->key)
-		g->facts[node] = s->m->facts(&w->c, w->state);
-	w->c.failed = 0;
+		g->facts[node] = s->model->facts(&w->ctx, w->state);
+	w->ctx.failed = 0;
 	if (!g->unexpanded[node])
-		s->m->owing(&w->c, w->state);
-	if (w->c.failed) {
+		s->model->owing(&w->ctx, w->state);
+	if (w->ctx.failed) {
 		g->unexpanded[node] = 1;
 		STORE(&g->cuts_off, 1);
 	}
-	for (const u64 *at = w->out + i * stride; at < w->c.out; at += stride, i++) {
+	for (const u64 *at = w->successors + i * stride; at < w->ctx.out; at += stride, i++) {
 		if (!g->key) {
-			begin_form_key(w, at);
+			begin_canonical_key(w, at);
 			continue;
 		}
-		w->orbit[i] = s->m->facts(&w->c, at);
-		if (!has_all(w->orbit[i], g->stay))
+		w->orbit_sizes[i] = s->model->facts(&w->ctx, at);
+		if (!has_all(w->orbit_sizes[i], g->stay))
 			continue;
-		w->keys[i] = key_of(w, at);
-		table_ask(&g->numbers, mix(w->keys[i], 64));
+		w->keys[i] = compute_key(w, at);
+		table_prefetch(&g->numbers, hash_key(w->keys[i], 64));
 	}
 }
 
@@ -184,7 +184,7 @@ static void expand_node(worker *w, graph *g, u32 node)
 static u32 target_of(const worker *w, graph *g, u64 i)
 {
 	if (g->key)
-		return has_all(w->orbit[i], g->stay) ? number_inside(g, w->keys[i], w->orbit[i]) : REST;
+		return has_all(w->orbit_sizes[i], g->stay) ? number_inside(g, w->keys[i], w->orbit_sizes[i]) : REST;
 	const u32 *known = table_find(&g->numbers, w->keys[i]);
 	return known ? *known : NONE;
 }
@@ -193,23 +193,23 @@ static u32 target_of(const worker *w, graph *g, u64 i)
  * the number of successors up to each node. Returns the number of nodes. */
 static u32 expand_group(worker *w, graph *g, u64 first, u64 last, u64 *end)
 {
-	u64 stride = w->s->m->words + 1;
+	u64 stride = w->search->model->words + 1;
 	u32 count = 0;
-	reset_room(w);
+	reset_buffers(w);
 	for (; count < TOGETHER && first + count < last; count++) {
 		expand_node(w, g, (u32)first + count);
-		end[count] = (u64)(w->c.out - w->out) / stride;
+		end[count] = (u64)(w->ctx.out - w->successors) / stride;
 	}
-	end_keys(w);
-	for (u64 i = 0; i < w->folded; i++)
-		table_ask(&g->numbers, mix(w->keys[i], 64));
+	finish_keys(w);
+	for (u64 i = 0; i < w->keys_finished; i++)
+		table_prefetch(&g->numbers, hash_key(w->keys[i], 64));
 	return count;
 }
 
 static u64 successor_tag(const worker *w, u64 successor)
 {
-	u64 words = w->s->m->words;
-	return w->out[successor * (words + 1) + words];
+	u64 words = w->search->model->words;
+	return w->successors[successor * (words + 1) + words];
 }
 
 static int link_step(graph *g, u32 node, u32 target, u64 tag)
@@ -233,15 +233,15 @@ int expand_some(search *s, graph *g)
 		g->first[node + 1] = g->steps;
 	}
 	g->done += count;
-	return !s->no_memory;
+	return !s->is_out_of_memory;
 }
 
 int grow_graph(search *s, graph *g, double seconds, int (*ends)(const search *, const graph *),
 	       int (*grow)(search *, graph *))
 {
 	double deadline = seconds_now() + seconds;
-	u64 count = s->workers[0].c.count;
-	if (AGAIN(&s->workers[0].back))
+	u64 count = s->workers[0].ctx.count;
+	if (AGAIN(&s->workers[0].abort_point))
 		return 0;
 	int good = 1;
 	for (u32 n = 1; good && !ends(s, g); n++) {
@@ -249,8 +249,8 @@ int grow_graph(search *s, graph *g, double seconds, int (*ends)(const search *, 
 		if (n % WORTH_A_LOOK == 0 && seconds_now() > deadline)
 			break;
 	}
-	s->workers[0].c.count = count;
-	reset_room(&s->workers[0]);
+	s->workers[0].ctx.count = count;
+	reset_buffers(&s->workers[0]);
 	return good;
 }
 
@@ -260,8 +260,8 @@ int grow_graph(search *s, graph *g, double seconds, int (*ends)(const search *, 
 typedef struct expansion {
 	graph *g;
 	/* For each node of a thread: its number of steps, then the target and the tag of each. */
-	list steps[MOST_THREADS];
-	u32 is_done[MOST_THREADS];
+	list steps[MAX_THREADS];
+	u32 is_done[MAX_THREADS];
 } expansion;
 
 static u64 share_begin(const graph *g, u32 thread)
@@ -274,21 +274,20 @@ static void expand_share(worker *w, void *argument)
 {
 	expansion *all = argument;
 	graph *g = all->g;
-	u32 thread = (u32)(w - w->s->workers);
-	w->others = LOAD(&w->s->active);
-	if (AGAIN(&w->back))
+	u32 thread = (u32)(w - w->search->workers);
+	if (AGAIN(&w->abort_point))
 		return;
 	list *steps = &all->steps[thread];
 	for (u64 node = share_begin(g, thread), last = share_begin(g, thread + 1); node < last;) {
 		u64 end[TOGETHER], step = 0;
 		u32 count = expand_group(w, g, node, last, end);
 		if (!list_reserve(steps, steps->count + count + 2 * end[count - 1]))
-			no_more(w);
+			abort_out_of_memory(w);
 		for (u32 i = 0; i < count; i++, node++) {
-			steps->at[steps->count++] = end[i] - step;
+			steps->items[steps->count++] = end[i] - step;
 			for (; step < end[i]; step++) {
-				steps->at[steps->count++] = target_of(w, g, step);
-				steps->at[steps->count++] = successor_tag(w, step);
+				steps->items[steps->count++] = target_of(w, g, step);
+				steps->items[steps->count++] = successor_tag(w, step);
 			}
 		}
 	}
@@ -297,7 +296,7 @@ static void expand_share(worker *w, void *argument)
 
 static int link_share(graph *g, const list *steps)
 {
-	for (const u64 *at = steps->at, *end = at + steps->count; at < end; g->done++) {
+	for (const u64 *at = steps->items, *end = at + steps->count; at < end; g->done++) {
 		for (u64 left = *at++; left; left--, at += 2)
 			if (!link_step(g, (u32)g->done, (u32)at[0], at[1]))
 				return 0;
@@ -310,18 +309,18 @@ static int link_share(graph *g, const list *steps)
 static int expand_round(search *s, expansion *all)
 {
 	graph *g = all->g;
-	u64 counts[MOST_THREADS];
-	for (u32 i = 0; i < s->threads; i++) {
+	u64 counts[MAX_THREADS];
+	for (u32 i = 0; i < s->worker_count; i++) {
 		all->steps[i].count = all->is_done[i] = 0;
-		counts[i] = s->workers[i].c.count;
+		counts[i] = s->workers[i].ctx.count;
 	}
 	run_workers(s, expand_share, all, g->states - g->done > SHARE);
-	int good = all->is_done[0] && !s->no_memory;
-	for (u32 i = 0; i < s->threads; i++) {
-		s->workers[i].c.count = counts[i];
-		reset_room(&s->workers[i]);
+	int good = all->is_done[0] && !s->is_out_of_memory;
+	for (u32 i = 0; i < s->worker_count; i++) {
+		s->workers[i].ctx.count = counts[i];
+		reset_buffers(&s->workers[i]);
 	}
-	for (u32 i = 0; good && i < s->threads && all->is_done[i]; i++)
+	for (u32 i = 0; good && i < s->worker_count && all->is_done[i]; i++)
 		good = link_share(g, &all->steps[i]);
 	return good;
 }
@@ -344,7 +343,7 @@ int dsmc_graph_go(search *s, graph *g, double seconds)
 		if (seconds_now() > deadline)
 			break;
 	}
-	for (u32 i = 0; i < s->threads; i++)
+	for (u32 i = 0; i < s->worker_count; i++)
 		list_free(&all.steps[i]);
 	return good ? g->done == g->states : -1;
 }
@@ -399,7 +398,7 @@ void dsmc_graph_arrays(const graph *g, const void **at)
 	at[1] = g->target;
 	at[2] = g->label;
 	at[3] = g->facts;
-	at[4] = g->tag.at;
+	at[4] = g->tag.items;
 	at[5] = g->strong;
 	at[6] = g->unexpanded;
 }

@@ -6,13 +6,13 @@
 /* So many initial states, and so many nodes that are expanded. NULL: no memory. */
 graph *dsmc_near_open(const search *s, u32 fair, u64 starts, u64 most)
 {
-	graph *g = open_graph(s->kept);
+	graph *g = open_graph(s->stored_count);
 	if (!g)
 		return NULL;
 	g->fair = fair;
 	g->starts = starts;
 	g->most = most;
-	g->key = allocate((s->kept + 1) * sizeof(u64));
+	g->key = allocate((s->stored_count + 1) * sizeof(u64));
 	if (g->key && table_open(&g->numbers, 64, 64, 1, 0))
 		return g;
 	dsmc_graph_close(g);
@@ -22,11 +22,11 @@ graph *dsmc_near_open(const search *s, u32 fair, u64 starts, u64 most)
 static int add_start(search *s, graph *g)
 {
 	worker *w = &s->workers[0];
-	u64 at = g->scanned++ * s->initial / g->starts;
-	reset_room(w);
-	unfold(w, s->states.at[at]);
+	u64 at = g->scanned++ * s->initial_count / g->starts;
+	reset_buffers(w);
+	load_state(w, s->states.items[at]);
 	g->initial++;
-	return number_inside(g, s->states.at[at], s->m->facts(&w->c, w->state)) != NONE;
+	return number_inside(g, s->states.items[at], s->model->facts(&w->ctx, w->state)) != NONE;
 }
 
 static int is_near(const search *s, const graph *g)

@@ -6,8 +6,7 @@
 
 void dsmc_keep_self_loops(search *s)
 {
-	s->self_loops = 1;
-	configure_workers(s);
+	s->settings.keeps_self_loops = 1;
 }
 
 static int is_on_cycle(const graph *g, const u32 *component, u64 node)
@@ -92,15 +91,15 @@ static int copy_steps(unfolding *u, u64 orbit)
 static int unfold_step(worker *w, unfolding *u, const u64 *to)
 {
 	graph *q = u->quotient, *g = u->g;
-	u32 label = label_of(q, to[w->s->m->words]), node = (u32)g->states;
-	u64 key = key_of(w, to), size;
+	u32 label = label_of(q, to[w->search->model->words]), node = (u32)g->states;
+	u64 key = compute_key(w, to), size;
 	const u32 *known = table_find(&g->numbers, key);
 	if (known)
 		return append_step(g, *known, label);
-	const u32 *orbit = table_find(&q->numbers, form_key(w, to, &size));
+	const u32 *orbit = table_find(&q->numbers, compute_canonical_key(w, to, &size));
 	if (!orbit)
 		return g->unexpanded[g->done] = 1;
-	if (q->component[*orbit] != q->component[u->orbit.at[g->done]])
+	if (q->component[*orbit] != q->component[u->orbit.items[g->done]])
 		return append_step(g, *orbit | EXIT, label);
 	return add_node(u, key, *orbit) && table_add(&g->numbers, key, node) && append_step(g, node, label);
 }
@@ -112,15 +111,15 @@ static int unfold_steps(search *s, unfolding *u)
 	u64 key = g->key[g->done];
 	if (!table_find(&g->numbers, key) && !table_add(&g->numbers, key, (u32)g->done))
 		return 0;
-	reset_room(w);
-	unfold(w, key);
-	w->c.failed = 0;
-	s->m->owing(&w->c, w->state);
-	g->unexpanded[g->done] |= w->c.failed != 0;
-	for (const u64 *to = w->out; to < w->c.out; to += s->m->words + 1)
+	reset_buffers(w);
+	load_state(w, key);
+	w->ctx.failed = 0;
+	s->model->owing(&w->ctx, w->state);
+	g->unexpanded[g->done] |= w->ctx.failed != 0;
+	for (const u64 *to = w->successors; to < w->ctx.out; to += s->model->words + 1)
 		if (!unfold_step(w, u, to))
 			return 0;
-	return !s->no_memory;
+	return !s->is_out_of_memory;
 }
 
 /* The initial nodes must come first. They are copies, to which no step leads. */
@@ -129,12 +128,12 @@ static int unfold_next(search *s, graph *g)
 	unfolding *u = g->unfolding;
 	const graph *q = u->quotient;
 	if (g->states < g->initial)
-		return add_node(u, s->states.at[g->states], g->states);
+		return add_node(u, s->states.items[g->states], g->states);
 	if (g->done == g->states) {
 		u64 orbit = u->next++;
-		return u->entry[orbit] || add_node(u, s->states.at[orbit], orbit);
+		return u->entry[orbit] || add_node(u, s->states.items[orbit], orbit);
 	}
-	u64 orbit = u->orbit.at[g->done];
+	u64 orbit = u->orbit.items[g->done];
 	int is_cyclic = g->done >= g->initial && is_on_cycle(q, q->component, orbit);
 	int good = is_cyclic ? unfold_steps(s, u) : copy_steps(u, orbit);
 	g->first[++g->done] = g->steps;

@@ -19,15 +19,15 @@ u32 number_inside(graph *g, u64 key, u64 facts)
 /* All states have been expanded. NULL: no memory. */
 graph *dsmc_inside_open(const search *s, u32 fair, u32 from_start, u64 begin, u64 stay)
 {
-	graph *g = open_graph(s->kept + 1);
+	graph *g = open_graph(s->stored_count + 1);
 	if (!g)
 		return NULL;
 	g->fair = fair;
 	g->begin = begin;
 	g->stay = stay;
-	g->starts = from_start ? s->initial : s->kept;
+	g->starts = from_start ? s->initial_count : s->stored_count;
 	g->states = g->done = 1;
-	g->key = allocate((s->kept + 1) * sizeof(u64));
+	g->key = allocate((s->stored_count + 1) * sizeof(u64));
 	g->facts[REST] = 0;
 	if (g->key && table_open(&g->numbers, 64, 64, 1, 0))
 		return g;
@@ -38,16 +38,16 @@ graph *dsmc_inside_open(const search *s, u32 fair, u32 from_start, u64 begin, u6
 static int look_for_start(search *s, graph *g, u64 at)
 {
 	worker *w = &s->workers[0];
-	reset_room(w);
-	unfold(w, s->states.at[at]);
-	u64 facts = s->m->facts(&w->c, w->state);
-	return !has_all(facts, g->begin | g->stay) || number_inside(g, s->states.at[at], facts) != NONE;
+	reset_buffers(w);
+	load_state(w, s->states.items[at]);
+	u64 facts = s->model->facts(&w->ctx, w->state);
+	return !has_all(facts, g->begin | g->stay) || number_inside(g, s->states.items[at], facts) != NONE;
 }
 
 /* Does so much begin there that all of the graph is hardly larger? */
 static int is_large(const search *s, const graph *g)
 {
-	return g->done == 1 && g->states > s->kept / 2 + FEW;
+	return g->done == 1 && g->states > s->stored_count / 2 + FEW;
 }
 
 static int is_inside(const search *s, const graph *g)

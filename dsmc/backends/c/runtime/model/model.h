@@ -49,6 +49,20 @@ typedef struct ranking {
 } ranking;
 enum { RANKING_BITS = 13 };
 
+/* Ask an observer of histories for the number of its state after an event; ~0 if the event is impossible. */
+typedef u32 (*asked)(u32 which, u32 event, const u64 *words, u32 count);
+
+/* The settings that generated code depends on. A search has one copy, to which all its workers point, so a
+ * worker cannot miss a change. They are written only while no worker runs, apart from `is_cancelled`. */
+typedef struct settings {
+	/* Any thread may set it, to make generated code leave at its next CANCEL_POINT. It publishes no other
+	 * data, so a late read only delays that. */
+	volatile u32 is_cancelled;
+	u32 keeps_self_loops; /* whether liveness graphs keep the steps that change nothing */
+	u32 precision;        /* of a model with a `subsumption`: EXACT, COARSE or FEW_ZONES */
+	asked ask_observer;
+} settings;
+
 typedef struct ctx ctx;
 typedef struct memory memory;
 
@@ -75,20 +89,18 @@ struct ctx {
 	 * remembered before and what the event is about; ~0: the event cannot be. */
 	u32 (*observe)(ctx *, u32 which, u32 event, const u64 *words, u32 count);
 	memory *memory;          /* of what observers answered */
-	volatile u32 cancelled;  /* set by another thread when the call has to end */
+	const settings *settings;
 	void (*abandon)(ctx *);  /* leaves the generated code; does not return */
-	u32 self_loops;          /* does `owing` keep the steps that change nothing? */
 	u32 is_tracing;          /* does `expand` ignore stubborn sets? They differ between symmetric states. */
 	ranking *rankings;       /* 1 << RANKING_BITS of them */
 	void *workspace;         /* of a model with a `subsumption` */
-	u32 precision;           /* of the search of such a model */
 };
 
 /* A coarse search has more states than the model, and one with few zones has fewer (`Precision` in Python). */
 enum { EXACT, COARSE, FEW_ZONES };
 
 /* Stands in every loop and recursion that can make a single state expensive. */
-#define CANCEL_POINT(c) ((c)->cancelled ? (c)->abandon(c) : (void)0)
+#define CANCEL_POINT(c) ((c)->settings->is_cancelled ? (c)->abandon(c) : (void)0)
 
 /* What a model offers if each of its states stands for many (`symbolic/regions.h`). */
 typedef struct subsumption {

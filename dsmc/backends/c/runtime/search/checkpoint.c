@@ -9,36 +9,36 @@
 static u64 key_of_kept(worker *w, u64 handle)
 {
 	u64 orbit;
-	if (!w->s->m->canonical)
+	if (!w->search->model->canonical)
 		return handle;
-	reset_room(w);
-	unfold(w, handle);
-	return form_key(w, w->state, &orbit);
+	reset_buffers(w);
+	load_state(w, handle);
+	return compute_canonical_key(w, w->state, &orbit);
 }
 
 /* The level is whole: this is where another process can go on. */
-void mark_level(search *s, int event)
+void record_checkpoint(search *s, int event)
 {
-	if (s->no_memory)
+	if (s->is_out_of_memory)
 		return;
-	extent m = {s->states.count, s->level_at.count, s->node_count, s->transitions, s->initial,
-	    (u64)event, s->load_limit, s->grows, 0, s->unreduced};
-	s->whole = m;
+	extent m = {s->states.count, s->level_starts.count, s->node_count, s->transitions, s->initial_count,
+	    (u64)event, s->load_limit, s->unbounded_since, 0, s->unreduced_count};
+	s->checkpoint = m;
 }
 
 void dsmc_mark(const search *s, extent *m)
 {
-	*m = s->whole;
+	*m = s->checkpoint;
 }
 
 /* Where the arrays are, with room for so much. False: no memory. */
 int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **nodes)
 {
-	if (!list_reserve(&s->states, m->states) || !list_reserve(&s->level_at, m->levels)
-	    || !commit_pairs(s, m->nodes) || m->nodes >= s->nodes_room)
+	if (!list_reserve(&s->states, m->states) || !list_reserve(&s->level_starts, m->levels)
+	    || !commit_pairs(s, m->nodes) || m->nodes >= s->pair_capacity)
 		return 0;
-	*states = s->states.at;
-	*levels = s->level_at.at;
+	*states = s->states.items;
+	*levels = s->level_starts.items;
 	*nodes = s->pairs + 1;
 	return 1;
 }
@@ -56,7 +56,7 @@ static int fill_nodes(search *s)
 	for (u64 node = 1; node <= s->node_count; node++)
 		if (!table_add(&s->nodes, s->pairs[node], (u32)node))
 			return 0;
-	return fit_pairs(s);
+	return commit_pairs_for_table(s);
 }
 
 /* Under symmetry the set holds canonical forms. The first `concrete` states are not stored as such. */
@@ -64,26 +64,26 @@ OWN_FRAME static int add_states(search *s, u64 concrete)
 {
 	for (u64 i = 0; i < s->states.count; i++) {
 		if (i >= concrete && s->renews_forms)
-			s->states.at[i] = key_of_kept(s->workers, s->states.at[i]);
-		u64 key = i < concrete ? key_of_kept(s->workers, s->states.at[i]) : s->states.at[i];
-		if (!table_add(&s->set, key, (u32)(i + 1)))
+			s->states.items[i] = key_of_kept(s->workers, s->states.items[i]);
+		u64 key = i < concrete ? key_of_kept(s->workers, s->states.items[i]) : s->states.items[i];
+		if (!table_add(&s->visited, key, (u32)(i + 1)))
 			return 0;
 	}
-	reset_room(s->workers);
+	reset_buffers(s->workers);
 	return 1;
 }
 
 OWN_FRAME static int fill_set(search *s)
 {
-	return !AGAIN(&s->workers[0].back) && add_states(s, s->stores_forms ? s->initial : s->states.count);
+	return !AGAIN(&s->workers[0].abort_point) && add_states(s, s->stores_forms ? s->initial_count : s->states.count);
 }
 
 static void decide_again(search *s, const u32 *level, const u32 *kind)
 {
-	for (u32 p = 0; p < s->m->properties; p++) {
-		s->level[p] = level[p];
-		s->kind[p] = kind[p];
-		if (kind[p] != NOT)
+	for (u32 p = 0; p < s->model->properties; p++) {
+		s->hit_levels[p] = level[p];
+		s->hit_kinds[p] = kind[p];
+		if (kind[p] != HIT_NONE)
 			s->wanted[p >> 6] &= ~(1ull << (p & 63));
 	}
 }
@@ -92,22 +92,22 @@ static void decide_again(search *s, const u32 *level, const u32 *kind)
  * the arrays of a search. */
 int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind)
 {
-	s->states.count = s->found = s->kept = m->states;
-	s->level_at.count = m->levels;
-	s->kept_before = s->level_at.at[m->levels - 1];
+	s->states.count = s->found_count = s->stored_count = m->states;
+	s->level_starts.count = m->levels;
+	s->count_before_frontier = s->level_starts.items[m->levels - 1];
 	s->node_count = m->nodes;
 	s->transitions = m->transitions;
-	s->initial = m->initial;
+	s->initial_count = m->initial;
 	s->load_limit = m->load_limit;
-	s->grows = m->grows;
-	s->unreduced = m->unreduced;
-	s->stores_forms = s->m->expands_forms && m->levels > 1;
-	share_level(s);
-	lend_room(s);
-	if (!fill_nodes(s) || !fill_set(s) || !find_loaded(s))
+	s->unbounded_since = m->grows;
+	s->unreduced_count = m->unreduced;
+	s->stores_forms = s->model->expands_forms && m->levels > 1;
+	divide_frontier(s);
+	lend_state_storage(s);
+	if (!fill_nodes(s) || !fill_set(s) || !find_overloaded(s))
 		return 0;
 	decide_again(s, level, kind);
-	s->whole = *m; /* last: until now there is nothing to save */
+	s->checkpoint = *m; /* last: until now there is nothing to save */
 	return 1;
 }
 
@@ -115,8 +115,8 @@ OWN_FRAME static int find_value(search *s, u64 offset, u32 width, u64 value)
 {
 	worker *w = s->workers;
 	for (u64 i = 0; i < s->states.count; i++) {
-		reset_room(w);
-		unfold(w, s->states.at[i]);
+		reset_buffers(w);
+		load_state(w, s->states.items[i]);
 		if (bits(w->state, offset, width) == value)
 			return 1;
 	}
@@ -126,7 +126,7 @@ OWN_FRAME static int find_value(search *s, u64 offset, u32 width, u64 value)
 /* Return whether some restored state has a value in a bit field, or -1 if memory runs out. */
 int dsmc_has_value(search *s, u64 offset, u32 width, u64 value)
 {
-	if (AGAIN(&s->workers[0].back))
+	if (AGAIN(&s->workers[0].abort_point))
 		return -1;
 	return find_value(s, offset, width, value);
 }

@@ -5,25 +5,25 @@
 
 /* ---- one state */
 
-void look_at(worker *w, const u64 *state, u32 which)
+void check_state(worker *w, const u64 *state, u32 which)
 {
-	w->c.flags = w->flags[which];
-	w->s->m->look(&w->c, state);
-	w->c.flags = w->flags[STEP];
+	w->ctx.flags = w->hits[which];
+	w->search->model->look(&w->ctx, state);
+	w->ctx.flags = w->hits[HIT_STEP];
 }
 
-void look_outside(worker *w)
+void check_outside_states(worker *w)
 {
-	u64 words = w->s->m->words, count = w->outside.count / words;
+	u64 words = w->search->model->words, count = w->outside.count / words;
 	for (u64 i = 0; i < count; i++)
-		look_at(w, w->outside.at + i * words, OUTSIDE);
+		check_state(w, w->outside.items + i * words, HIT_OUTSIDE);
 	w->outside.count = 0;
 }
 
 static void look_at_end(worker *w)
 {
-	const model *m = w->s->m;
-	ctx *c = &w->c;
+	const model *m = w->search->model;
+	ctx *c = &w->ctx;
 	if (c->failed)
 		c->flags[m->error >> 6] |= 1ull << (m->error & 63);
 	else if (m->ends) {
@@ -37,108 +37,108 @@ static void look_at_end(worker *w)
 /* Is a successor its own key? */
 static inline int are_keys(const search *s)
 {
-	return s->alone && !s->m->canonical;
+	return s->is_single_word && !s->model->canonical;
 }
 
 void begin_any_key(worker *w, const u64 *words)
 {
-	if (w->s->hashed || w->s->alone) {
-		w->keys[w->begun] = key_of(w, words);
-		w->folded = ++w->begun;
+	if (w->search->uses_fingerprints || w->search->is_single_word) {
+		w->keys[w->keys_begun] = compute_key(w, words);
+		w->keys_finished = ++w->keys_begun;
 	} else
-		begin_key(w, words);
+		begin_tree_key(w, words);
 }
 
-void begin_form_key(worker *w, const u64 *words)
+void begin_canonical_key(worker *w, const u64 *words)
 {
-	const search *s = w->s;
-	if (s->m->canonical) {
-		w->orbit[w->begun] = s->m->canonical(&w->c, words, w->form);
+	const search *s = w->search;
+	if (s->model->canonical) {
+		w->orbit_sizes[w->keys_begun] = s->model->canonical(&w->ctx, words, w->form);
 		words = w->form;
 	}
 	begin_any_key(w, words);
 }
 
-void find_keys(worker *w)
+void begin_successor_keys(worker *w)
 {
-	const model *m = w->s->m;
-	if (are_keys(w->s))
+	const model *m = w->search->model;
+	if (are_keys(w->search))
 		return;
-	for (const u64 *first = w->out + w->begun * m->words, *at = first; at < w->c.out; at += m->words)
+	for (const u64 *first = w->successors + w->keys_begun * m->words, *at = first; at < w->ctx.out; at += m->words)
 		if (m->canonical && at > first && same(at, at - m->words, m->words)) {
 			/* A choice, such as that of a quorum, often makes no difference. */
-			w->orbit[w->begun] = w->orbit[w->begun - 1];
+			w->orbit_sizes[w->keys_begun] = w->orbit_sizes[w->keys_begun - 1];
 			begin_any_key(w, w->form);
 		} else
-			begin_form_key(w, at);
+			begin_canonical_key(w, at);
 }
 
 /* The successors of a state, with their keys. */
 void expand_state(worker *w, u64 handle)
 {
-	const model *m = w->s->m;
-	ctx *c = &w->c;
-	unfold(w, handle);
+	const model *m = w->search->model;
+	ctx *c = &w->ctx;
+	load_state(w, handle);
 	c->moved = c->failed = 0;
 	m->expand(c, w->state);
-	find_keys(w);
+	begin_successor_keys(w);
 	look_at_end(w);
 	if (w->outside.count)
-		look_outside(w);
+		check_outside_states(w);
 }
 
-const u64 *successors_of(worker *w, u64 handle, u64 *count)
+const u64 *list_successor_keys(worker *w, u64 handle, u64 *count)
 {
-	const model *m = w->s->m;
-	reset_room(w);
+	const model *m = w->search->model;
+	reset_buffers(w);
 	expand_state(w, handle);
-	end_keys(w);
-	*count = (u64)(w->c.out - w->out) / m->words;
-	return are_keys(w->s) ? w->out : w->keys;
+	finish_keys(w);
+	*count = (u64)(w->ctx.out - w->successors) / m->words;
+	return are_keys(w->search) ? w->successors : w->keys;
 }
 
 /* ---- many states */
 
 static void keep(worker *w, u64 key, u64 hash, const u64 *words)
 {
-	search *s = w->s;
-	u64 which = hash >> SUB_SHIFT;
-	if (!put_state(w, words, key, &w->next))
-		STORE(&s->no_memory, 1);
-	w->kept++;
-	w->found++;
-	w->crowded |= (u32)is_full(&s->set, &s->set.sub[which], ++w->fresh[which] * w->others);
-	if (s->m->decides)
-		look_at(w, words, STATE);
-	if (s->m->load)
-		w->overloaded |= s->m->load(words) > s->load_limit;
+	search *s = w->search;
+	u64 which = hash >> SHARD_SHIFT;
+	if (!append_state(w, words, key, &w->new_states))
+		STORE(&s->is_out_of_memory, 1);
+	w->new_count++;
+	w->found_count++;
+	w->needs_growth |= (u32)is_full(&s->visited, &s->visited.sub[which], ++w->added_keys[which] * w->search->task_threads);
+	if (s->model->decides)
+		check_state(w, words, HIT_STATE);
+	if (s->model->load)
+		w->has_overloaded |= s->model->load(words) > s->load_limit;
 }
 
 /* A successor was put into the set. */
 static void keep_successor(worker *w, const u64 *keys, u64 which)
 {
-	const search *s = w->s;
-	keep(w, keys[which], w->flying[which & (FLIGHT - 1)].hash, w->out + which * s->m->words);
-	w->unreduced += s->m->canonical ? w->orbit[which] : 1;
-	if (w->crowded)
-		pause_all(w);
+	const search *s = w->search;
+	keep(w, keys[which], w->probes[which & (PROBE_WINDOW - 1)].hash, w->successors + which * s->model->words);
+	w->unreduced_count += s->model->canonical ? w->orbit_sizes[which] : 1;
+	if (w->needs_growth)
+		grow_tables(w);
 }
 
 /* Put a key into the set: was it new? */
 static inline int put_key(worker *w, u64 hash, u64 key)
 {
-	search *s = w->s;
+	search *s = w->search;
 	int found;
-	while ((found = set_put(&s->set, hash, key, w->others > 1)) == NO_ROOM && !LOAD(&s->no_memory))
-		pause_all(w);
+	while ((found = set_put(&s->visited, hash, key, w->search->task_threads > 1)) == NO_ROOM && !LOAD(&s->is_out_of_memory))
+		grow_tables(w);
 	return found == NEW;
 }
 
 /* Put a successor into the set that is on its way. */
 static inline void look_up(worker *w, const u64 *keys, u64 which, narrowing n)
 {
-	const flight *f = &w->flying[which & (FLIGHT - 1)];
-	int shared = w->others > 1;
+	const pending_probe *f = &w->probes[which & (PROBE_WINDOW - 1)];
+	int shared = w->search->task_threads > 1;
 	int found = n.mask ? narrow_put_near((u32 *)f->line, rest_in(n, f->hash) + 1, shared)
 	                   : put_near(f->line, keys[which] + 1, shared);
 	if (LIKELY(found == THERE))
@@ -153,79 +153,79 @@ static inline void look_up(worker *w, const u64 *keys, u64 which, narrowing n)
  */
 static inline void locate_in(worker *w, const u64 *keys, u64 count, narrowing n)
 {
-	const table *set = &w->s->set;
-	u64 at = w->located, behind = w->looked_up, lines = set->lines;
+	const table *set = &w->search->visited;
+	u64 at = w->prefetched_count, behind = w->probed_count, lines = set->lines;
 	u32 bits = set->bits, grown = set->grown;
 	for (; at < count; at++) {
-		if (at - behind == FLIGHT)
+		if (at - behind == PROBE_WINDOW)
 			look_up(w, keys, behind++, n);
 		if (set->grown != grown)
 			break;
-		u64 hash = mix(keys[at], bits);
-		flight f = {hash, set->sub[hash >> SUB_SHIFT].key + line_in(lines, hash)};
+		u64 hash = hash_key(keys[at], bits);
+		pending_probe f = {hash, set->sub[hash >> SHARD_SHIFT].key + line_in(lines, hash)};
 		PREFETCH(f.line);
-		w->flying[at & (FLIGHT - 1)] = f;
+		w->probes[at & (PROBE_WINDOW - 1)] = f;
 	}
-	w->located = at;
-	w->looked_up = behind;
+	w->prefetched_count = at;
+	w->probed_count = behind;
 }
 
 static void locate(worker *w, const u64 *keys, u64 count)
 {
-	while (w->located < count)
-		if (w->s->set.rest)
-			locate_in(w, keys, count, narrowing_of(&w->s->set));
+	while (w->prefetched_count < count)
+		if (w->search->visited.rest)
+			locate_in(w, keys, count, narrowing_of(&w->search->visited));
 		else
 			locate_in(w, keys, count, (narrowing){0, 0});
 }
 
 static void put_collected(worker *w)
 {
-	const u64 *keys = are_keys(w->s) ? w->out : w->keys;
-	u64 count = (u64)(w->c.out - w->out) / w->s->m->words;
-	end_keys(w);
-	w->located = w->looked_up = 0;
+	const u64 *keys = are_keys(w->search) ? w->successors : w->keys;
+	u64 count = (u64)(w->ctx.out - w->successors) / w->search->model->words;
+	finish_keys(w);
+	w->prefetched_count = w->probed_count = 0;
 	locate(w, keys, count);
-	while (w->looked_up < count)
-		look_up(w, keys, w->looked_up++, narrowing_of(&w->s->set));
-	w->begun = w->folded = 0;
-	w->c.out = w->out;
-	if (LOAD(&w->s->parked))
-		pause_all(w);
+	while (w->probed_count < count)
+		look_up(w, keys, w->probed_count++, narrowing_of(&w->search->visited));
+	w->keys_begun = w->keys_finished = 0;
+	w->ctx.out = w->successors;
+	if (LOAD(&w->search->barrier.waiting))
+		grow_tables(w);
 }
 
-void flush(worker *w)
+void store_successors(worker *w)
 {
 	put_collected(w);
-	reset_room(w);
+	reset_buffers(w);
 }
 
 /* The way through the step that is under way has choices of its own. */
-void put_so_far(worker *w)
+void store_successors_early(worker *w)
 {
-	search *s = w->s;
-	ctx under_way = w->c;
-	w->c.choice = allocate(2 * w->c.room * sizeof(u32));
-	if (!w->c.choice) {
-		w->c.choice = under_way.choice;
-		no_more(w);
+	search *s = w->search;
+	ctx under_way = w->ctx;
+	w->ctx.choice = allocate(2 * w->ctx.room * sizeof(u32));
+	if (!w->ctx.choice) {
+		w->ctx.choice = under_way.choice;
+		abort_out_of_memory(w);
 	}
-	find_keys(w);
-	look_outside(w);
-	if (s->nothing)
-		w->c.wanted = s->nothing;
+	begin_successor_keys(w);
+	check_outside_states(w);
+	if (s->dfs.no_properties)
+		w->ctx.wanted = s->dfs.no_properties;
 	put_collected(w);
-	tell_found(w);
-	deallocate(w->c.choice);
-	w->c.choice = under_way.choice;
-	w->c.room = under_way.room;
-	w->c.made = under_way.made;
-	w->c.at = under_way.at;
-	w->c.wanted = under_way.wanted;
+	report_found_states(w);
+	deallocate(w->ctx.choice);
+	w->ctx.choice = under_way.choice;
+	w->ctx.room = under_way.room;
+	w->ctx.made = under_way.made;
+	w->ctx.at = under_way.at;
+	w->ctx.wanted = under_way.wanted;
 }
 
-void flush_batch(worker *w)
+void store_full_batch(worker *w)
 {
-	if ((u64)(w->c.out - w->out) >= w->batch)
-		flush(w);
+	if ((u64)(w->ctx.out - w->successors) >= w->search->batch_words)
+		store_successors(w);
 }

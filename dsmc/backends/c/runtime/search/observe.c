@@ -86,7 +86,7 @@ static void store_answer(memory *m, u64 head, const u64 *words, u32 count, u32 a
 	m->count++;
 }
 
-static u32 find_answer(memory *m, u32 which, u32 event, const u64 *words, u32 count)
+static u32 find_answer(memory *m, asked ask, u32 which, u32 event, const u64 *words, u32 count)
 {
 	u64 head = (u64)which << 40 | (u64)event << 16 | count;
 	u64 found = m->room ? m->slot[slot_of(m, head, words, count)] : 0;
@@ -95,10 +95,10 @@ static u32 find_answer(memory *m, u32 which, u32 event, const u64 *words, u32 co
 	u32 answer;
 	if (m->shared) {
 		lock_mutex(m->lock);
-		answer = find_answer(m->shared, which, event, words, count);
+		answer = find_answer(m->shared, ask, which, event, words, count);
 		unlock_mutex(m->lock);
 	} else
-		answer = m->ask(which, event, words, count);
+		answer = ask(which, event, words, count);
 	if (answer != NO_ANSWER)
 		store_answer(m, head, words, count, answer);
 	return answer;
@@ -106,7 +106,7 @@ static u32 find_answer(memory *m, u32 which, u32 event, const u64 *words, u32 co
 
 u32 observe(ctx *c, u32 which, u32 event, const u64 *words, u32 count)
 {
-	u32 answer = find_answer(c->memory, which, event, words, count);
+	u32 answer = find_answer(c->memory, c->settings->ask_observer, which, event, words, count);
 	if (answer == NO_ANSWER)
 		c->abandon(c);
 	return answer;

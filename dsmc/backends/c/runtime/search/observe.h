@@ -6,13 +6,10 @@
 #include "platform/platform.h"
 #include "thresholds.h"
 
-/* Asks an observer: the number of what it remembers after an event; ~0: the event cannot be. */
-typedef u32 (*asked)(u32 which, u32 event, const u64 *words, u32 count);
 /* The observer was interrupted. The step is abandoned, as at a cancellation point. */
 #define NO_ANSWER (~(u32)1)
 
 struct memory {
-	asked ask;
 	memory *shared;          /* if there are several threads: it is asked instead, under the `lock` */
 	mutex *lock;
 	u64 *slot;               /* places in `kept`, from 1 */

@@ -47,7 +47,7 @@ partition *dsmc_part_open(u32 index, u32 count, u32 threads, u64 batch)
 	p->batch = batch;
 	p->senders = allocate_zeroed(threads, sizeof(sender));
 	for (; p->threads < threads; p->threads++)
-		if (!p->senders || !(p->senders[p->threads].outbox = allocate_zeroed(1, count * sizeof(list) + APART))) {
+		if (!p->senders || !(p->senders[p->threads].outbox = allocate_zeroed(1, count * sizeof(list) + FALSE_SHARING_BYTES))) {
 			dsmc_part_close(p);
 			return NULL;
 		}
@@ -58,11 +58,11 @@ partition *dsmc_part_open(u32 index, u32 count, u32 threads, u64 batch)
 
 static void encode_state(worker *w, const u64 *state, list *to)
 {
-	const model *m = w->s->m;
+	const model *m = w->search->model;
 	if (m->boxes ? !write_record(m, state, to) : !list_reserve(to, to->count + m->words))
-		no_more(w);
+		abort_out_of_memory(w);
 	if (!m->boxes) {
-		copy(to->at + to->count, state, m->words);
+		copy(to->items + to->count, state, m->words);
 		to->count += m->words;
 	}
 }
@@ -119,14 +119,14 @@ static inline u64 filter_recent(sender *from, const u64 *states, u32 count, u32 
 static inline __attribute__((always_inline)) u64 *route_flat(worker *w, const partition *p, sender *from,
 							     u64 *kept, u32 words)
 {
-	u64 hashes[64], count, left = (u64)(w->c.out - kept) / words;
+	u64 hashes[64], count, left = (u64)(w->ctx.out - kept) / words;
 	for (const u64 *at = kept; (count = left < 64 ? left : 64); left -= count, at += count * words)
 		for (u64 missed = filter_recent(from, at, (u32)count, words, hashes); missed; missed &= missed - 1) {
 			u32 i = (u32)lowest(missed), owner = owner_of(p, hashes[i]), sent = words * (owner != p->index);
 			list *to = &from->outbox[owner];
-			if (to->count + words > to->room && !list_reserve(to, to->count + words))
-				no_more(w);
-			u64 *outgoing = to->at + to->count;
+			if (to->count + words > to->capacity && !list_reserve(to, to->count + words))
+				abort_out_of_memory(w);
+			u64 *outgoing = to->items + to->count;
 			for (u32 j = 0; j < words; j++)
 				kept[j] = outgoing[j] = at[i * words + j];
 			kept += words - sent;
@@ -142,7 +142,7 @@ static void send_state(worker *w, sender *from, u32 owner, u64 hash, const u64 *
 	u64 start = to->count, *recent = &from->recent[hash & (RECENT - 1)];
 	encode_state(w, state, to);
 	u64 length = to->count - start;
-	if (*recent >> 48 == owner + 1 && equal_words(to->at + (*recent << 16 >> 16), to->at + start, length))
+	if (*recent >> 48 == owner + 1 && equal_words(to->items + (*recent << 16 >> 16), to->items + start, length))
 		to->count = start;
 	else {
 		*recent = (u64)(owner + 1) << 48 | start;
@@ -153,14 +153,14 @@ static void send_state(worker *w, sender *from, u32 owner, u64 hash, const u64 *
 static u64 *route_states(worker *w, const partition *p, sender *from, u64 *kept)
 {
 	const model *m = p->original;
-	for (const u64 *at = kept; at < w->c.out; at += m->words) {
+	for (const u64 *at = kept; at < w->ctx.out; at += m->words) {
 		const u64 *form = m->canonical ? w->form : at;
-		u64 orbit = m->canonical ? m->canonical(&w->c, at, w->form) : 1, hash = fingerprint(m, form);
+		u64 orbit = m->canonical ? m->canonical(&w->ctx, at, w->form) : 1, hash = fingerprint(m, form);
 		if (owner_of(p, hash) != p->index) {
 			send_state(w, from, owner_of(p, hash), hash, at);
 			continue;
 		}
-		w->orbit[w->begun] = orbit;
+		w->orbit_sizes[w->keys_begun] = orbit;
 		begin_any_key(w, form);
 		if (kept != at)
 			copy(kept, at, m->words);
@@ -173,25 +173,25 @@ static u64 *route_states(worker *w, const partition *p, sender *from, u64 *kept)
 static void expand_and_route(ctx *c, const u64 *state)
 {
 	worker *w = (worker *)c;
-	search *s = w->s;
-	const partition *p = (const partition *)s->m;
+	search *s = w->search;
+	const partition *p = (const partition *)s->model;
 	sender *from = &p->senders[w - s->workers];
-	u64 first = (u64)(c->out - w->out);
-	w->puts = 0; /* no state may be stored before it is routed */
+	u64 first = (u64)(c->out - w->successors);
+	w->may_store_early = 0; /* no state may be stored before it is routed */
 	if (state)
 		p->original->expand(c, state);
 	else
 		p->original->initial(c);
-	if (!is_flat(s->m))
-		c->out = route_states(w, p, from, w->out + first);
-	else if (s->m->words == 1) /* constant widths unroll the loops */
-		c->out = route_flat(w, p, from, w->out + first, 1);
-	else if (s->m->words == 2)
-		c->out = route_flat(w, p, from, w->out + first, 2);
+	if (!is_flat(s->model))
+		c->out = route_states(w, p, from, w->successors + first);
+	else if (s->model->words == 1) /* constant widths unroll the loops */
+		c->out = route_flat(w, p, from, w->successors + first, 1);
+	else if (s->model->words == 2)
+		c->out = route_flat(w, p, from, w->successors + first, 2);
 	else
-		c->out = route_flat(w, p, from, w->out + first, s->m->words);
+		c->out = route_flat(w, p, from, w->successors + first, s->model->words);
 	if (from->words >= p->batch)
-		STORE(&s->stop, 1);
+		STORE(&s->is_pausing, 1);
 }
 
 static void route_initial(ctx *c)
@@ -201,13 +201,13 @@ static void route_initial(ctx *c)
 
 static void begin_round(search *s, partition *p)
 {
-	p->original = s->m;
-	p->routing = *s->m;
+	p->original = s->model;
+	p->routing = *s->model;
 	p->routing.expand = expand_and_route;
 	p->routing.initial = route_initial;
-	s->m = &p->routing;
+	s->model = &p->routing;
 	for (sender *from = p->senders; from < p->senders + p->threads; from++) {
-		if (from->words && !is_flat(s->m))
+		if (from->words && !is_flat(s->model))
 			memset(from->recent, 0, sizeof from->recent);
 		from->words = 0;
 		for (u32 owner = 0; owner < p->count; owner++)
@@ -217,7 +217,7 @@ static void begin_round(search *s, partition *p)
 
 static int round_status(const search *s)
 {
-	return s->no_memory ? NO_MEMORY : s->stop || s->ended ? PAUSED : FINISHED;
+	return s->is_out_of_memory ? NO_MEMORY : s->is_pausing || s->is_abandoned ? PAUSED : FINISHED;
 }
 
 int dsmc_begin(search *s);
@@ -227,7 +227,7 @@ int dsmc_part_begin(search *s, partition *p)
 {
 	begin_round(s, p);
 	int event = dsmc_begin(s);
-	s->m = p->original;
+	s->model = p->original;
 	return event;
 }
 
@@ -236,16 +236,16 @@ int dsmc_part_expand(search *s, partition *p, double seconds)
 {
 	begin_round(s, p);
 	s->deadline = seconds_now() + seconds;
-	s->stop = 0;
-	s->initial = 1; /* successors reuse the nodes of their parent */
+	s->is_pausing = 0;
+	s->initial_count = 1; /* successors reuse the nodes of their parent */
 	expand_level(s);
-	s->m = p->original;
+	s->model = p->original;
 	return round_status(s);
 }
 
 u64 dsmc_part_outbox(const partition *p, u32 thread, u32 owner, const u64 **words)
 {
-	*words = p->senders[thread].outbox[owner].at;
+	*words = p->senders[thread].outbox[owner].items;
 	return p->senders[thread].outbox[owner].count;
 }
 
@@ -253,23 +253,23 @@ u64 dsmc_part_outbox(const partition *p, u32 thread, u32 owner, const u64 **word
 
 static void regenerate_successors(worker *w, u64 handle)
 {
-	reset_room(w);
-	unfold(w, handle);
-	w->c.moved = w->c.failed = w->puts = 0;
-	w->s->m->expand(&w->c, w->state);
+	reset_buffers(w);
+	load_state(w, handle);
+	w->ctx.moved = w->ctx.failed = w->may_store_early = 0;
+	w->search->model->expand(&w->ctx, w->state);
 	w->outside.count = 0;
 }
 
 OWN_FRAME static void expand_and_discard(worker *w, u64 *at, u64 count)
 {
-	search *s = w->s;
-	const model *m = s->m;
-	for (; count-- && *at < s->states.count; *at = next_at(s, *at)) {
-		regenerate_successors(w, state_at(s, *at));
-		for (const u64 *state = w->out; m->canonical && state < w->c.out; state += m->words)
-			m->canonical(&w->c, state, w->form);
-		if (m->ends && !w->c.failed && !(w->c.moved & 1))
-			m->rest(&w->c, w->state);
+	search *s = w->search;
+	const model *m = s->model;
+	for (; count-- && *at < s->states.count; *at = next_position(s, *at)) {
+		regenerate_successors(w, get_handle(s, *at));
+		for (const u64 *state = w->successors; m->canonical && state < w->ctx.out; state += m->words)
+			m->canonical(&w->ctx, state, w->form);
+		if (m->ends && !w->ctx.failed && !(w->ctx.moved & 1))
+			m->rest(&w->ctx, w->state);
 	}
 }
 
@@ -278,16 +278,16 @@ OWN_FRAME static void expand_and_discard(worker *w, u64 *at, u64 count)
 int dsmc_part_try(search *s, partition *p, u64 *at, u64 count)
 {
 	worker *w = s->workers;
-	memory *answers = w->c.memory;
-	p->guesses = (memory){.ask = answers->ask};
-	w->c.memory = &p->guesses;
-	*at = *at ? *at : s->level_at.at[s->level_at.count - 1];
-	if (!AGAIN(&w->back))
+	memory *answers = w->ctx.memory;
+	p->guesses = (memory){0};
+	w->ctx.memory = &p->guesses;
+	*at = *at ? *at : s->level_starts.items[s->level_starts.count - 1];
+	if (!AGAIN(&w->abort_point))
 		expand_and_discard(w, at, count);
 	forget_answers(&p->guesses);
-	w->c.memory = answers;
-	clear(w->flags[STEP], s->m->properties / 64 + 1);
-	reset_room(w);
+	w->ctx.memory = answers;
+	clear(w->hits[HIT_STEP], s->model->properties / 64 + 1);
+	reset_buffers(w);
 	return round_status(s);
 }
 
@@ -295,15 +295,15 @@ int dsmc_part_try(search *s, partition *p, u64 *at, u64 count)
 
 static void store_received(worker *w)
 {
-	find_keys(w);
-	flush(w);
+	begin_successor_keys(w);
+	store_successors(w);
 }
 
 static inline void receive_state(worker *w, const u64 *state)
 {
-	copy(w->c.out, state, w->s->m->words);
-	w->c.out += w->s->m->words;
-	if ((u64)(w->c.out - w->out) >= w->batch)
+	copy(w->ctx.out, state, w->search->model->words);
+	w->ctx.out += w->search->model->words;
+	if ((u64)(w->ctx.out - w->successors) >= w->search->batch_words)
 		store_received(w);
 }
 
@@ -315,10 +315,10 @@ typedef struct inbox {
 
 OWN_FRAME static void absorb_batches(worker *w, inbox *in)
 {
-	const model *m = w->s->m;
+	const model *m = w->search->model;
 	for (u32 i; (i = ADD(&in->next, 1)) < in->count;) {
 		const u64 *at = in->batches[i], *end = at + in->lengths[i];
-		for (; at < end && !LOAD(&w->s->no_memory); at += m->boxes ? *at : m->words) {
+		for (; at < end && !LOAD(&w->search->is_out_of_memory); at += m->boxes ? *at : m->words) {
 			if (m->boxes)
 				read_record(w, at);
 			receive_state(w, m->boxes ? w->state : at);
@@ -329,9 +329,8 @@ OWN_FRAME static void absorb_batches(worker *w, inbox *in)
 
 static void absorb(worker *w, void *in)
 {
-	w->others = LOAD(&w->s->active);
-	reset_room(w);
-	if (!AGAIN(&w->back))
+	reset_buffers(w);
+	if (!AGAIN(&w->abort_point))
 		absorb_batches(w, in);
 }
 
@@ -342,8 +341,8 @@ int dsmc_part_absorb(search *s, const u64 *const *batches, const u64 *lengths, u
 	u64 words = 0;
 	for (u32 i = 0; i < count; i++)
 		words += lengths[i];
-	s->initial = 0; /* like initial states, these have no parent here */
-	run_workers(s, absorb, &in, words >= PARALLEL);
+	s->initial_count = 0; /* like initial states, these have no parent here */
+	run_workers(s, absorb, &in, words >= MIN_PARALLEL_STATES);
 	return round_status(s);
 }
 
@@ -351,8 +350,8 @@ int dsmc_part_absorb(search *s, const u64 *const *batches, const u64 *lengths, u
 
 int dsmc_part_seal(search *s)
 {
-	s->loaded.count = 0;
-	return next_level(s);
+	s->overloaded.count = 0;
+	return finish_level(s);
 }
 
 /* Stop looking for a property that another partition has decided. */
@@ -363,11 +362,11 @@ void dsmc_part_ignore(search *s, u32 property)
 
 OWN_FRAME static void restore_states(worker *w, const u64 *at, const u64 *end)
 {
-	for (; at < end && !w->s->no_memory; at += w->s->hashed ? *at : 1) {
-		if (w->s->hashed)
+	for (; at < end && !w->search->is_out_of_memory; at += w->search->uses_fingerprints ? *at : 1) {
+		if (w->search->uses_fingerprints)
 			read_record(w, at);
 		else
-			unfold(w, *at);
+			load_state(w, *at);
 		receive_state(w, w->state);
 	}
 	store_received(w);
@@ -381,19 +380,18 @@ int dsmc_part_restore(search *s, const u64 *states, u64 words, const u64 *pairs,
 	if (!commit_pairs(s, s->node_count + nodes))
 		return NO_MEMORY;
 	for (u64 i = 0; i < nodes; i++) {
-		if (++s->node_count >= s->nodes_room || !table_add(&s->nodes, pairs[i], (u32)s->node_count))
+		if (++s->node_count >= s->pair_capacity || !table_add(&s->nodes, pairs[i], (u32)s->node_count))
 			return NO_MEMORY;
 		s->pairs[s->node_count] = pairs[i];
 	}
-	w->others = 1;
-	lend_room(s);
-	if (!fit_pairs(s))
+	lend_state_storage(s);
+	if (!commit_pairs_for_table(s))
 		return NO_MEMORY;
-	if (AGAIN(&w->back))
+	if (AGAIN(&w->abort_point))
 		return NO_MEMORY;
 	restore_states(w, states, states + words);
-	gather(s);
-	return s->no_memory ? NO_MEMORY : dsmc_part_seal(s);
+	gather_counts(s);
+	return s->is_out_of_memory ? NO_MEMORY : dsmc_part_seal(s);
 }
 
 /* ---- counterexamples. Levels count from 0, and results are those of `dsmc_trace`. */
@@ -404,31 +402,31 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 /* Find a state of a level that decides a property: a trace of one state, if the levels began there. */
 int dsmc_part_find_goal(search *s, u32 level, u32 property, u32 kind, u64 *handle)
 {
-	list levels = s->level_at;
-	s->level_at.at += level;
-	s->level_at.count -= level;
+	list levels = s->level_starts;
+	s->level_starts.items += level;
+	s->level_starts.count -= level;
 	int found = dsmc_trace(s, property, kind, 0, 1, handle, 0, 0);
-	s->level_at = levels;
+	s->level_starts = levels;
 	return found;
 }
 
 OWN_FRAME static int scan_for_parent(worker *w, list *scratch, u32 level, const u64 *child, u64 *handle)
 {
-	search *s = w->s;
-	const model *m = s->m;
-	u64 end = level + 1 < s->level_at.count ? s->level_at.at[level + 1] : s->states.count;
-	for (u64 i = s->level_at.at[level]; i < end; i = next_at(s, i)) {
-		regenerate_successors(w, *handle = state_at(s, i));
-		for (const u64 *at = w->out; at < w->c.out; at += m->words) {
+	search *s = w->search;
+	const model *m = s->model;
+	u64 end = level + 1 < s->level_starts.count ? s->level_starts.items[level + 1] : s->states.count;
+	for (u64 i = s->level_starts.items[level]; i < end; i = next_position(s, i)) {
+		regenerate_successors(w, *handle = get_handle(s, i));
+		for (const u64 *at = w->successors; at < w->ctx.out; at += m->words) {
 			if (!equal_words(at, child + !!m->boxes, m->packed))
 				continue;
 			scratch->count = 0;
 			encode_state(w, at, scratch);
-			if (equal_words(scratch->at, child, scratch->count))
-				return FOUND;
+			if (equal_words(scratch->items, child, scratch->count))
+				return TRACE_FOUND;
 		}
 	}
-	return LOST;
+	return TRACE_LOST;
 }
 
 /* Find a predecessor of an encoded state. States are stored as they were generated, not in canonical form,
@@ -436,11 +434,11 @@ OWN_FRAME static int scan_for_parent(worker *w, list *scratch, u32 level, const 
 int dsmc_part_find_parent(search *s, u32 level, partition *p, const u64 *child, u64 *handle)
 {
 	worker *w = s->workers;
-	if (AGAIN(&w->back))
-		return NO_SPACE;
+	if (AGAIN(&w->abort_point))
+		return TRACE_NO_MEMORY;
 	int found = scan_for_parent(w, &p->encoded, level, child, handle);
-	clear(w->flags[STEP], s->m->properties / 64 + 1);
-	reset_room(w);
+	clear(w->hits[HIT_STEP], s->model->properties / 64 + 1);
+	reset_buffers(w);
 	return found;
 }
 
@@ -448,11 +446,11 @@ int dsmc_part_find_parent(search *s, u32 level, partition *p, const u64 *child, 
 u64 dsmc_part_encode(search *s, partition *p, u64 handle, const u64 **words)
 {
 	worker *w = s->workers;
-	if (AGAIN(&w->back))
+	if (AGAIN(&w->abort_point))
 		return 0;
 	p->encoded.count = 0;
-	unfold(w, handle);
+	load_state(w, handle);
 	encode_state(w, w->state, &p->encoded);
-	*words = p->encoded.at;
+	*words = p->encoded.items;
 	return p->encoded.count;
 }

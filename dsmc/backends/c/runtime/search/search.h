@@ -1,108 +1,193 @@
-/* The search: what its parts share. */
+/* The data of a search, and the functions that its files share. Each function is described where it is
+ * defined. docs/design/runtime.md is the map of the runtime.
+ *
+ * Terms:
+ *
+ *   key       64 bits that stand for a state in the visited set (`storage/keys.c`)
+ *   handle    64 bits from which a state can be loaded: its exact key, or the position of its record
+ *   position  an index into `search.states`
+ *   level     the states at one distance from the initial states; the last level is the *frontier*
+ *   hit       a violation or a witness of a property
+ *   load      the number of messages in flight in a state; an *overloaded* state has more than a limit
+ *
+ * Threads: Python calls one function of a search at a time, apart from `dsmc_cancel` and `dsmc_milestone`.
+ * The calling thread is the *driver*, and acts as the first worker. Other threads exist only during a
+ * *task*, that is, inside `run_workers`. Starting and joining them orders all that the driver does between
+ * tasks with all that workers do. The sections of `struct search` say what else orders their accesses.
+ */
 #ifndef DSMC_SEARCH_H
 #define DSMC_SEARCH_H
 
 #include "model/model.h"
-#include "search/observe.h"
 #include "platform/platform.h"
+#include "search/observe.h"
+#include "storage/box_layouts.h"
+#include "storage/containers.h"
 #include "storage/table.h"
 
-#define MOST_THREADS 64
-#define SOON 0.1          /* seconds until it is asked again whether all is over */
-#define LEAF_BITS 28      /* of narrow elements in one leaf of a box */
-#define INLINE (7u << 29) /* the number of every node is less */
-#define STACK (8ull << 20) /* bytes of a thread's stack, until `dsmc_thread_stack` is called */
+#define MAX_THREADS 64
+#define POLL_SECONDS 0.1        /* between two calls of `search.should_abandon` */
+#define FALSE_SHARING_BYTES 128 /* keeps the writes of different threads in different cache lines */
 
-/* Nobody outside calls what this declares, so that the compiler may put it where it is called. */
-#ifndef __TINYC__
-#pragma GCC visibility push(hidden)
-#endif
+/* The results of calls from Python. Checkpoints store the first two kinds of numbers. */
 
-#define APART 128 /* bytes between what two processors write: they would wait for each other's line */
+/* Why a time slice has ended (`Event` in Python). */
+enum { FINISHED, PAUSED, DECIDED, OVERLOADED, NO_MEMORY, STATE_LIMIT };
+/* Where a hit was found: while expanding a state, in a stored state, or in a successor that `explore while`
+ * excludes. HIT_KEY is no hit, but asks for a trace to a given state (`HitKind` in Python). */
+enum { HIT_STEP, HIT_STATE, HIT_OUTSIDE, HIT_NONE, HIT_KEY };
+enum { HIT_KINDS = HIT_OUTSIDE + 1 };
+/* The result of reconstructing a trace. It can be lost under symmetry after a range error, because the
+ * successors of such a state depend on the names in it (`TraceStatus` in Python). */
+enum { TRACE_NO_MEMORY, TRACE_FOUND, TRACE_LOST };
 
 typedef struct search search;
 
-/* A growing array of numbers. If it is `lent` a part of a reservation, it grows in place up to `reserved`
- * words, of which `room` are committed. */
-typedef struct list {
-	u64 *at;
-	u64 count, room, lent, reserved;
-} list;
+/* ---- A worker */
 
-int list_add(list *l, u64 v);
-int list_reserve(list *l, u64 count);
-void list_free(list *l);
-
-/* A successor whose place in the set is on its way from memory. */
-typedef struct flight {
+/* A lookup in the visited set whose cache line is being prefetched. */
+typedef struct pending_probe {
 	u64 hash;
 	u64 *line;
-} flight;
+} pending_probe;
 
-/* While tables grow: which of the set's and of the nodes' do; the job that comes next, and how many have not
- * ended. */
-typedef struct growth {
-	table larger[2];
-	u32 grows[2], next, left;
-} growth;
-
+/* An entry of a worker's cache of the node table. */
 typedef struct cached_node {
 	u64 pair;
-	u32 node; /* 0: the entry is empty */
+	u32 node; /* 0 if the entry is empty */
 } cached_node;
 
-/* A pair whose number is to be written into a tree. */
-typedef struct request {
-	u64 pair, hash;
-	u32 *node;
-} request;
+/* A postponed lookup in the node table. */
+typedef struct node_request {
+	u64 pair;
+	u64 hash;
+	u32 *node; /* the slot that receives the result */
+} node_request;
 
+/* The compressed form of the loaded state. Its successors reuse the parts that they leave unchanged. */
+typedef struct parent_tree {
+	u32 *tree;
+	u64 *cells;
+	u32 *references; /* for each cell that is a box: the reference from which it was decompressed */
+	u32 has_boxes;   /* whether those boxes still exist; `reset_buffers` frees them */
+} parent_tree;
+
+/* Up to KEY_GROUP_SIZE successors, the *members*, that are compressed together. A set of them is a word. */
+typedef struct key_group {
+	u32 *trees;             /* of each member */
+	u64 *cells;             /* of each member */
+	u64 *changed_cells;     /* for each cell: the members in which it may differ from the parent's */
+	u64 *changed_slots;     /* the same for each slot */
+	node_request *requests; /* the pairs of one height that the cache lacks */
+} key_group;
+
+/* The state of one thread. It holds no setting: those are read from the search, through a pointer.
+ *
+ * During a task only its own thread uses a worker. The exception is the growth of the tables, which updates
+ * `probes`, `added_keys`, `added_nodes` and `needs_growth` while that thread waits at the barrier or has
+ * left it. Between tasks, the driver uses all workers. */
 typedef struct worker {
-	ctx c; /* first: generated code knows only this */
-	search *s;
-	u64 *state;              /* what is expanded */
-	u64 *cells, *spread;     /* its cells; room for those of a successor */
-	u32 *references;         /* of the cells that are boxes */
-	u32 has_boxes;           /* do these boxes still exist? They last until `reset_room` */
-	u32 *here, *there;       /* its tree; that of a successor */
-	u32 *trees;              /* of the group of successors from `folded` to `begun` */
-	u64 *words, *changed;    /* their cells; for each slot, which of them differ from `here` */
-	u64 *differing;          /* the same for each cell, before boxes are folded */
-	request *requests;       /* their nodes of one height that are not cached */
-	u64 *out;                /* the successors' words */
-	u64 room, batch;         /* how many fit; so many words are to be put into the set */
-	u64 begun, folded;       /* how many have the beginning of a key, a key, … */
-	u64 located, looked_up;  /* … places in the set, were put there */
-	u64 *keys;               /* those of their canonical forms, if there are such; … */
-	u64 *orbit;              /* … and for how many states these stand */
-	u64 *form;               /* room for the words of one */
-	flight flying[FLIGHT];
-	list next, outside, large;
-	u64 kept;                /* states in `next` */
-	u32 overloaded;          /* has one of them more messages than the limit? */
-	cached_node known[1 << CACHE_BITS];
-	u64 *flags[3];           /* STEP, STATE, OUTSIDE */
-	char **chunk;            /* rooms for boxes */
-	u32 chunks, chunk_at;
-	u64 fresh[SUBS], fresh_nodes[SUBS]; /* put into each table since the last pause */
-	u64 found, told, unreduced; /* … states; of these the search knows so many; … */
-	u32 puts;                /* are successors put into the set before there are all of a state? */
-	place back;              /* where to go back to when a state cannot be expanded to its end */
-	u32 crowded, others;     /* is a table too full? how many put into them? */
-	char apart[APART];
+	ctx ctx; /* comes first, so that a callback of generated code can cast it to the worker */
+	search *search;
+	place abort_point; /* where to jump if a state cannot be expanded to its end */
+
+	/* The loaded state, which is being expanded or examined */
+	u64 *state;
+	parent_tree parent;
+
+	/* The buffer of successors, which generated code fills up to `ctx.out` */
+	u64 *successors;
+	u64 successor_capacity;
+	u64 *keys;              /* of each successor; under symmetry, of its canonical form */
+	u64 *orbit_sizes;       /* of each successor: how many states its canonical form stands for */
+	u32 may_store_early;    /* whether a full buffer may be stored in the middle of a state */
+	u32 *suspended_choices; /* while that happens: `ctx.choice` of the interrupted step */
+	list outside;           /* the words of the successors that `explore while` excludes */
+
+	/* How many of the buffered successors have passed each stage of `search/expand.c` */
+	u64 keys_begun;
+	u64 keys_finished;
+	u64 prefetched_count;
+	u64 probed_count;
+	key_group group;                    /* those between the first two stages */
+	pending_probe probes[PROBE_WINDOW]; /* those between the last two, as a ring */
+
+	/* Scratch space for one state */
+	u64 *form; /* its canonical form */
+	u64 *scratch_cells;
+	u32 *scratch_tree;
+
+	/* The arena for boxes, which `reset_buffers` empties */
+	char **chunks;
+	u32 chunk_count;
+	u32 current_chunk;
+	list large_boxes; /* the addresses of those that were allocated separately */
+
+	/* Results, which the driver collects */
+	list new_states;      /* for the next level, in the format of `search.states` */
+	u64 new_count;        /* the states in that list */
+	u32 has_overloaded;   /* whether one of them is overloaded */
+	u64 *hits[HIT_KINDS]; /* bit sets of properties */
+	u64 found_count;      /* all new states that this worker has found */
+	u64 reported_count;   /* those of them that `search.found_count` includes */
+	u64 unreduced_count;  /* the sum of the orbit sizes of the new states of this task */
+
+	/* Insertions into each shard of the two tables that `shard.used` does not count yet */
+	u64 added_keys[SHARDS];
+	u64 added_nodes[SHARDS];
+	u32 needs_growth; /* whether it has used up its part of the free space of a shard */
+
+	cached_node node_cache[1 << NODE_CACHE_BITS];
+	char padding[FALSE_SHARING_BYTES];
 } worker;
 
-/* How far a search was when its last whole level ended, and how that level ended. Of the arrays that
- * only grow: how much of them. */
+/* ---- A search */
+
+/* The shape of the tree into which every state is compressed (`storage/tree.c`). */
+typedef struct tree_plan {
+	u32 cell_count;
+	u32 slot_count;
+	u32 cell_stride;      /* the two counts, rounded up to whole vectors */
+	u32 slot_stride;
+	u32 word_nodes;       /* the first so many cells are packed words of more than 32 bits */
+	const shape **shapes; /* of each cell; NULL unless it is a box */
+	u32 *slot_of;         /* of each cell, and then of each inner node */
+	u32 *height_of;       /* of each inner node */
+	u32 *by_height;       /* the inner nodes below the root, the lowest first */
+} tree_plan;
+
+/* Where the workers of a task meet to let the tables grow (`storage/growth.c`). */
+typedef struct growth_barrier {
+	mutex lock;
+	condition changed;
+	u32 active;     /* the workers that have not finished the task; 1 between tasks */
+	u32 waiting;    /* those of them that have arrived */
+	u32 generation; /* how often the barrier has opened */
+} growth_barrier;
+
+enum { VISITED_TABLE, NODE_TABLE, TABLE_COUNT };
+
+/* A growth of the tables that is under way. A *job* moves one shard. */
+typedef struct growth {
+	table larger[TABLE_COUNT];
+	u32 is_growing[TABLE_COUNT];
+	u32 next_job;
+	u32 unfinished_jobs;
+} growth;
+
+/* The state of a depth-first search (`search/depth_first.c`). It is all zero in a breadth-first one. */
+typedef struct depth_first {
+	list stack;         /* positions of states, with a flag on the expanded ones */
+	u64 depth;          /* the number of those flags */
+	u64 max_depth;
+	list *paths;        /* for each property: the handles of the path to its hit */
+	u64 *no_properties; /* an empty bit set */
+} depth_first;
+
+/* The size of a search at the end of a level. Checkpoints store it; `Extent` in Python explains the fields. */
 typedef struct extent {
 	u64 states, levels, nodes, transitions, initial, event, load_limit, grows, unused, unreduced;
 } extent;
-
-/* A hash table of pairs: a key, and a value that is not 0. */
-typedef struct key_map {
-	u64 *slot;
-	u64 size, count;
-} key_map;
 
 /* What `symbolic/subsumption.c` knows of the stored states. */
 typedef struct covering {
@@ -115,221 +200,229 @@ typedef struct covering {
 	list alike;
 } covering;
 
-enum { STEP, STATE, OUTSIDE, NOT, KEY }; /* how a property was decided */
-enum { FINISHED, PAUSED, DECIDED, LOADED, NO_MEMORY, TOO_MANY };
-/* The result of reconstructing a trace. It can be lost under symmetry after a range error, because the
- * successors of such a state depend on the names in it. */
-enum { NO_SPACE, FOUND, LOST };
-
 struct search {
-	const model *m;
-	u32 threads;
-	u32 idle;                /* so many of the threads are not started */
-	u32 alone;               /* is a state one word, which is its key? */
-	u32 hashed;              /* are keys fingerprints, and states kept as records? */
-	u32 stores_forms;        /* is the canonical form stored in place of the state that was found? */
-	u32 renews_forms;        /* may the forms that are about to be restored be other ones? */
-	u32 self_loops;          /* do liveness graphs keep the steps that change nothing? */
-	u32 word_nodes;          /* words of a state that are nodes */
-	u32 cells, slots;        /* of the tree of a state */
-	u32 *slot_of;            /* each cell, then each inner node */
-	u32 *height_of, *by_height; /* of each inner node; these nodes, the lowest first */
-	const shape **shapes;    /* of each cell that is a box */
-	table set, nodes;
-	u64 *pairs;              /* of each node: its two parts */
-	u64 nodes_room;          /* so many of them are committed */
-	char before_count[APART];
-	u64 node_count;          /* every worker writes it often */
-	char after_count[APART];
-	list states, level_at;   /* all states in order; where each level begins */
-	u64 kept, kept_before;   /* states; those before the last level */
-	list unit_at;            /* of the last level: where the records of each unit begin */
-	list told;               /* records of states that are not among them */
-	u64 cold;                /* so many words of `states` are in a file: they are read only */
-	u32 shares;              /* of the last level; of each: units that were given to workers */
-	u64 taken[MOST_THREADS];
-	u64 transitions, initial, found;
-	u64 unreduced;           /* for how many states those stand that were kept */
-	u64 *wanted;             /* bits: the properties that are looked for */
-	u32 *level, *kind;       /* of each property: at which level (from 1; 0: the start), and how */
-	u64 most_states, load_limit;
-	u64 milestone;           /* pause after so many transitions, before their level is closed */
-	u64 grows;               /* at which level it was found that messages grow for ever; 0: not yet */
-	memory answers;          /* of the observers of histories, for all threads */
-	u64 questions;           /* so many had gone to observers when the last level began */
-	over is_over;            /* whom to ask after the deadline */
-	double deadline, ask_again;
-	u32 stop, no_memory, ended; /* stop soon; with what is under way left as it is, and for ever */
-	u32 active, parked, generation;
-	growth growth;
-	covering covering;
+	/* Settings. The driver writes them between tasks, and workers read them here. */
+	const model *model;
+	settings settings;     /* those that generated code reads; every `ctx` points to them */
+	tree_plan tree;
+	u32 is_single_word;    /* whether a state is one word, which is its own key */
+	u32 uses_fingerprints; /* whether keys are hashes, and states are stored as records */
+	u32 stores_forms;      /* whether the canonical form is stored in place of the state that was found */
+	u32 renews_forms;      /* whether restoring a checkpoint computes the canonical forms again */
+	u32 idle_threads;      /* so many workers take no part in tasks */
+	u64 stack_bytes;       /* of each thread that is started */
+	u64 batch_words;       /* the size of BATCH_STATES states */
+	u64 max_states;
+	u64 load_limit;
+	u64 *wanted;           /* the bit set of the properties that are still looked for */
+	double deadline;       /* of the time slice */
+	over should_abandon;   /* asked if the expansion of a state outlasts the deadline */
+
+	/* The task. The driver writes these before it starts the threads. */
 	worker *workers;
-	void (*task)(worker *, void *), *argument; /* of `run_workers` */
-	list loaded;             /* states with more messages than the limit; depth first: the way to one */
-	list stack;              /* depth first: places of states, those that are expanded marked */
-	list *way;               /* of each property that was decided: the states to it */
-	u64 *nothing;            /* bits: no property is looked for */
-	u64 depth, deepest;      /* states marked; the most that ever were */
-	extent whole;            /* no more is in a checkpoint */
-	reservation state_addresses, pair_addresses;
-	u64 stack_bytes;         /* of each thread that is started */
-	mutex lock, asking;      /* for the growth of the tables; for `answers` */
-	condition turn;
-	key_map copies;          /* of the boxes that are stored whole, by their hashes */
-	mutex copying;
+	u32 worker_count;
+	u32 task_threads; /* at most so many threads insert into the tables at once; 1 between tasks */
+	void (*task)(worker *, void *);
+	void *task_argument;
+
+	/* The stored levels. The driver writes these between tasks, and workers read them. */
+	list states;               /* the handles of all states in order, or their records */
+	reservation state_addresses;
+	u64 spilled_words;         /* so many words at the start of `states` are in a file, and read-only */
+	list level_starts;         /* the position of each level */
+	list unit_starts;          /* with records: the position of each unit of the frontier */
+	u32 share_count;           /* the shares into which those units are divided */
+	u64 stored_count;          /* the states in `states` */
+	u64 count_before_frontier;
+	u64 initial_count;         /* while it is 0, new states are compressed without a parent */
+
+	/* The tables. Workers insert with compare-and-swap (`storage/table.h`). Their sizes and addresses,
+	 * and `pair_capacity`, change only while all active workers are at the barrier. */
+	table visited;     /* the keys of all states that were found */
+	table nodes;       /* maps a pair to its node, which is a number from 1 */
+	u64 *pairs;        /* of each node: written once, before a STORE publishes the node in `nodes` */
+	u64 pair_capacity; /* so many of them are committed */
+	reservation pair_addresses;
+
+	/* Counters. Workers use ADD, which orders nothing else. They are exact between tasks. */
+	char padding_before[FALSE_SHARING_BYTES];
+	u64 node_count;
+	char padding_after[FALSE_SHARING_BYTES];
+	u64 transitions;
+	u64 found_count;              /* the states in `visited` */
+	u64 units_taken[MAX_THREADS]; /* from each share of the frontier */
+
+	/* Requests to stop. Any thread may STORE them, and workers poll them with LOAD. Only the driver
+	 * withdraws one, between tasks. */
+	u64 milestone;        /* pause at so many transitions */
+	u32 is_pausing;       /* take no further unit; the search can continue later */
+	u32 is_out_of_memory; /* states may have been lost, so the level must never be finished */
+	u32 is_abandoned;     /* a state was left half expanded, with the same consequence */
+
+	/* Written under `barrier.lock` while threads run. `active` and `waiting` are also polled with LOAD. */
+	growth_barrier barrier;
+	growth growth;
+
+	/* Each is used under its lock. */
+	memory answers;         /* of the observers of histories, if there are several workers */
+	mutex answers_lock;
+	key_map interned_boxes; /* maps hashes to the addresses of boxes */
+	mutex interning_lock;
+
+	/* Only the driver uses the rest. */
+	u32 *hit_levels;     /* for each property: the number of states on the path to its hit */
+	u32 *hit_kinds;      /* for each property */
+	u64 unreduced_count; /* how many states the stored ones stand for under symmetry */
+	u64 observer_calls;  /* of the finished levels */
+	u64 unbounded_since; /* the level at which a channel was found to grow forever, or 0 */
+	list overloaded;     /* the handles of such states in the frontier; depth-first, of the path to one */
+	list trace_records;  /* the records of the states of traces */
+	double next_poll;    /* the earliest time to call `should_abandon` again */
+	extent checkpoint;   /* the end of the last finished level */
+	depth_first dfs;
+	covering covering;
 };
 
-/* Rows of trees and cells are copied and compared four words at a time. */
-#define PADDED(count, unit) (((count) + (unit) - 1) & ~((unit) - 1))
+/* Python calls none of these functions. Hiding them lets the compiler inline them. */
+#ifndef __TINYC__
+#pragma GCC visibility push(hidden)
+#endif
 
-#include "storage/box_layouts.h"
+/* search/search.c */
+int must_stop(search *s);
+int get_stop_reason(const search *s);
+void poll_should_abandon(search *s);
 
-/* tree.c */
-/* Choose the tree for the states of the model. False: no memory. */
-int plan_tree(search *s);
+/* search/level.c */
+void divide_frontier(search *s);
+void expand_level(search *s);
+void record_hit(search *s, u32 property, u32 kind, u32 level);
+void lend_state_storage(search *s);
+int append_new_states(search *s);
+int find_overloaded(search *s);
+int finish_level(search *s);
 
-/* store.c: between states, handles and keys. A handle is what a state is found again by: its key, or
- * where its record is. */
-u32 cache_node(worker *w, u64 pair);
-#define CACHED(w, pair) (&(w)->known[(pair) * 0x9E3779B97F4A7C15ull >> (64 - CACHE_BITS)])
+/* search/tasks.c */
+void run_workers(search *s, void (*task)(worker *, void *), void *argument, int is_parallel);
+void gather_counts(search *s);
 
-/* The number of a pair. */
-static inline u32 node_of(worker *w, u64 pair)
-{
-	const cached_node *known = CACHED(w, pair);
-	return LIKELY(known->pair == pair && known->node) ? known->node : cache_node(w, pair);
-}
-
-void unfold(worker *w, u64 handle);
-u64 key_of(worker *w, const u64 *words);
-/* Begin the key of the next successor. It is in `keys` after `end_keys`; its boxes must last until then. */
-void begin_key(worker *w, const u64 *words);
-void end_keys(worker *w);
-void ask_for_parts(search *s, u64 handle);
-void ask_for_subparts(search *s, u64 handle);
-/* The key of the canonical form of a state, or of the state itself if there is none. */
-u64 form_key(worker *w, const u64 *words, u64 *orbit);
-/* Put the handle of a state, or its record, behind others. False: no memory. */
-int put_state(worker *w, const u64 *words, u64 key, list *to);
-/* The handle of a state, which is a successor with this key; 0 and no memory if there is none. */
-u64 handle_of(worker *w, const u64 *words, u64 key);
-/* Of the state at a place in `states`: its handle; where the next one is. */
-u64 state_at(const search *s, u64 at);
-u64 next_at(const search *s, u64 at);
-
-/* boxes.c */
-u32 fold_box(worker *w, const box *b, const shape *s);
-const box *unfold_box(worker *w, u32 reference, const shape *s);
-u32 box_leaves(search *s, u32 reference, u32 *found);
-
-/* records.c */
-u64 fingerprint(const model *m, const u64 *words);
-int write_record(const model *m, const u64 *words, list *to);
-void read_record(worker *w, const u64 *record);
-
-/* cold.c */
-/* The words of `states` that may go to a file. */
-u64 count_spillable(const search *s);
-/* Give back the memory of a block that was read from the file. It can be read again. */
-void release_block(const search *s, u64 block);
-
-/* put.c */
+/* search/expand.c */
+void check_state(worker *w, const u64 *state, u32 hit_kind);
+void check_outside_states(worker *w);
+void begin_any_key(worker *w, const u64 *state);
+void begin_canonical_key(worker *w, const u64 *state);
+void begin_successor_keys(worker *w);
 void expand_state(worker *w, u64 handle);
-/* The keys of the successors of a state. */
-const u64 *successors_of(worker *w, u64 handle, u64 *count);
-void look_at(worker *w, const u64 *state, u32 which);
-void look_outside(worker *w);
-/* `begin_key` for any kind of key. */
-void begin_any_key(worker *w, const u64 *words);
-/* The same for the canonical form if there is one. */
-void begin_form_key(worker *w, const u64 *words);
-/* The keys of the successors that have none yet, as far as nothing is waited for. */
-void find_keys(worker *w);
-/* Put the successors that were collected into the set; their room is used again. */
-void flush(worker *w);
-/* The same if they are many. */
-void flush_batch(worker *w);
-/* Put those that were collected of a state into the set, before there are all. */
-void put_so_far(worker *w);
+const u64 *list_successor_keys(worker *w, u64 handle, u64 *count);
+void store_successors(worker *w);
+void store_full_batch(worker *w);
+void store_successors_early(worker *w);
 
-/* grow.c */
-/* Wait until nobody puts anything into the tables, and let those grow that are full. */
-void pause_all(worker *w);
-/* What a worker counted of the tables is theirs. */
-void collect(worker *w);
-/* One less works. */
-void leave(worker *w);
-/* The first worker waits for the others. */
-void wait_for_others(search *s);
-
-/* worker.c */
-/* The functions that generated code calls, which another compiler may have made as well. */
-void adopt_worker(worker *w);
-/* False: no memory. What there is, is closed in any case. */
+/* search/worker.c */
 int open_worker(worker *w, search *s);
 void close_worker(worker *w);
-void reset_room(worker *w);
-/* There is no memory: back to the place. */
-void no_more(worker *w);
-/* The first worker asks from time to time, after the deadline; what it is told holds for all. */
-void ask_whether_over(search *s);
-/* What the worker has found is known to the search. */
-static inline void tell_found(worker *w)
-{
-	ADD(&w->s->found, w->found - w->told);
-	w->told = w->found;
-}
+void install_callbacks(worker *w);
+void reset_buffers(worker *w);
+void abort_out_of_memory(worker *w);
 
-/* level.c */
-static inline u64 frontier(const search *s)
-{
-	return s->kept - s->kept_before;
-}
+/* search/checkpoint.c */
+void record_checkpoint(search *s, int event);
 
-int must_stop(search *s);
-/* Run a task on every worker at once, or on the first alone, and gather their counts. */
-void run_workers(search *s, void (*task)(worker *, void *), void *argument, int parallel);
-/* Expand the states of the last level that were not. */
-void expand_level(search *s);
-/* What workers counted. */
-void gather(search *s);
-/* What they found is the next level. */
-int next_level(search *s);
-/* What they found goes behind the other states. False: no memory. */
-int take_all_over(search *s);
-/* What the first of them finds comes there at once. */
-void lend_room(search *s);
-/* Each worker has a share of the level. */
-void share_level(search *s);
-/* The states of the last level with more messages than the limit. False: no memory. */
-int find_loaded(search *s);
+/* storage/keys.c */
+u64 compute_key(worker *w, const u64 *state);
+u64 compute_canonical_key(worker *w, const u64 *state, u64 *orbit_size);
+void load_state(worker *w, u64 handle);
+int append_state(worker *w, const u64 *state, u64 key, list *states);
+u64 make_handle(worker *w, const u64 *state, u64 key);
+u64 get_handle(const search *s, u64 position);
+u64 next_position(const search *s, u64 position);
 
-/* cover.c */
-/* Remove the states of the last level that others cover. False: the search cannot go on. */
+/* storage/tree.c */
+int plan_tree(search *s);
+void free_tree_plan(tree_plan *plan);
+
+/* storage/compression.c */
+u64 compress_state(worker *w, const u64 *state);
+void decompress_state(worker *w, u64 key);
+void begin_tree_key(worker *w, const u64 *state);
+void finish_keys(worker *w);
+void prefetch_children(search *s, u64 handle);
+void prefetch_grandchildren(search *s, u64 handle);
+
+/* storage/nodes.c */
+int commit_pairs(search *s, u64 node_count);
+int commit_pairs_for_table(search *s);
+u32 intern_uncached_pair(worker *w, u64 pair);
+void intern_requested_pairs(worker *w, u32 count);
+
+/* storage/boxes.c */
+u32 compress_box(worker *w, const box *value, const shape *type);
+const box *decompress_box(worker *w, u32 reference, const shape *type);
+u32 read_box_leaves(search *s, u32 reference, u32 *leaves);
+
+/* storage/interned_boxes.c */
+u32 intern_box(worker *w, const box *value);
+void free_interned_boxes(search *s);
+
+/* storage/records.c */
+u64 fingerprint(const model *m, const u64 *state);
+int write_record(const model *m, const u64 *state, list *output);
+void read_record(worker *w, const u64 *record);
+
+/* storage/spill.c */
+u64 count_spillable(const search *s);
+void release_block(const search *s, u64 block);
+
+/* storage/growth.c */
+void report_table_usage(worker *w);
+void grow_tables(worker *w);
+void leave_barrier(worker *w);
+void wait_for_workers(search *s);
+
+/* symbolic/subsumption.c */
 int drop_covered(search *s);
 void close_covering(search *s);
-/* Return the value of a key, which the caller must set if it is 0. NULL: no memory. */
-u64 *insert_key(key_map *map, u64 key);
-
-/* whole.c */
-u32 fold_whole(worker *w, const box *b);
-void close_copies(search *s);
-
-/* search.c */
-/* Give each worker the settings of the search. Call it when they change, and when workers are added. */
-void configure_workers(search *s);
-/* Why the search has stopped. */
-int why(search *s);
-/* Commit the pairs of so many nodes, or of as many as can be numbered. False: no memory. */
-int commit_pairs(search *s, u64 nodes);
-/* The same for all that fit in the table of nodes, so that adding one never has to. */
-int fit_pairs(search *s);
-
-/* checkpoint.c */
-void mark_level(search *s, int event);
 
 #ifndef __TINYC__
 #pragma GCC visibility pop
 #endif
+
+/* The only entry of a worker's cache in which a pair can be. */
+#define NODE_CACHE_ENTRY(w, pair) (&(w)->node_cache[(pair) * GOLDEN_MULTIPLIER >> (64 - NODE_CACHE_BITS)])
+
+/* Return the node that stands for a pair (`storage/nodes.c`). A new pair gets a new node. */
+static inline u32 intern_pair(worker *w, u64 pair)
+{
+	const cached_node *cached = NODE_CACHE_ENTRY(w, pair);
+	if (LIKELY(cached->pair == pair && cached->node))
+		return cached->node;
+	return intern_uncached_pair(w, pair);
+}
+
+/* Add the states that a worker has found since its last report to the count of the search. */
+static inline void report_found_states(worker *w)
+{
+	ADD(&w->search->found_count, w->found_count - w->reported_count);
+	w->reported_count = w->found_count;
+}
+
+/* Return the number of states in the last level. */
+static inline u64 count_frontier(const search *s)
+{
+	return s->stored_count - s->count_before_frontier;
+}
+
+/* Return the position in `s->states` at which the last level begins. */
+static inline u64 get_frontier_start(const search *s)
+{
+	return s->level_starts.items[s->level_starts.count - 1];
+}
+
+/* Return the position in `s->states` just after a level. The first level is 0. */
+static inline u64 get_level_end(const search *s, u64 level)
+{
+	int is_last = level + 1 >= s->level_starts.count;
+	return is_last ? s->states.count : s->level_starts.items[level + 1];
+}
 
 #endif

@@ -47,7 +47,7 @@ typedef struct predecessor {
 /* The slot of a key, or the free one where it belongs. */
 static u64 *find_mark(const marks *m, u64 key)
 {
-	u64 at = mix(key, 64) & (m->size - 1);
+	u64 at = hash_key(key, 64) & (m->size - 1);
 	while (m->slot[2 * at + 1] && m->slot[2 * at] != key)
 		at = (at + 1) & (m->size - 1);
 	return &m->slot[2 * at];
@@ -59,7 +59,7 @@ static int open_marks(marks *m)
 		;
 	m->slot = allocate_zeroed(2 * m->size, sizeof(u64));
 	for (u64 i = 0; m->slot && i < m->all.count; i += 2)
-		copy(find_mark(m, m->all.at[i]), &m->all.at[i], 2);
+		copy(find_mark(m, m->all.items[i]), &m->all.items[i], 2);
 	return m->slot != NULL;
 }
 
@@ -72,21 +72,21 @@ static void close_marks(marks *m)
 /* Are states marked by what their handles do not tell? */
 static int by_another_key(const search *s)
 {
-	return s->m->canonical || s->hashed;
+	return s->model->canonical || s->uses_fingerprints;
 }
 
 /* The key by which the state that is expanded is marked. */
 static u64 mark_of(worker *w, u64 handle)
 {
 	u64 orbit;
-	return by_another_key(w->s) ? form_key(w, w->state, &orbit) : handle;
+	return by_another_key(w->search) ? compute_canonical_key(w, w->state, &orbit) : handle;
 }
 
 /* The same for any state. */
 static u64 mark_at(worker *w, u64 handle)
 {
-	reset_room(w);
-	unfold(w, handle);
+	reset_buffers(w);
+	load_state(w, handle);
 	return mark_of(w, handle);
 }
 
@@ -94,21 +94,21 @@ static u64 mark_at(worker *w, u64 handle)
 static u64 targets_at(worker *w, u64 key, const goal *g)
 {
 	u64 count;
-	if (g->kind == KEY) {
+	if (g->kind == HIT_KEY) {
 		u64 own = mark_at(w, key), targets = 0;
 		for (u32 i = 0; i < g->count; i++)
 			targets |= (u64)(own == g->keys[i]) << i;
 		return targets;
 	}
 	for (u32 i = 0; i < 3; i++)
-		clear(w->flags[i], w->s->m->properties / 64 + 1);
-	reset_room(w);
-	if (g->kind == STATE) {
-		unfold(w, key);
-		look_at(w, w->state, STATE);
+		clear(w->hits[i], w->search->model->properties / 64 + 1);
+	reset_buffers(w);
+	if (g->kind == HIT_STATE) {
+		load_state(w, key);
+		check_state(w, w->state, HIT_STATE);
 	} else
-		successors_of(w, key, &count);
-	return w->flags[g->kind][g->property >> 6] >> (g->property & 63) & 1;
+		list_successor_keys(w, key, &count);
+	return w->hits[g->kind][g->property >> 6] >> (g->property & 63) & 1;
 }
 
 /* A hash that is much cheaper than a key, and equal for states with the same canonical form. */
@@ -116,24 +116,24 @@ static u64 signature(const model *m, const u64 *state)
 {
 	u64 hash = m->load ? m->load(state) : 0;
 	for (u32 i = 0; !m->canonical && i < m->packed; i++)
-		hash = mix(hash ^ state[i], 64);
+		hash = hash_key(hash ^ state[i], 64);
 	return hash % SIGNATURES;
 }
 
 /* The targets of the marked successors. Most successors are ruled out by their signature. */
 static u64 targets_after(worker *w, u64 handle, const marks *later)
 {
-	const model *m = w->s->m;
+	const model *m = w->search->model;
 	u64 targets = 0;
-	reset_room(w);
-	unfold(w, handle);
-	m->expand(&w->c, w->state);
+	reset_buffers(w);
+	load_state(w, handle);
+	m->expand(&w->ctx, w->state);
 	w->outside.count = 0;
-	for (const u64 *at = w->out; at < w->c.out && targets != later->targets; at += m->words) {
+	for (const u64 *at = w->successors; at < w->ctx.out && targets != later->targets; at += m->words) {
 		u64 orbit, bit = signature(m, at);
-		int is_repeat = at > w->out && same(at, at - m->words, m->words);
+		int is_repeat = at > w->successors && same(at, at - m->words, m->words);
 		if (later->signatures[bit / 64] >> bit % 64 & 1 && !is_repeat)
-			targets |= find_mark(later, form_key(w, at, &orbit))[1];
+			targets |= find_mark(later, compute_canonical_key(w, at, &orbit))[1];
 	}
 	return targets;
 }
@@ -147,7 +147,7 @@ static u64 targets_of(worker *w, u64 handle, const goal *g, const marks *later)
 /* Mark the state that is unfolded. */
 static int add_mark(worker *w, marks *m, u64 handle, u64 targets)
 {
-	u64 bit = signature(w->s->m, w->state), fresh = targets & ~m->targets;
+	u64 bit = signature(w->search->model, w->state), fresh = targets & ~m->targets;
 	m->signatures[bit / 64] |= 1ull << bit % 64;
 	m->targets |= targets;
 	for (u32 i = 0; fresh; i++, fresh >>= 1)
@@ -159,7 +159,7 @@ static int add_mark(worker *w, marks *m, u64 handle, u64 targets)
 /* In how many packed bits the unfolded state differs from the one that was marked last for a target. */
 static u64 measure_distance(const worker *w, const goal *g, u32 target)
 {
-	u64 words = w->s->m->packed, distance = 0;
+	u64 words = w->search->model->packed, distance = 0;
 	for (u64 i = 0; i < words; i++)
 		distance += (u64)ones(w->state[i] ^ g->later_bits[target * words + i]);
 	return distance;
@@ -170,14 +170,14 @@ static u64 measure_distance(const worker *w, const goal *g, u32 target)
 static u64 replace_farther(worker *w, u64 handle, const goal *g, const marks *later, predecessor *nearest)
 {
 	u64 hash = 0, targets = 0;
-	reset_room(w);
-	unfold(w, handle);
+	reset_buffers(w);
+	load_state(w, handle);
 	for (u32 i = 0; i < g->count; i++) {
 		u64 distance = measure_distance(w, g, i);
 		if (distance > nearest[i].distance)
 			continue;
 		if (!hash)
-			hash = fingerprint(w->s->m, w->state);
+			hash = fingerprint(w->search->model, w->state);
 		if (distance < nearest[i].distance || hash < nearest[i].fingerprint)
 			targets |= 1ull << i;
 	}
@@ -194,13 +194,13 @@ static u64 replace_farther(worker *w, u64 handle, const goal *g, const marks *la
 /* Mark the nearest predecessor of each target, once a level has been read. False: no memory. */
 static int mark_nearest(worker *w, const goal *g, const predecessor *nearest, marks *found)
 {
-	u32 words = w->s->m->packed;
+	u32 words = w->search->model->packed;
 	for (u32 i = 0; i < g->count; i++) {
 		u64 targets = 0;
 		for (u32 other = 0; other < g->count; other++)
 			targets |= (u64)(nearest[other].handle == nearest[i].handle) << other;
-		reset_room(w);
-		unfold(w, nearest[i].handle);
+		reset_buffers(w);
+		load_state(w, nearest[i].handle);
 		copy(g->later_bits + i * words, w->state, words);
 		if (!add_mark(w, found, nearest[i].handle, targets))
 			return 0;
@@ -219,19 +219,19 @@ static u64 offset_around(u64 centre, u64 n, u64 size)
  * records vary in length, so they can only be read in order. */
 static int mark(worker *w, u32 level, const goal *g, const marks *later, marks *found)
 {
-	search *s = w->s;
-	u64 begin = s->level_at.at[level];
-	u64 end = level + 1 < s->level_at.count ? s->level_at.at[level + 1] : s->states.count;
+	search *s = w->search;
+	u64 begin = s->level_starts.items[level];
+	u64 end = level + 1 < s->level_starts.count ? s->level_starts.items[level + 1] : s->states.count;
 	int hurried = seconds_now() >= g->hurry_at;
-	int outwards = (hurried || g->takes_nearest) && later && !s->hashed;
+	int outwards = (hurried || g->takes_nearest) && later && !s->uses_fingerprints;
 	u64 centre = outwards ? (u64)(long long)(later->position * (long long)(end - begin)) : 0;
 	u64 reached = 0;
 	predecessor nearest[TARGETS];
 	memset(nearest, 0xff, sizeof nearest);
 
-	for (u64 i = begin, n = 0; i < end; i = next_at(s, i), n++) {
+	for (u64 i = begin, n = 0; i < end; i = next_position(s, i), n++) {
 		u64 at = outwards ? begin + offset_around(centre, n, end - begin) : i;
-		u64 key = state_at(s, at);
+		u64 key = get_handle(s, at);
 		if (n % 1024 == 1023)
 			hurried = seconds_now() >= g->hurry_at;
 		if (hurried && reached == g->targets)
@@ -252,12 +252,12 @@ static int mark(worker *w, u32 level, const goal *g, const marks *later, marks *
 static int step(worker *w, const marks *at, u32 target, u64 *key)
 {
 	u64 count, i = 0;
-	const u64 *found = successors_of(w, *key, &count);
+	const u64 *found = list_successor_keys(w, *key, &count);
 	while (i < count && !(find_mark(at, found[i])[1] >> target & 1))
 		i++;
 	if (i == count)
 		return 0;
-	*key = handle_of(w, w->out + i * w->s->m->words, found[i]);
+	*key = make_handle(w, w->successors + i * w->search->model->words, found[i]);
 	return 1;
 }
 
@@ -267,36 +267,36 @@ static int walk(worker *w, marks *at, u32 levels, u32 count, u64 *paths)
 	copy(paths, at[0].first, count);
 	for (u32 d = 1; d < levels; d++, paths += count) {
 		if (!open_marks(&at[d]))
-			return NO_SPACE;
+			return TRACE_NO_MEMORY;
 		copy(paths + count, paths, count);
 		for (u32 i = 0; i < count; i++)
 			if (!step(w, &at[d], i, &paths[count + i]))
-				return LOST;
+				return TRACE_LOST;
 		close_marks(&at[d]);
 	}
-	return FOUND;
+	return TRACE_FOUND;
 }
 
 /* Backwards, then forwards. */
 OWN_FRAME static int find_way(worker *w, goal *g, marks *at, u32 levels, u64 *path)
 {
-	int good = FOUND;
-	for (u32 i = 0; g->kind == KEY && i < g->count; i++)
+	int good = TRACE_FOUND;
+	for (u32 i = 0; g->kind == HIT_KEY && i < g->count; i++)
 		g->keys[i] = mark_at(w, path[i]);
-	for (u32 d = levels; good == FOUND && d-- > 0;) {
+	for (u32 d = levels; good == TRACE_FOUND && d-- > 0;) {
 		marks *later = d + 1 < levels ? &at[d + 1] : NULL;
 		good = (!later || open_marks(later)) && mark(w, d, g, later, &at[d]);
 		if (good && at[d].targets != g->targets)
-			good = LOST;
+			good = TRACE_LOST;
 		if (later)
 			close_marks(later);
 	}
-	return good == FOUND ? walk(w, at, levels, g->count, path) : good;
+	return good == TRACE_FOUND ? walk(w, at, levels, g->count, path) : good;
 }
 
 OWN_FRAME static int find_way_or_not(worker *w, goal *g, marks *at, u32 levels, u64 *path)
 {
-	return AGAIN(&w->back) ? NO_SPACE : find_way(w, g, at, levels, path);
+	return AGAIN(&w->abort_point) ? TRACE_NO_MEMORY : find_way(w, g, at, levels, path);
 }
 
 /* The handles of the states of the run that decided a property. For the kind KEY, those of the runs to the
@@ -305,30 +305,30 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
                u32 takes_nearest)
 {
 	worker *w = &s->workers[0];
-	count = kind == KEY ? count : 1;
+	count = kind == HIT_KEY ? count : 1;
 	goal g = {kind, property, count, (1ull << count) - 1, {0}, seconds_now() + seconds, takes_nearest != 0, NULL};
-	g.later_bits = allocate_zeroed(count * s->m->packed + 1, sizeof(u64));
-	u64 *wanted = allocate_zeroed(s->m->properties / 64 + 1, sizeof(u64));
+	g.later_bits = allocate_zeroed(count * s->model->packed + 1, sizeof(u64));
+	u64 *wanted = allocate_zeroed(s->model->properties / 64 + 1, sizeof(u64));
 	marks *at = allocate_zeroed(levels, sizeof(marks));
-	int good = NO_SPACE;
-	if (wanted && kind != KEY)
+	int good = TRACE_NO_MEMORY;
+	if (wanted && kind != HIT_KEY)
 		wanted[property >> 6] |= 1ull << (property & 63);
-	s->no_memory = 0; /* for the search there was too little */
-	w->c.wanted = wanted;
-	w->c.is_tracing = 1;
+	s->is_out_of_memory = 0; /* for the search there was too little */
+	w->ctx.wanted = wanted;
+	w->ctx.is_tracing = 1;
 	if (wanted && at && g.later_bits)
 		good = find_way_or_not(w, &g, at, levels, path);
-	if (s->no_memory)
-		good = NO_SPACE;
+	if (s->is_out_of_memory)
+		good = TRACE_NO_MEMORY;
 	for (u32 d = 0; at && d < levels; d++) {
 		list_free(&at[d].all);
 		close_marks(&at[d]);
 	}
 	for (u32 i = 0; i < 3; i++)
-		clear(w->flags[i], s->m->properties / 64 + 1);
-	reset_room(w);
-	w->c.count = w->c.is_tracing = 0;
-	w->c.wanted = s->wanted;
+		clear(w->hits[i], s->model->properties / 64 + 1);
+	reset_buffers(w);
+	w->ctx.count = w->ctx.is_tracing = 0;
+	w->ctx.wanted = s->wanted;
 	deallocate(g.later_bits);
 	deallocate(wanted);
 	deallocate(at);
@@ -339,45 +339,45 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 
 void dsmc_stats(const search *s, u64 *numbers)
 {
-	numbers[0] = s->kept;
-	for (u32 i = 0; i < s->threads; i++)
-		numbers[0] += s->workers[i].kept;
+	numbers[0] = s->stored_count;
+	for (u32 i = 0; i < s->worker_count; i++)
+		numbers[0] += s->workers[i].new_count;
 	numbers[1] = s->transitions;
-	numbers[2] = s->initial;
-	numbers[3] = s->way ? s->deepest : s->level_at.count;
-	numbers[4] = s->way ? s->stack.count : s->kept - s->kept_before;
+	numbers[2] = s->initial_count;
+	numbers[3] = s->dfs.paths ? s->dfs.max_depth : s->level_starts.count;
+	numbers[4] = s->dfs.paths ? s->dfs.stack.count : s->stored_count - s->count_before_frontier;
 	numbers[5] = s->node_count;
-	numbers[6] = s->loaded.count;
-	numbers[7] = s->unreduced;
-	for (u32 i = 0; i < s->threads; i++)
-		numbers[7] += s->workers[i].unreduced;
+	numbers[6] = s->overloaded.count;
+	numbers[7] = s->unreduced_count;
+	for (u32 i = 0; i < s->worker_count; i++)
+		numbers[7] += s->workers[i].unreduced_count;
 	numbers[8] = count_spillable(s);
-	numbers[9] = s->hashed;
+	numbers[9] = s->uses_fingerprints;
 }
 
 void dsmc_decided(const search *s, u32 *level, u32 *kind)
 {
-	memcpy(level, s->level, s->m->properties * sizeof(u32));
-	memcpy(kind, s->kind, s->m->properties * sizeof(u32));
+	memcpy(level, s->hit_levels, s->model->properties * sizeof(u32));
+	memcpy(kind, s->hit_kinds, s->model->properties * sizeof(u32));
 }
 
 void dsmc_loaded(const search *s, u64 *keys)
 {
-	memcpy(keys, s->loaded.at, s->loaded.count * sizeof(u64));
+	memcpy(keys, s->overloaded.items, s->overloaded.count * sizeof(u64));
 }
 
 void dsmc_load_limit(search *s, u64 limit, u64 grows)
 {
 	s->load_limit = limit;
-	s->grows = grows;
+	s->unbounded_since = grows;
 }
 
 /* The number of states before a level, counted up to `most`. The first level is 0. */
 u64 dsmc_states_before(const search *s, u32 level, u64 most)
 {
-	u64 end = level < s->level_at.count ? s->level_at.at[level] : s->states.count;
+	u64 end = level < s->level_starts.count ? s->level_starts.items[level] : s->states.count;
 	u64 count = 0;
-	for (u64 at = 0; at < end && count < most; at = next_at(s, at))
+	for (u64 at = 0; at < end && count < most; at = next_position(s, at))
 		count++;
 	return count;
 }
@@ -385,34 +385,34 @@ u64 dsmc_states_before(const search *s, u32 level, u64 most)
 /* The handle of a state by its number; only where a handle is one word. */
 u64 dsmc_key_at(const search *s, u64 number)
 {
-	return s->states.at[number];
+	return s->states.items[number];
 }
 
 /* The words of a state without its boxes, and the references of these. False: no memory. */
 int dsmc_state(search *s, u64 key, u64 *words)
 {
 	worker *w = &s->workers[0];
-	const model *m = s->m;
-	if (AGAIN(&w->back))
+	const model *m = s->model;
+	if (AGAIN(&w->abort_point))
 		return 0;
-	reset_room(w);
-	unfold(w, key);
+	reset_buffers(w);
+	load_state(w, key);
 	copy(words, w->state, m->packed);
 	for (u32 i = 0; i < m->boxes; i++) {
 		shape listed = *m->shapes[i];
 		listed.is_whole = 0; /* `dsmc_box` reads lists */
-		words[m->packed + i] = fold_box(w, BOX(w->state[m->packed + i]), &listed);
+		words[m->packed + i] = compress_box(w, BOX(w->state[m->packed + i]), &listed);
 	}
 	return 1;
 }
 
 u32 dsmc_box(search *s, u32 reference, u32 *found)
 {
-	return box_leaves(s, reference, found);
+	return read_box_leaves(s, reference, found);
 }
 
 /* Go on with the same model compiled anew. */
 void dsmc_swap(search *s, const model *m)
 {
-	s->m = m;
+	s->model = m;
 }

@@ -4,7 +4,7 @@
 
 /* ---- room */
 
-void no_more(walk *w)
+void abort_out_of_memory(walk *w)
 {
 	w->no_memory = 1;
 	GO_BACK(&w->back);
@@ -25,9 +25,9 @@ static chunk *add_chunk(arena *a, u64 size)
 void *more_boxes(ctx *c, u64 bytes)
 {
 	arena *a = (arena *)c;
-	chunk *made = add_chunk(a, bytes > CHUNK ? bytes : CHUNK);
+	chunk *made = add_chunk(a, bytes > CHUNK_BYTES ? bytes : CHUNK_BYTES);
 	if (!made)
-		no_more(a->of);
+		abort_out_of_memory(a->of);
 	c->heap += bytes;
 	return made->room;
 }
@@ -38,7 +38,7 @@ int arena_open(arena *a, walk *of)
 	a->of = of;
 	a->last = NULL;
 	a->c.more = more_boxes;
-	return add_chunk(a, CHUNK) != NULL;
+	return add_chunk(a, CHUNK_BYTES) != NULL;
 }
 
 /* All of its boxes are forgotten. */
@@ -50,7 +50,7 @@ void arena_reset(arena *a)
 		a->last = before;
 	}
 	a->c.heap = (char *)a->last->room;
-	a->c.heap_end = a->c.heap + CHUNK;
+	a->c.heap_end = a->c.heap + CHUNK_BYTES;
 }
 
 void arena_close(arena *a)
@@ -221,7 +221,7 @@ static void sweep(walk *w)
 	arena made = {0};
 	u64 *states = allocate(w->path.room * stride(w) * sizeof(u64));
 	if (!states || !arena_open(&made, w))
-		no_more(w);
+		abort_out_of_memory(w);
 	for (u64 i = 0, at = 0; i < w->path.length; i++, at += stride(w)) {
 		const u64 *before = i ? state_at(w, i - 1) : NULL;
 		state_keep(w->m, &made, states + at, state_at(w, i), before, states + at - (i ? stride(w) : 0));

@@ -34,7 +34,7 @@ static void more_successors(ctx *c)
 	w->out = grown(w, w->out, 2 * w->room * stride(w) * sizeof(u64));
 	w->candidate = grown(w, w->candidate, 2 * w->room * sizeof(u32));
 	if (w->no_memory)
-		no_more(w);
+		abort_out_of_memory(w);
 	w->room *= 2;
 	c->out = w->out + used;
 	c->end = w->out + (w->room - 1) * stride(w);
@@ -49,7 +49,7 @@ static void more_choices(ctx *c)
 {
 	c->choice = grown((walk *)c, c->choice, 4 * c->room * sizeof(u32));
 	if (((walk *)c)->no_memory)
-		no_more((walk *)c);
+		abort_out_of_memory((walk *)c);
 	c->room *= 2;
 }
 
@@ -304,7 +304,7 @@ void dsmc_walk_adopt(walk *w, const model *m)
 /* Make generated code leave at its next CANCEL_POINT. Any thread may call this. */
 void dsmc_walk_cancel(walk *w)
 {
-	w->now.c.cancelled = 1;
+	w->settings.is_cancelled = 1;
 }
 
 /* The initial states, each once. */
@@ -343,8 +343,7 @@ static int open_ctx(walk *w)
 	c->flags = allocate_zeroed(m->properties / 64 + 1, sizeof(u64));
 	c->wanted = allocate_zeroed(m->properties / 64 + 1, sizeof(u64));
 	c->memory = allocate_zeroed(1, sizeof(memory));
-	if (c->memory)
-		c->memory->ask = w->ask;
+	c->settings = &w->settings;
 	return good && c->memory && w->out && w->candidate && c->choice && c->depth && c->flags && c->wanted;
 }
 
@@ -372,7 +371,7 @@ walk *dsmc_walk_open(const model *m, const u64 *plan, const u64 *best, asked ask
 	if (!w)
 		return NULL;
 	w->m = m;
-	w->ask = ask;
+	w->settings.ask_observer = ask;
 	w->is_over = is_over;
 	w->wanted = plan[0];
 	w->first = plan[6];

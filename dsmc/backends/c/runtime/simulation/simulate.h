@@ -39,7 +39,7 @@ typedef struct path {
 struct walk {
 	arena now;               /* first: what a step makes */
 	const model *m;
-	asked ask;               /* what observers of histories answer, if there are any */
+	settings settings;
 	u64 *out, room, *start, starts;
 	arena begun;             /* boxes of the initial states */
 	u64 first, wanted, depth, seed; /* the plan */
@@ -90,7 +90,7 @@ void arena_reset(arena *a);
 void arena_close(arena *a);
 void *more_boxes(ctx *c, u64 bytes);
 /* There is no memory: back to the place. */
-void no_more(walk *w);
+void abort_out_of_memory(walk *w);
 /* Another array with more room; what could not be had is told later. */
 void *grown(walk *w, void *at, u64 bytes);
 

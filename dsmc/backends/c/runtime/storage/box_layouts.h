@@ -1,5 +1,10 @@
 /* Which boxes have a layout of their own. Stored states depend on it. Included by `search/search.h`. */
 
+#define LEAF_BITS 28
+#define INLINE_LEAF (7u << 29)
+#define DEFAULT_STACK_BYTES (8ull << 20)
+#define PADDED(count, unit) (((count) + (unit) - 1) & ~((unit) - 1))
+
 /* Is a box a small map of boxes? */
 static inline int is_sparse(const shape *s)
 {

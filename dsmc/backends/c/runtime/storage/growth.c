@@ -2,76 +2,76 @@
 #include "search/search.h"
 #include "model/values.h"
 
-void collect(worker *w)
+void report_table_usage(worker *w)
 {
-	for (u32 i = 0; i < SUBS; i++) {
-		w->s->set.sub[i].used += w->fresh[i];
-		w->s->nodes.sub[i].used += w->fresh_nodes[i];
-		w->fresh[i] = w->fresh_nodes[i] = 0;
+	for (u32 i = 0; i < SHARDS; i++) {
+		w->search->visited.sub[i].used += w->added_keys[i];
+		w->search->nodes.sub[i].used += w->added_nodes[i];
+		w->added_keys[i] = w->added_nodes[i] = 0;
 	}
-	w->crowded = 0;
+	w->needs_growth = 0;
 }
 
 static table *table_of(search *s, u32 job)
 {
-	return job < SUBS ? &s->set : &s->nodes;
+	return job < SHARDS ? &s->visited : &s->nodes;
 }
 
 /* A job is to move one table. */
 static void begin_growing(search *s)
 {
 	growth *g = &s->growth;
-	for (u32 i = 0; i < s->threads; i++)
-		collect(&s->workers[i]);
-	g->next = g->left = 0;
+	for (u32 i = 0; i < s->worker_count; i++)
+		report_table_usage(&s->workers[i]);
+	g->next_job = g->unfinished_jobs = 0;
 	for (u32 which = 0; which < 2; which++) {
-		table *t = table_of(s, which * SUBS);
-		g->grows[which] = 0;
+		table *t = table_of(s, which * SHARDS);
+		g->is_growing[which] = 0;
 		if (!table_is_full(t))
 			continue;
-		g->grows[which] = (u32)table_begin(&g->larger[which], t);
-		g->left += g->grows[which] * SUBS;
-		if (!g->grows[which])
-			STORE(&s->no_memory, 1);
+		g->is_growing[which] = (u32)table_begin(&g->larger[which], t);
+		g->unfinished_jobs += g->is_growing[which] * SHARDS;
+		if (!g->is_growing[which])
+			STORE(&s->is_out_of_memory, 1);
 	}
 }
 
 /* The next job; 2 * SUBS: there is none. */
 static u32 next_job(growth *g)
 {
-	while (g->next < 2 * SUBS && !g->grows[g->next / SUBS])
-		g->next += SUBS;
-	return g->next < 2 * SUBS ? g->next++ : 2 * SUBS;
+	while (g->next_job < 2 * SHARDS && !g->is_growing[g->next_job / SHARDS])
+		g->next_job += SHARDS;
+	return g->next_job < 2 * SHARDS ? g->next_job++ : 2 * SHARDS;
 }
 
 static void do_job(search *s, u32 job)
 {
-	table_move(&s->growth.larger[job / SUBS], table_of(s, job), job % SUBS);
+	table_move(&s->growth.larger[job / SHARDS], table_of(s, job), job % SHARDS);
 }
 
 /* The lines of the successors on their way are where the tables are now. */
 static void find_lines(worker *w)
 {
-	for (u32 i = 0; i < FLIGHT; i++)
-		w->flying[i].line = line_of(&w->s->set, w->flying[i].hash);
+	for (u32 i = 0; i < PROBE_WINDOW; i++)
+		w->probes[i].line = line_of(&w->search->visited, w->probes[i].hash);
 }
 
 static void end_growing(search *s)
 {
 	growth *g = &s->growth;
 	for (u32 which = 0; which < 2; which++)
-		if (g->grows[which] && !table_end(table_of(s, which * SUBS), &g->larger[which]))
-			STORE(&s->no_memory, 1);
-	if (!fit_pairs(s))
-		STORE(&s->no_memory, 1);
-	for (u32 i = 0; i < s->threads; i++)
+		if (g->is_growing[which] && !table_end(table_of(s, which * SHARDS), &g->larger[which]))
+			STORE(&s->is_out_of_memory, 1);
+	if (!commit_pairs_for_table(s))
+		STORE(&s->is_out_of_memory, 1);
+	for (u32 i = 0; i < s->worker_count; i++)
 		find_lines(&s->workers[i]);
 }
 
 static void grow_alone(search *s)
 {
 	begin_growing(s);
-	for (u32 job; (job = next_job(&s->growth)) < 2 * SUBS;)
+	for (u32 job; (job = next_job(&s->growth)) < 2 * SHARDS;)
 		do_job(s, job);
 	end_growing(s);
 }
@@ -79,74 +79,74 @@ static void grow_alone(search *s)
 static void go_on(search *s)
 {
 	end_growing(s);
-	s->parked = 0;
-	s->generation++;
-	wake_all(&s->turn);
+	s->barrier.waiting = 0;
+	s->barrier.generation++;
+	wake_all(&s->barrier.changed);
 }
 
 /* All are there. */
 static void meet(search *s)
 {
 	begin_growing(s);
-	if (!s->growth.left)
+	if (!s->growth.unfinished_jobs)
 		go_on(s);
 	else
-		wake_all(&s->turn);
+		wake_all(&s->barrier.changed);
 }
 
 /* Do a job, while nobody else has the lock; the last one to end lets all go on. */
 static void help(search *s, u32 job)
 {
-	unlock_mutex(&s->lock);
+	unlock_mutex(&s->barrier.lock);
 	do_job(s, job);
-	lock_mutex(&s->lock);
-	if (!--s->growth.left)
+	lock_mutex(&s->barrier.lock);
+	if (!--s->growth.unfinished_jobs)
 		go_on(s);
 }
 
-void pause_all(worker *w)
+void grow_tables(worker *w)
 {
-	search *s = w->s;
-	if (LOAD(&s->active) == 1) {
+	search *s = w->search;
+	if (LOAD(&s->barrier.active) == 1) {
 		grow_alone(s);
 		return;
 	}
-	lock_mutex(&s->lock);
-	u32 generation = s->generation;
-	STORE(&s->parked, s->parked + 1);
-	if (s->parked == s->active)
+	lock_mutex(&s->barrier.lock);
+	u32 generation = s->barrier.generation;
+	STORE(&s->barrier.waiting, s->barrier.waiting + 1);
+	if (s->barrier.waiting == s->barrier.active)
 		meet(s);
-	while (s->generation == generation) {
-		u32 job = s->parked == s->active ? next_job(&s->growth) : 2 * SUBS;
-		if (job < 2 * SUBS)
+	while (s->barrier.generation == generation) {
+		u32 job = s->barrier.waiting == s->barrier.active ? next_job(&s->growth) : 2 * SHARDS;
+		if (job < 2 * SHARDS)
 			help(s, job);
 		else
-			wait_on(&s->turn, &s->lock);
+			wait_on(&s->barrier.changed, &s->barrier.lock);
 	}
-	unlock_mutex(&s->lock);
+	unlock_mutex(&s->barrier.lock);
 }
 
-void leave(worker *w)
+void leave_barrier(worker *w)
 {
-	search *s = w->s;
-	lock_mutex(&s->lock);
-	STORE(&s->active, s->active - 1);
-	if (s->parked && s->parked == s->active)
+	search *s = w->search;
+	lock_mutex(&s->barrier.lock);
+	STORE(&s->barrier.active, s->barrier.active - 1);
+	if (s->barrier.waiting && s->barrier.waiting == s->barrier.active)
 		meet(s);
-	if (!s->active)
-		wake_all(&s->turn);
-	unlock_mutex(&s->lock);
+	if (!s->barrier.active)
+		wake_all(&s->barrier.changed);
+	unlock_mutex(&s->barrier.lock);
 }
 
-void wait_for_others(search *s)
+void wait_for_workers(search *s)
 {
-	lock_mutex(&s->lock);
-	while (s->active) {
-		if (wait_at_most(&s->turn, &s->lock, SOON))
+	lock_mutex(&s->barrier.lock);
+	while (s->barrier.active) {
+		if (wait_at_most(&s->barrier.changed, &s->barrier.lock, POLL_SECONDS))
 			continue;
-		unlock_mutex(&s->lock);
-		ask_whether_over(s);
-		lock_mutex(&s->lock);
+		unlock_mutex(&s->barrier.lock);
+		poll_should_abandon(s);
+		lock_mutex(&s->barrier.lock);
 	}
-	unlock_mutex(&s->lock);
+	unlock_mutex(&s->barrier.lock);
 }

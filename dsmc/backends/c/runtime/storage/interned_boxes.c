@@ -27,22 +27,22 @@ static u64 keep_box(key_map *copies, const box *b, u64 key)
 	return *found = WORD(made);
 }
 
-OWN_FRAME u32 fold_whole(worker *w, const box *b)
+OWN_FRAME u32 intern_box(worker *w, const box *b)
 {
 	if (!b->count)
 		return 0;
 	u64 hash = hash_box(b);
-	lock_mutex(&w->s->copying);
-	u64 kept = keep_box(&w->s->copies, b, hash);
-	unlock_mutex(&w->s->copying);
+	lock_mutex(&w->search->interning_lock);
+	u64 kept = keep_box(&w->search->interned_boxes, b, hash);
+	unlock_mutex(&w->search->interning_lock);
 	if (!kept)
-		no_more(w);
-	return node_of(w, kept);
+		abort_out_of_memory(w);
+	return intern_pair(w, kept);
 }
 
-void close_copies(search *s)
+void free_interned_boxes(search *s)
 {
-	for (u64 i = 0; i < s->copies.size; i++)
-		deallocate((void *)BOX(s->copies.slot[2 * i + 1]));
-	deallocate(s->copies.slot);
+	for (u64 i = 0; i < s->interned_boxes.capacity; i++)
+		deallocate((void *)BOX(s->interned_boxes.entries[2 * i + 1]));
+	deallocate(s->interned_boxes.entries);
 }

@@ -119,7 +119,7 @@ int write_record(const model *m, const u64 *words, list *to)
 	u64 place = to->count;
 	if (!list_reserve(to, place + 1 + m->packed))
 		return 0;
-	copy(to->at + place + 1, words, m->packed);
+	copy(to->items + place + 1, words, m->packed);
 	to->count += 1 + m->packed;
 	writer k = {to, 0, 0, 0};
 	for (u32 i = 0; i < m->boxes; i++)
@@ -128,7 +128,7 @@ int write_record(const model *m, const u64 *words, list *to)
 		to->count = place;
 		return 0;
 	}
-	to->at[place] = to->count - place;
+	to->items[place] = to->count - place;
 	return 1;
 }
 
@@ -170,7 +170,7 @@ static const box *read_variant(worker *w, reader *r, const shape *s)
 	const part *parts = s->parts[which];
 	for (u32 i = 0; i < s->counts[which]; i++)
 		words = parts[i].at + words_of(parts[i].bits);
-	box *b = box_new(&w->c, words, 1);
+	box *b = box_new(&w->ctx, words, 1);
 	b->count = words;
 	b->item[0] = which;
 	for (u32 i = 0; i < s->counts[which]; i++)
@@ -183,7 +183,7 @@ static const box *read_box(worker *w, reader *r, const shape *s)
 	if (s->cases)
 		return read_variant(w, r, s);
 	u32 count = read_number(r), words = words_of(s->bits);
-	box *b = box_new(&w->c, count, words);
+	box *b = box_new(&w->ctx, count, words);
 	b->count = count;
 	for (u32 i = 0; i < count; i++)
 		read_item(w, r, b->item + (u64)i * words, s->bits, s->of);
@@ -192,7 +192,7 @@ static const box *read_box(worker *w, reader *r, const shape *s)
 
 void read_record(worker *w, const u64 *record)
 {
-	const model *m = w->s->m;
+	const model *m = w->search->model;
 	reader r = {record + 1 + m->packed, 0};
 	copy(w->state, record + 1, m->packed);
 	for (u32 i = 0; i < m->boxes; i++)

@@ -34,13 +34,13 @@ static void ask_for_pages(const table *t, u32 which)
 
 void table_close(table *t)
 {
-	for (u32 i = 0; i < SUBS; i++)
+	for (u32 i = 0; i < SHARDS; i++)
 		room_close(&t->sub[i].own);
 	room_close(&t->together);
 	memset(t->sub, 0, sizeof t->sub);
 }
 
-void table_spare(table *t, u32 spare)
+void table_set_headroom(table *t, u32 spare)
 {
 	u64 most = t->rest ? t->lines * NARROW_LINE / 16 * 12 : t->lines * numbers_in_line(t) / 16 * 13;
 	t->spare = spare;
@@ -54,7 +54,7 @@ static u64 *sub_open(table *t, u32 which)
 	u64 bytes = bytes_of(t);
 	if (bytes > LARGE_PAGE)
 		return room_open(&t->sub[which].own, bytes);
-	u64 *first = which ? t->sub[0].key : room_open(&t->together, SUBS * bytes);
+	u64 *first = which ? t->sub[0].key : room_open(&t->together, SHARDS * bytes);
 	return first ? first + which * (bytes / sizeof(u64)) : NULL;
 }
 
@@ -65,8 +65,8 @@ static int subs_open(table *t, u64 lines, u32 rest)
 	memset(&t->together, 0, sizeof t->together);
 	t->lines = lines;
 	t->rest = rest;
-	table_spare(t, t->spare);
-	for (u32 i = 0; i < SUBS; i++) {
+	table_set_headroom(t, t->spare);
+	for (u32 i = 0; i < SHARDS; i++) {
 		u64 *key = sub_open(t, i);
 		if (!key) {
 			table_close(t);
@@ -83,9 +83,9 @@ int table_open(table *t, u64 expected, u32 bits, int valued, u32 spare)
 	t->bits = bits;
 	t->valued = (u32)valued;
 	t->spare = spare;
-	if (!subs_open(t, (expected / SUBS * 2 + 4 * (u64)spare) / numbers_in_line(t) + EXTRA_LINES, 0))
+	if (!subs_open(t, (expected / SHARDS * 2 + 4 * (u64)spare) / numbers_in_line(t) + EXTRA_LINES, 0))
 		return 0;
-	for (u32 i = 0; i < SUBS && expected >= MANY_NUMBERS; i++)
+	for (u32 i = 0; i < SHARDS && expected >= MIN_POPULATED_KEYS; i++)
 		ask_for_pages(t, i);
 	return 1;
 }
@@ -99,7 +99,7 @@ static u64 next_size(u64 lines)
 /* The bits that a narrow table of so many lines keeps of a number; 0: there is no such table. */
 static u32 rest_of(const table *t, u64 lines)
 {
-	u32 told = SUB_BITS + (u32)lowest(lines);
+	u32 told = SHARD_BITS + (u32)lowest(lines);
 	return !t->valued && t->bits > told && t->bits - told <= MOST_REST ? t->bits - told : 0;
 }
 
@@ -114,7 +114,7 @@ static void move_wide(table *to, const sub *from, u64 lines)
 	for (u64 line = 0; line <= lines * LINE; line += LINE)
 		for (u64 i = line; i < line + numbers_in_line(to) && from->key[i]; i++) {
 			int is_new;
-			u64 key = key_at(from, i, lines), *place = table_put(to, mix(key, to->bits), key, &is_new, 0);
+			u64 key = key_at(from, i, lines), *place = table_put(to, hash_key(key, to->bits), key, &is_new, 0);
 			if (to->valued)
 				*value_at(place) = *value_at(from->key + i);
 		}
@@ -124,7 +124,7 @@ static void narrow_down(table *to, const sub *from, u64 lines)
 {
 	for (u64 i = 0; i <= lines * LINE; i++)
 		if (from->key[i])
-			narrow_put(to, mix(key_at(from, i, lines), to->bits), 0);
+			narrow_put(to, hash_key(key_at(from, i, lines), to->bits), 0);
 }
 
 /* A number's hash is its table, its line and its rest. */
@@ -137,7 +137,7 @@ static void move_narrow(table *to, const table *from, u32 which)
 			continue;
 		u64 line = (i / NARROW_LINE - (entry >> from->rest)) & (from->lines - 1);
 		u64 number = line << from->rest | (entry & ((1u << from->rest) - 1));
-		narrow_put(to, (u64)which << SUB_SHIFT | number << shift, 0);
+		narrow_put(to, (u64)which << SHARD_SHIFT | number << shift, 0);
 	}
 }
 
@@ -180,7 +180,7 @@ int table_end(table *t, const table *larger)
 int table_is_full(const table *t)
 {
 	u32 full = t->full;
-	for (u32 i = 0; i < SUBS; i++)
+	for (u32 i = 0; i < SHARDS; i++)
 		full |= (u32)is_full(t, &t->sub[i], 0);
 	return (int)full;
 }
@@ -191,15 +191,15 @@ static int grow(table *t)
 	table larger;
 	if (!table_begin(&larger, t))
 		return 0;
-	for (u32 i = 0; i < SUBS; i++)
+	for (u32 i = 0; i < SHARDS; i++)
 		table_move(&larger, t, i);
 	return table_end(t, &larger);
 }
 
 int table_add(table *t, u64 key, u32 value)
 {
-	u64 hash = mix(key, t->bits);
-	sub *own = &t->sub[hash >> SUB_SHIFT];
+	u64 hash = hash_key(key, t->bits);
+	sub *own = &t->sub[hash >> SHARD_SHIFT];
 	if (is_full(t, own, 1) && !grow(t))
 		return 0;
 	own->used++;
@@ -213,8 +213,8 @@ int table_add(table *t, u64 key, u32 value)
 
 const u32 *table_find(const table *t, u64 key)
 {
-	u64 hash = mix(key, t->bits), wanted = key + 1;
-	const sub *s = &t->sub[hash >> SUB_SHIFT];
+	u64 hash = hash_key(key, t->bits), wanted = key + 1;
+	const sub *s = &t->sub[hash >> SHARD_SHIFT];
 	const u64 *line = line_of(t, hash), *end = s->key + t->lines * LINE;
 	if (!wanted)
 		return *end ? value_at(end) : NULL;

@@ -20,12 +20,13 @@
 #include "thresholds.h"
 #include "model/values.h"
 
+#define GOLDEN_MULTIPLIER 0x9E3779B97F4A7C15ull /* 2^64 divided by the golden ratio */
 #define LINE 8 /* numbers in a line of the cache */
 #define VALUED_LINE 5 /* in a line of a table of values, which follow them: a lookup reads one line */
 #define NARROW_LINE 16 /* in a line of a narrow table */
 #define MOST_REST 26 /* bits of the rest of a number: those left count up to 62 lines */
-#define SUBS (1 << SUB_BITS)
-#define SUB_SHIFT (64 - SUB_BITS)
+#define SHARDS (1 << SHARD_BITS)
+#define SHARD_SHIFT (64 - SHARD_BITS)
 
 /* Memory of the system. */
 typedef struct room {
@@ -40,7 +41,7 @@ typedef struct sub {
 } sub;
 
 typedef struct table {
-	sub sub[SUBS];
+	sub sub[SHARDS];
 	room together; /* what small ones are in */
 	u64 lines;  /* in each */
 	u64 most;   /* numbers in each; */
@@ -53,7 +54,7 @@ typedef struct table {
 } table;
 
 /* A permutation of the numbers of so many bits: to the left, as the lines are told by the left. */
-static inline u64 mix(u64 key, u32 bits)
+static inline u64 hash_key(u64 key, u32 bits)
 {
 	u64 all = ~0ull >> (64 - bits);
 	key = key * 0x9E3779B97F4A7C15ull & all;
@@ -72,12 +73,12 @@ static inline u32 numbers_in_line(const table *t)
 /* Where the line of a number is among so many. */
 static inline u64 line_in(u64 lines, u64 hash)
 {
-	return ((hash << SUB_BITS >> 32) * lines >> 32) * LINE;
+	return ((hash << SHARD_BITS >> 32) * lines >> 32) * LINE;
 }
 
 static inline u64 *line_of(const table *t, u64 hash)
 {
-	return t->sub[hash >> SUB_SHIFT].key + line_in(t->lines, hash);
+	return t->sub[hash >> SHARD_SHIFT].key + line_in(t->lines, hash);
 }
 
 #if defined(__AVX2__) && !defined(__SANITIZE_THREAD__)
@@ -93,7 +94,7 @@ static inline u32 narrow_places(__m256i a, __m256i b)
 #endif
 
 /* Ask for the place of a number, and of its value, in a table of values. */
-static inline void table_ask(const table *t, u64 hash)
+static inline void table_prefetch(const table *t, u64 hash)
 {
 	PREFETCH(line_of(t, hash));
 }
@@ -143,7 +144,7 @@ void table_move(table *larger, table *t, u32 which);
 /* All have been moved. False (as good as never): a number is too far from its line, and lost. */
 int table_end(table *t, const table *larger);
 /* So many numbers may come between two looks. */
-void table_spare(table *t, u32 spare);
+void table_set_headroom(table *t, u32 spare);
 
 /* Is one of them with so many more numbers too full? */
 static inline int is_full(const table *t, const sub *s, u64 more)
@@ -168,7 +169,7 @@ static inline u64 *put_greatest(const table *t, const sub *s, int *is_new)
  * numbers in, too? */
 static inline u64 *table_put(const table *t, u64 hash, u64 key, int *is_new, int shared)
 {
-	const sub *s = &t->sub[hash >> SUB_SHIFT];
+	const sub *s = &t->sub[hash >> SHARD_SHIFT];
 	u64 wanted = key + 1, *line = line_of(t, hash);
 	if (!LIKELY(wanted))
 		return put_greatest(t, s, is_new);
@@ -231,7 +232,7 @@ static inline u32 rest_in(narrowing n, u64 hash)
 
 static inline int narrow_put(table *t, u64 hash, int shared)
 {
-	const sub *s = &t->sub[hash >> SUB_SHIFT];
+	const sub *s = &t->sub[hash >> SHARD_SHIFT];
 	u32 rest = rest_in(narrowing_of(t), hash), *line = (u32 *)line_of(t, hash);
 	for (u32 further = 0; further < (1u << (32 - t->rest)) - 1; further++, line += NARROW_LINE) {
 		u32 wanted = (further << t->rest | rest) + 1, empty;

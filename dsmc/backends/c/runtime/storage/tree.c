@@ -10,48 +10,48 @@ static u32 plan_subtree(search *s, u32 first, u32 count, u32 *nodes)
 		return first;
 	u32 half = (count + 1) / 2, left = plan_subtree(s, first, half, nodes);
 	u32 right = plan_subtree(s, first + half, count - half, nodes);
-	s->slot_of[left] = 2 * *nodes;
-	s->slot_of[right] = 2 * *nodes + 1;
-	return s->cells + (*nodes)++;
+	s->tree.slot_of[left] = 2 * *nodes;
+	s->tree.slot_of[right] = 2 * *nodes + 1;
+	return s->tree.cell_count + (*nodes)++;
 }
 
 /* Order the inner nodes below the root by their height. */
 static void sort_by_height(search *s)
 {
-	u32 inner = s->slots / 2 - 1, sorted = 0;
-	memset(s->height_of, 0, (inner + 1) * sizeof(u32));
+	u32 inner = s->tree.slot_count / 2 - 1, sorted = 0;
+	memset(s->tree.height_of, 0, (inner + 1) * sizeof(u32));
 	for (u32 i = 0; i < inner; i++) {
-		u32 *parent = &s->height_of[s->slot_of[s->cells + i] / 2];
-		*parent = *parent > s->height_of[i] ? *parent : s->height_of[i] + 1;
+		u32 *parent = &s->tree.height_of[s->tree.slot_of[s->tree.cell_count + i] / 2];
+		*parent = *parent > s->tree.height_of[i] ? *parent : s->tree.height_of[i] + 1;
 	}
 	for (u32 height = 0; sorted < inner; height++)
 		for (u32 i = 0; i < inner; i++)
-			if (s->height_of[i] == height)
-				s->by_height[sorted++] = i;
+			if (s->tree.height_of[i] == height)
+				s->tree.by_height[sorted++] = i;
 }
 
 int plan_tree(search *s)
 {
-	const model *m = s->m;
-	if (!(s->shapes = allocate_zeroed(m->words + (u64)m->boxes * LEAF_BITS, sizeof *s->shapes)))
+	const model *m = s->model;
+	if (!(s->tree.shapes = allocate_zeroed(m->words + (u64)m->boxes * LEAF_BITS, sizeof *s->tree.shapes)))
 		return 0;
-	s->cells = m->packed;
+	s->tree.cell_count = m->packed;
 	for (u32 i = 0; i < m->boxes; i++) {
 		u32 rows = count_rows(m->shapes[i]);
 		if (!rows)
-			s->shapes[s->cells++] = m->shapes[i];
+			s->tree.shapes[s->tree.cell_count++] = m->shapes[i];
 		while (rows--)
-			s->shapes[s->cells++] = m->shapes[i]->of;
+			s->tree.shapes[s->tree.cell_count++] = m->shapes[i]->of;
 	}
-	s->word_nodes = m->packed - (m->packed && (m->bits - 1) % 64 < 32);
-	s->slots = s->cells > 2 ? 2 * s->cells - 2 : 2;
-	s->slot_of = allocate_zeroed(s->slots, sizeof(u32));
-	s->height_of = allocate_zeroed(s->slots, sizeof(u32));
-	s->by_height = allocate_zeroed(s->slots, sizeof(u32));
-	if (!s->slot_of || !s->height_of || !s->by_height)
+	s->tree.word_nodes = m->packed - (m->packed && (m->bits - 1) % 64 < 32);
+	s->tree.slot_count = s->tree.cell_count > 2 ? 2 * s->tree.cell_count - 2 : 2;
+	s->tree.slot_of = allocate_zeroed(s->tree.slot_count, sizeof(u32));
+	s->tree.height_of = allocate_zeroed(s->tree.slot_count, sizeof(u32));
+	s->tree.by_height = allocate_zeroed(s->tree.slot_count, sizeof(u32));
+	if (!s->tree.slot_of || !s->tree.height_of || !s->tree.by_height)
 		return 0;
 	u32 nodes = 0;
-	plan_subtree(s, 0, s->cells, &nodes);
+	plan_subtree(s, 0, s->tree.cell_count, &nodes);
 	sort_by_height(s);
 	return 1;
 }

@@ -52,14 +52,14 @@ static const box *project_in_zone(ctx *c, path *p, const i64 *live, u32 count)
 	term_tree tree;
 	if (!build_tree(&p->zone, &tree, terms, nodes))
 		return 0;
-	if (c->precision == FEW_ZONES && !tree.is_exact && !are_tied(&p->zone, tree.lost.plus, tree.lost.minus)) {
+	if (c->settings->precision == FEW_ZONES && !tree.is_exact && !are_tied(&p->zone, tree.lost.plus, tree.lost.minus)) {
 		pin_difference(c, p, tree.lost);
 		return project_in_zone(c, p, live, count);
 	}
-	if (c->precision == COARSE && !HAS_DEADLINES)
+	if (c->settings->precision == COARSE && !HAS_DEADLINES)
 		build_flat_tree(&tree, terms, nodes);
-	int may_link = HAS_DEADLINES || c->precision == FEW_ZONES;
-	int is_usable = c->precision == COARSE || (tree.is_exact && (may_link || is_flat(tree.links, nodes)));
+	int may_link = HAS_DEADLINES || c->settings->precision == FEW_ZONES;
+	int is_usable = c->settings->precision == COARSE || (tree.is_exact && (may_link || is_flat(tree.links, nodes)));
 	return is_usable && fits_tree(&p->zone, &tree) ? project_tree(c, &p->zone, &tree) : 0;
 }
 
@@ -182,7 +182,7 @@ static inline void record_no_move(ctx *c)
 static inline void begin_action(ctx *c)
 {
 	restart(c);
-	WORKSPACE(c)->relaxed_moves = c->precision == COARSE ? box_new(c, 0, 1) : 0;
+	WORKSPACE(c)->relaxed_moves = c->settings->precision == COARSE ? box_new(c, 0, 1) : 0;
 }
 
 /* A value of a relaxed path may really take another relaxed path. So it surely moves only if they all do. */
@@ -291,7 +291,7 @@ static void judge_state(ctx *c, const u64 *s, u32 kinds)
 /* A search with few zones may still drop a new state, so it judges only those that it expands. */
 static void look(ctx *c, const u64 *s)
 {
-	if (c->precision != FEW_ZONES)
+	if (c->settings->precision != FEW_ZONES)
 		judge_state(c, s, INVARIANT | WITNESS);
 }
 
@@ -339,7 +339,7 @@ static void expand(ctx *c, const u64 *s)
 	w->collected = HAS_DELAYS ? box_new(c, 0, WORDS) : 0;
 	w->is_delaying = 0;
 	take_actions(c, s);
-	judge_state(c, s, w->resting | (c->precision == FEW_ZONES ? INVARIANT | WITNESS : 0));
+	judge_state(c, s, w->resting | (c->settings->precision == FEW_ZONES ? INVARIANT | WITNESS : 0));
 	const box *collected = w->collected;
 	for (u32 i = 0; collected && i < collected->count; i++) {
 		include_delays(c, collected->item + i * WORDS);

@@ -85,7 +85,7 @@ static const box *find_region(ctx *c, const u64 *s)
 		rank = (rank ^ made->item[i]) * 0x9E3779B97F4A7C15ull;
 		rank ^= rank >> 29;
 	}
-	if (c->precision == COARSE && is_zone(store->item)) /* a large zone may spare the work on smaller ones */
+	if (c->settings->precision == COARSE && is_zone(store->item)) /* a large zone may spare the work on smaller ones */
 		rank = ~measure_zone(view_zone(store->item)) << 32 | rank >> 32;
 	made->item[REGION_RANK] = rank;
 	return made;
@@ -241,7 +241,7 @@ static const box *unite(ctx *c, const box *first, const box *second, int may_add
  * the same equal values. It never unites two small numbers, because a hull of counters would lose too much. */
 static const box *join(ctx *c, const box *first, const box *second)
 {
-	int may_add = c->precision == COARSE && are_zones(first, second);
+	int may_add = c->settings->precision == COARSE && are_zones(first, second);
 	for (u32 i = REGION_SLOTS, end = may_add ? i + (u32)first->item[REGION_COUNT] : 0; i < end; i++) {
 		i64 a = (i64)first->item[i], b = (i64)second->item[i];
 		if (a != b && a < SMALL && b < SMALL)

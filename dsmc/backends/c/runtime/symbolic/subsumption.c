@@ -26,64 +26,38 @@ typedef struct entry {
 
 static inline entry *get_entry(const search *s, u64 number)
 {
-	return (entry *)s->covering.entries.at + number - 1;
-}
-
-static u64 *probe_key(const key_map *map, u64 key)
-{
-	u64 at = mix(key, 64) & (map->size - 1);
-	while (map->slot[2 * at + 1] && map->slot[2 * at] != key)
-		at = (at + 1) & (map->size - 1);
-	return &map->slot[2 * at];
-}
-
-u64 *insert_key(key_map *map, u64 key)
-{
-	if (2 * map->count >= map->size) {
-		key_map larger = {NULL, map->size ? 2 * map->size : 256, map->count};
-		if (!(larger.slot = allocate_zeroed(2 * larger.size, sizeof(u64))))
-			return NULL;
-		for (u64 i = 0; i < map->size; i++)
-			if (map->slot[2 * i + 1])
-				copy(probe_key(&larger, map->slot[2 * i]), &map->slot[2 * i], 2);
-		deallocate(map->slot);
-		*map = larger;
-	}
-	u64 *found = probe_key(map, key);
-	map->count += !found[1];
-	found[0] = key;
-	return found + 1;
+	return (entry *)s->covering.entries.items + number - 1;
 }
 
 static u64 *add_key(worker *w, key_map *map, u64 key)
 {
 	u64 *value = insert_key(map, key);
 	if (!value)
-		no_more(w);
+		abort_out_of_memory(w);
 	return value;
 }
 
 static void append_words(worker *w, list *to, const u64 *words, u32 count)
 {
 	if (!list_reserve(to, to->count + count))
-		no_more(w);
-	copy(to->at + to->count, words, count);
+		abort_out_of_memory(w);
+	copy(to->items + to->count, words, count);
 	to->count += count;
 }
 
-static void load_state(worker *w, u64 key)
+static void reload_state(worker *w, u64 key)
 {
-	CANCEL_POINT(&w->c);
-	reset_room(w);
-	unfold(w, key);
+	CANCEL_POINT(&w->ctx);
+	reset_buffers(w);
+	load_state(w, key);
 }
 
 static void poll_limits(worker *w, u64 done)
 {
 	if (done % COVER_POLL == 0)
-		ask_whether_over(w->s);
-	if (w->s->ended)
-		w->c.abandon(&w->c);
+		poll_should_abandon(w->search);
+	if (w->search->is_abandoned)
+		w->ctx.abandon(&w->ctx);
 }
 
 /* Give an entry a copy of a region, or with NULL none. */
@@ -91,7 +65,7 @@ static void keep_region(worker *w, entry *one, const box *region)
 {
 	box *copied = region ? allocate((1 + region->count) * sizeof(u64)) : NULL;
 	if (region && !copied)
-		no_more(w);
+		abort_out_of_memory(w);
 	if (region)
 		copy((u64 *)copied, (const u64 *)region, 1 + region->count);
 	deallocate(one->region);
@@ -100,24 +74,24 @@ static void keep_region(worker *w, entry *one, const box *region)
 
 static const box *get_region(worker *w, u64 number)
 {
-	entry *one = get_entry(w->s, number);
+	entry *one = get_entry(w->search, number);
 	if (!one->region) {
-		load_state(w, one->key);
-		keep_region(w, one, w->s->m->subsumption->find_region(&w->c, w->state));
+		reload_state(w, one->key);
+		keep_region(w, one, w->search->model->subsumption->find_region(&w->ctx, w->state));
 	}
 	return one->region;
 }
 
 static int covers_entry(worker *w, u64 outer, u64 inner)
 {
-	w->s->covering.comparisons++;
-	return w->s->m->subsumption->covers(&w->c, get_region(w, outer), get_region(w, inner));
+	w->search->covering.comparisons++;
+	return w->search->model->subsumption->covers(&w->ctx, get_region(w, outer), get_region(w, inner));
 }
 
 /* Take the entry that a link refers to out of its chain. */
 static entry *unlink_entry(worker *w, u64 *link)
 {
-	entry *one = get_entry(w->s, *link);
+	entry *one = get_entry(w->search, *link);
 	*link = one->next;
 	keep_region(w, one, NULL);
 	return one;
@@ -126,15 +100,15 @@ static entry *unlink_entry(worker *w, u64 *link)
 /* Let the region of a new entry absorb those of a chain with which it has a union. */
 static void unite_with_chain(worker *w, u64 *chain, entry *added, u64 first)
 {
-	search *s = w->s;
+	search *s = w->search;
 	u32 tries = 0;
 	for (u64 *link = chain; *link && tries < MOST_TRIES; s->covering.unions++) {
-		reset_room(w);
-		const box *united = s->m->subsumption->unite(&w->c, get_region(w, *link), added->region);
+		reset_buffers(w);
+		const box *united = s->model->subsumption->unite(&w->ctx, get_region(w, *link), added->region);
 		if (united) {
 			keep_region(w, added, united);
 			added->is_united = 1;
-			if (w->c.precision == COARSE && *link >= first)
+			if (w->ctx.settings->precision == COARSE && *link >= first)
 				unlink_entry(w, link)->next = DROPPED;
 			else
 				unlink_entry(w, link);
@@ -146,10 +120,10 @@ static void unite_with_chain(worker *w, u64 *chain, entry *added, u64 first)
 
 static int is_needless(worker *w, u64 chain, u64 number)
 {
-	search *s = w->s;
-	u32 wanted = w->c.precision == FEW_ZONES ? s->covering.most_similar : 0;
+	search *s = w->search;
+	u32 wanted = w->ctx.settings->precision == FEW_ZONES ? s->covering.most_similar : 0;
 	for (u64 other = chain; other; other = get_entry(s, other)->next) {
-		if (wanted && s->m->subsumption->are_similar(get_region(w, other), get_region(w, number)) && !--wanted)
+		if (wanted && s->model->subsumption->are_similar(get_region(w, other), get_region(w, number)) && !--wanted)
 			return 1;
 		if (covers_entry(w, other, number))
 			return 1;
@@ -161,7 +135,7 @@ static int is_needless(worker *w, u64 chain, u64 number)
  * too: their numbers are `first` or higher. */
 static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 {
-	search *s = w->s;
+	search *s = w->search;
 	entry *added = get_entry(s, number);
 	if (is_needless(w, *chain, number)) {
 		keep_region(w, added, NULL);
@@ -176,7 +150,7 @@ static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 			unlink_entry(w, link)->next = DROPPED;
 		else
 			link = &get_entry(s, *link)->next;
-	if (w->c.precision != FEW_ZONES)
+	if (w->ctx.settings->precision != FEW_ZONES)
 		unite_with_chain(w, chain, added, first);
 	added->next = *chain;
 	*chain = number;
@@ -185,44 +159,44 @@ static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first)
 /* Take the new entries from the front of a chain, and add them again in the order of their ranks. */
 static void filter_chain(worker *w, u64 *chain, u64 first)
 {
-	search *s = w->s;
+	search *s = w->search;
 	list *sorted = &s->covering.sorted;
 	for (sorted->count = 0; *chain >= first; *chain = get_entry(s, *chain)->next) {
 		append_words(w, sorted, chain, 1);
 		u64 rank = get_region(w, *chain)->item[0], at = sorted->count - 1;
-		for (; at && get_region(w, sorted->at[at - 1])->item[0] > rank; at--)
-			sorted->at[at] = sorted->at[at - 1];
-		sorted->at[at] = *chain;
+		for (; at && get_region(w, sorted->items[at - 1])->item[0] > rank; at--)
+			sorted->items[at] = sorted->items[at - 1];
+		sorted->items[at] = *chain;
 	}
 	for (u64 i = 0; i < sorted->count; i++) {
 		poll_limits(w, i);
-		add_to_chain(w, chain, sorted->at[i], first);
+		add_to_chain(w, chain, sorted->items[i], first);
 	}
 }
 
 /* Return the key of the state to expand for a new entry. */
 static u64 find_expanded(worker *w, const entry *one)
 {
-	if (w->c.precision != COARSE || !one->is_united)
+	if (w->ctx.settings->precision != COARSE || !one->is_united)
 		return one->key;
-	load_state(w, one->key);
-	w->s->m->subsumption->find_shape(&w->c, w->state, w->form);
-	w->s->m->subsumption->set_region(&w->c, w->form, one->region);
-	return key_of(w, w->form);
+	reload_state(w, one->key);
+	w->search->model->subsumption->find_shape(&w->ctx, w->state, w->form);
+	w->search->model->subsumption->set_region(&w->ctx, w->form, one->region);
+	return compute_key(w, w->form);
 }
 
 OWN_FRAME static void filter_level(worker *w)
 {
-	search *s = w->s;
+	search *s = w->search;
 	covering *known = &s->covering;
-	u64 begin = s->level_at.at[s->level_at.count - 1], count = s->states.count - begin;
-	u64 first = known->entries.count / ENTRY_WORDS + 1, *keys = s->states.at + begin;
+	u64 begin = s->level_starts.items[s->level_starts.count - 1], count = s->states.count - begin;
+	u64 first = known->entries.count / ENTRY_WORDS + 1, *keys = s->states.items + begin;
 	known->shared.count = 0;
 	for (u64 i = 0; i < count; i++) {
 		poll_limits(w, i);
-		load_state(w, keys[i]);
-		s->m->subsumption->find_shape(&w->c, w->state, w->form);
-		u64 shape = key_of(w, w->form), *chain = add_key(w, &known->shapes, shape);
+		reload_state(w, keys[i]);
+		s->model->subsumption->find_shape(&w->ctx, w->state, w->form);
+		u64 shape = compute_key(w, w->form), *chain = add_key(w, &known->shapes, shape);
 		u64 words[ENTRY_WORDS] = {keys[i], *chain, 0, 1, 0};
 		append_words(w, &known->entries, words, ENTRY_WORDS);
 		if (*chain && (*chain < first || !get_entry(s, *chain)->next))
@@ -230,35 +204,34 @@ OWN_FRAME static void filter_level(worker *w)
 		*chain = first + i;
 	}
 	for (u64 i = 0; i < known->shared.count; i++)
-		filter_chain(w, probe_key(&known->shapes, known->shared.at[i]) + 1, first);
+		filter_chain(w, add_key(w, &known->shapes, known->shared.items[i]), first);
 	u64 kept = 0;
 	for (u64 i = 0; i < count; i++)
 		if (get_entry(s, first + i)->next != DROPPED)
 			keys[kept++] = find_expanded(w, get_entry(s, first + i));
 	s->states.count = begin + kept;
 	u64 dropped = count - kept;
-	s->kept -= dropped;
-	s->found -= dropped;
+	s->stored_count -= dropped;
+	s->found_count -= dropped;
 }
 
 int drop_covered(search *s)
 {
 	worker *w = &s->workers[0];
-	w->others = 1;
-	if (AGAIN(&w->back))
+	if (AGAIN(&w->abort_point))
 		return 0;
 	filter_level(w);
-	reset_room(w);
-	collect(w);
-	lend_room(s);
+	reset_buffers(w);
+	report_table_usage(w);
+	lend_state_storage(s);
 	return 1;
 }
 
 void close_covering(search *s)
 {
 	covering *known = &s->covering;
-	deallocate(known->shapes.slot);
-	deallocate(known->outlines.slot);
+	deallocate(known->shapes.entries);
+	deallocate(known->outlines.entries);
 	for (u64 number = known->entries.count / ENTRY_WORDS; number; number--)
 		deallocate(get_entry(s, number)->region);
 	list_free(&known->entries);
@@ -270,8 +243,7 @@ void close_covering(search *s)
 /* Let a search that has not begun approximate the states. */
 void dsmc_approximate(search *s, u32 precision, u32 most_similar)
 {
-	for (u32 i = 0; i < s->threads; i++)
-		s->workers[i].c.precision = precision;
+	s->settings.precision = precision;
 	s->covering.most_similar = most_similar;
 }
 
@@ -287,23 +259,23 @@ void dsmc_covering(const search *s, u64 *numbers)
 
 static u64 find_outline_key(worker *w, const u64 *state)
 {
-	w->s->m->subsumption->find_outline(&w->c, state, w->form);
-	return key_of(w, w->form);
+	w->search->model->subsumption->find_outline(&w->ctx, state, w->form);
+	return compute_key(w, w->form);
 }
 
 OWN_FRAME static void match_outlines(worker *w, const u64 *states, u64 count, u64 *groups)
 {
-	search *s = w->s;
+	search *s = w->search;
 	key_map *outlines = &s->covering.outlines;
 	s->covering.alike.count = 0;
 	for (u64 i = 0; i < count; i++) {
-		load_state(w, s->states.at[0]); /* a key is computed from the state that was unfolded last */
-		u64 *group = add_key(w, outlines, find_outline_key(w, states + i * s->m->words));
+		reload_state(w, s->states.items[0]); /* a key is computed from the state that was unfolded last */
+		u64 *group = add_key(w, outlines, find_outline_key(w, states + i * s->model->words));
 		groups[i] = *group = *group ? *group : outlines->count;
 	}
 	for (u64 i = 0; i < s->states.count; i++) {
-		load_state(w, s->states.at[i]);
-		u64 pair[2] = {probe_key(outlines, find_outline_key(w, w->state))[1], s->states.at[i]};
+		reload_state(w, s->states.items[i]);
+		u64 pair[2] = {look_up_key(outlines, find_outline_key(w, w->state)), s->states.items[i]};
 		if (pair[0])
 			append_words(w, &s->covering.alike, pair, 2);
 	}
@@ -314,11 +286,10 @@ OWN_FRAME static void match_outlines(worker *w, const u64 *states, u64 count, u6
 i64 dsmc_match(search *s, const u64 *states, u64 count, u64 *groups, const u64 **pairs)
 {
 	worker *w = &s->workers[0];
-	w->others = 1;
-	if (AGAIN(&w->back))
+	if (AGAIN(&w->abort_point))
 		return -1;
 	match_outlines(w, states, count, groups);
-	reset_room(w);
-	*pairs = s->covering.alike.at;
+	reset_buffers(w);
+	*pairs = s->covering.alike.items;
 	return (i64)s->covering.alike.count / 2;
 }

@@ -95,9 +95,9 @@ static int add_in_zone(ctx *c, path *p, difference a, difference b, difference *
 	if (add_differences(&p->zone, a, b, sum))
 		return 1;
 	split_sum(&p->zone, &a, &b);
-	if (c->precision == EXACT || !fits(a.offset))
+	if (c->settings->precision == EXACT || !fits(a.offset))
 		return 0;
-	if (c->precision == FEW_ZONES) {
+	if (c->settings->precision == FEW_ZONES) {
 		pin_difference(c, p, b);
 		return add_differences(&p->zone, a, b, sum);
 	}

@@ -63,7 +63,7 @@ static int divide_in_zone(ctx *c, i64 a, i64 b, i64 *whole, i64 *remainder)
 	i64 count = quotient(find_highest(&p->zone, rest), divisor.offset) - least + 1;
 	if (!fits(rest.offset - least * divisor.offset) || !fits(rest.offset - (least + count) * divisor.offset))
 		return 0;
-	if (c->precision == FEW_ZONES && count > FEW_QUOTIENTS)
+	if (c->settings->precision == FEW_ZONES && count > FEW_QUOTIENTS)
 		count = FEW_QUOTIENTS, WORKSPACE(c)->resting = 0;
 	if (count > MOST_VALUES)
 		return 0;
@@ -129,7 +129,7 @@ static u64 is_equal(ctx *c, i64 a, i64 b)
 		return 0;
 	if (find_gap(c, p, a, b, &gap)) {
 		int has_both_signs = find_lowest(&p->zone, gap) < 0 && find_highest(&p->zone, gap) > 0;
-		if (HAS_DEADLINES || c->precision != EXACT || !(has_both_signs && gap.plus && gap.minus))
+		if (HAS_DEADLINES || c->settings->precision != EXACT || !(has_both_signs && gap.plus && gap.minus))
 			return is_at_most(c, a, b) && is_at_most(c, b, a);
 	}
 	return (u64)apply_operation(c, DO_EQUAL, a, b);
@@ -240,7 +240,7 @@ static i64 fork_on_values(ctx *c, i64 handle)
 static i64 settle_term(ctx *c, i64 handle, i64 low, i64 high)
 {
 	i64 value = fork_on_values(c, handle);
-	c->broken |= c->precision == COARSE && (value < low || value > high);
+	c->broken |= c->settings->precision == COARSE && (value < low || value > high);
 	return value;
 }
 
