@@ -17,7 +17,7 @@ from bench.ladder.measure import read_outcome
 from bench.peers.dsmc_check import CHECK, reported
 from bench.peers.page import render_section, table
 from bench.wide.engines import GRACE
-from dsmc.backends.c.codegen.generate import read_header
+from dsmc.backends.c.headers import read_header
 from dsmc.search.handles.space import HandleSpace
 
 _FOLDER = Path(__file__).parent
@@ -83,7 +83,7 @@ MECHANISMS = (
         "unions in subsumption",
         _LOCK,
         lambda: _edit_header(
-            "symbolic/regions.h", "return unite(c, first, second, may_add);", "return 0;"
+            "symbolic/unions.h", "return unite(c, first, second, may_add);", "return 0;"
         ),
     ),
     Mechanism(
@@ -95,7 +95,7 @@ MECHANISMS = (
         "deadlines",
         _FIELD / "cluster_lease_fixed.dsm",
         lambda: _edit_header(
-            "symbolic/deadlines.h", "#define BIT", "#define HAS_DEADLINES 0\n#define BIT"
+            "symbolic/deadlines.h", "#define BIT(", "#define HAS_DEADLINES 0\n#define BIT("
         ),
         "",
         has_side_work=True,
@@ -110,7 +110,7 @@ MECHANISMS = (
     Mechanism(
         "large zones first",
         _FIELD / "hybrid_clock_fixed.dsm",
-        lambda: _edit_header("symbolic/regions.h", "~measure_zone(view_zone(store->item))", "0ull"),
+        lambda: _edit_header("symbolic/regions.h", "~measure_zone(view_zone(store))", "0ull"),
         "",
         has_side_work=True,
     ),

@@ -111,15 +111,15 @@ quiescent renewed { exists n in Peer: n.lease > 0 }
 FAULTS = {
     "renumbering: the handles keep their names": (
         "swapped terms",
-        "symbolic/handles.h",
+        "symbolic/stores.h",
         "	if (is_renamed)\n",
         "	if (0)\n",
     ),
     "renumbering: a narrowed path keeps its store": (
         "a test without an update",
-        "symbolic/handles.h",
-        "is_in_order && !w->path.forks && ",
-        "is_in_order && ",
+        "symbolic/stores.h",
+        "p->forks || ",
+        "",
     ),
     "zones: a related choice is shifted": (
         "a related choice",
@@ -135,8 +135,8 @@ FAULTS = {
     ),
     "zones: timers are independent of all else": (
         "one falls as another rises",
-        "symbolic/deadlines.h",
-        "if (!(starts & (starts - 1)))",
+        "symbolic/term_trees.h",
+        "if (has_one_origin)",
         "if (1)",
     ),
     "subsumption: upper bounds are ignored": (
@@ -148,18 +148,18 @@ FAULTS = {
     "subsumption: equal terms are ignored": (
         "equal and unrelated terms",
         "symbolic/regions.h",
-        "given != (wanted < SMALL ? wanted : matched[wanted - SMALL])",
-        "wanted < SMALL && given != wanted",
+        "matches[TERM_INDEX(pattern)] != handle",
+        "0",
     ),
     "subsumption: a union closes a gap": (
         "a hole in a hull",
         "symbolic/zones.h",
-        " + 2 <= ",
-        " + 3 <= ",
+        " + 2;",
+        " + 3;",
     ),
     "rest: one step is enabled everywhere": (
         "partial rest",
-        "symbolic/handles.h",
+        "symbolic/rest.h",
         "	if (!w->path.forks)\n",
         "	if (1)\n",
     ),
@@ -217,7 +217,7 @@ def test_states_include_their_delays(most_minimised, monkeypatch):
 
 @pytest.mark.usefixtures("unaudited")
 def test_a_fault_in_including_delays_is_caught(monkeypatch):
-    plant(monkeypatch, "symbolic/regions.h", "(!may_add && has_gap(&hull, &added))", "0")
+    plant(monkeypatch, "symbolic/unions.h", "!may_add && hull_adds_points(&hull, &added)", "0")
     with pytest.raises(Mismatch, match="state"):
         compare_handles(add_delays(compile_job(load_text(TIMED))))
 

@@ -81,24 +81,24 @@ EXACT, COARSE, FEW = Precision
 #: For each fault, its case and precision, a file of the runtime, and the text that is replaced there.
 FAULTS = {
     "deadlines: the links are lost": (
-        *("a stopped clock", EXACT, "symbolic/deadlines.h"),
+        *("a stopped clock", EXACT, "symbolic/term_trees.h"),
         *("tree->links[node] = MAKE_LINK(parent, is_reversed)", "tree->links[node] = 0"),
     ),
     "deadlines: a moved term keeps node 0": (
         *("a lease", EXACT, "symbolic/deadlines.h"),
-        *("d->minus == from ? to : d->minus ? d->minus : from", "d->minus"),
+        *("renumber_moved_node(term->minus, from, to)", "term->minus"),
     ),
     "deadlines: a distance is lost": (
-        *("a stopped clock", EXACT, "symbolic/deadlines.h"),
-        *("if (done & blocks[i])", "if (0)"),
+        *("a stopped clock", EXACT, "symbolic/term_trees.h"),
+        *("if (attached & blocks[i])", "if (0)"),
     ),
     "deadlines: rest ignores a move": (
         *("a guard on a sum", EXACT, "symbolic/sums.h"),
-        *("p->is_moved |= is_stored", "p->is_moved = 0"),
+        *("p->is_moved |= moves_stored_nodes", "p->is_moved = 0"),
     ),
     "deadlines: a quotient is skipped": (
         *("a time of day", EXACT, "symbolic/terms.h"),
-        *("fork_path(c, (u64)count)", "0"),
+        *("chosen = least + fork_path(c, (u64)count)", "chosen = least"),
     ),
     "relaxation: a range is too short": (
         *("related sums", COARSE, "symbolic/sums.h"),
@@ -106,14 +106,14 @@ FAULTS = {
     ),
     "relaxation: different sums share a node": (
         *("two sums", COARSE, "symbolic/sums.h"),
-        *("wide->plus && known->plus == narrow.plus", "wide->plus"),
+        *("sum->plus && known->plus == narrow.plus", "sum->plus"),
     ),
     "relaxation: a relaxed guard prevents rest": (
-        *("related sums", COARSE, "symbolic/handles.h"),
+        *("related sums", COARSE, "symbolic/rest.h"),
         *("if (WORKSPACE(c)->path.is_relaxed)", "if (0)"),
     ),
     "hull: one side is left out": (
-        *("a corner", COARSE, "symbolic/regions.h"),
+        *("a corner", COARSE, "symbolic/unions.h"),
         *("= bound_hull(&hull, &added, i, j)", "= BOUND(&added, i, j)"),
     ),
     "hull: it is not expanded": (
@@ -122,7 +122,7 @@ FAULTS = {
     ),
     "few zones: unpinned values are at rest": (
         *("related sums", FEW, "symbolic/sums.h"),
-        *("WORKSPACE(c)->resting = 0;", ""),
+        *("WORKSPACE(c)->possible_rest = 0;", ""),
     ),
 }
 

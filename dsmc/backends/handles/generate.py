@@ -17,12 +17,13 @@ from dsmc.backends.c.codegen.canonical import Canonical
 from dsmc.backends.c.codegen.deciders import Deciders, failed
 from dsmc.backends.c.codegen.emitter import Emitter
 from dsmc.backends.c.codegen.functions import Functions, write_parameter_type
-from dsmc.backends.c.codegen.generate import ABI, read_header, write_load
+from dsmc.backends.c.codegen.generate import ABI, write_load
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.statements import Statements
 from dsmc.backends.c.codegen.steps import list_default_words
 from dsmc.backends.c.codegen.unused import drop_variables
+from dsmc.backends.c.headers import read_header
 from dsmc.backends.handles import interface
 from dsmc.backends.handles.interface import COMMON_OPERATIONS, STORE, Primitive, Question
 from dsmc.backends.handles.rewrite import Rewritten
@@ -37,6 +38,30 @@ from dsmc.reduce.symmetry.permute import Symmetric
 
 #: The result of generated code that has a range error.
 _UNDEFINED = 2
+
+_VALUE_HEADERS = ("model/model.h", "model/values.h")
+_SYMMETRY_HEADER = "model/canonical.h"
+#: Generated code calls these, so they come before it.
+_TERM_HEADERS = (
+    "symbolic/zones.h",
+    "symbolic/deadlines.h",
+    "symbolic/term_trees.h",
+    "symbolic/paths.h",
+    "symbolic/oracle.h",
+    "symbolic/sums.h",
+    "symbolic/terms.h",
+)
+#: These call the generated functions on states, so they come after those.
+_STATE_HEADERS = (
+    "symbolic/regions.h",
+    "symbolic/unions.h",
+    "symbolic/stores.h",
+    "symbolic/rest.h",
+    "symbolic/handles.h",
+)
+#: The characters that `measure_source` counts for the headers of every file, and for that of symmetry.
+_HEADERS_SIZE = 85_173
+_SYMMETRY_SIZE = 9_343
 
 
 class _Kind(enum.IntFlag):
@@ -63,6 +88,20 @@ def generate(
 ) -> str:
     """Return the C file. Raises `UnrepresentableError`."""
     return _Writer(rewritten, layout).write(symmetric, uses_zones=uses_zones)
+
+
+def measure_source(source: str, *, is_symmetric: bool) -> int:
+    """Return the size of a result of `generate`, as a measure of the work of compiling it.
+
+    Counted work decides which engine finishes first. The headers count with fixed sizes, so that a comment
+    in the runtime cannot change a report.
+    """
+    size = len(source) + _HEADERS_SIZE
+    for name in (*_VALUE_HEADERS, *_TERM_HEADERS, *_STATE_HEADERS):
+        size -= len(read_header(name) + "\n")
+    if is_symmetric:
+        size += _SYMMETRY_SIZE - len(read_header(_SYMMETRY_HEADER))
+    return size
 
 
 class _Writer:
@@ -102,29 +141,20 @@ class _Writer:
             canonical = Canonical(system, self._layout, self._pool, symmetric)
             state_code += [
                 "#define IS_SYMMETRIC",
-                *canonical.lines(read_header("model/canonical.h")),
+                *canonical.lines(read_header(_SYMMETRY_HEADER)),
             ]
         actions = list(self._write_actions())
         model = self._write_model("load" if channels else "0")
 
         lines = [
-            *map(read_header, ("model/model.h", "model/values.h")),
+            *map(read_header, _VALUE_HEADERS),
             *self._write_constants(uses_zones=uses_zones),
-            *map(
-                read_header,
-                (
-                    "symbolic/zones.h",
-                    "symbolic/deadlines.h",
-                    "symbolic/paths.h",
-                    "symbolic/sums.h",
-                    "symbolic/terms.h",
-                ),
-            ),
+            *map(read_header, _TERM_HEADERS),
             *self._pool.lines,
             *functions,
             *(line for _, shared in self._pool.shared.values() for line in shared),
             *state_code,
-            *map(read_header, ("symbolic/regions.h", "symbolic/handles.h")),
+            *map(read_header, _STATE_HEADERS),
             *actions,
             *model,
         ]

@@ -2,14 +2,19 @@
 
 Each hash that is tried is that of the present code, so it matches no other system. If the generator
 changes, none matches, and the checkpoint is migrated.
+
+The code contains headers of the runtime. They are hashed with the text that those versions had, which is
+in `hashed_headers.json`. So they may be reworded, but a change of their results needs a correction.
 """
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Collection
+from importlib import resources
 
-from dsmc.backends.c import RUNTIME
+from dsmc.backends.c.headers import read_header
 from dsmc.released.checkpoints.headers import FORMER_HEADERS
 from dsmc.search.native.checkpoint.folder import Folder
 from dsmc.search.native.checkpoint.identity import ENCODING, hash_text
@@ -33,7 +38,7 @@ def has_states_of(
     identity = manifest.identity
     if ENCODING != "1 little" or identity.get("encoding") not in _ENCODINGS:
         return False
-    code = re.sub(_UNHASHED, "", code.removeprefix((RUNTIME / "model/model.h").read_text("utf-8")))
+    code = re.sub(_UNHASHED, "", _restore_headers(code))
     code = code.replace("(address)", "(unsigned long)")  # the same type where those versions ran
     code = code.replace("c->settings->keeps_self_loops", "c->self_loops")
 
@@ -44,6 +49,15 @@ def has_states_of(
     if matches(""):
         return True
     return any(map(matches, FORMER_HEADERS)) and not _has_word_of_ones(folder, manifest)
+
+
+def _restore_headers(code: str) -> str:
+    """Return generated C without `model.h`, and with the former text of its other headers."""
+    code = code.removeprefix(read_header("model/model.h"))
+    former = (resources.files(__package__) / "hashed_headers.json").read_text("utf-8")
+    for name, lines in json.loads(former).items():
+        code = code.replace(read_header(name), "\n".join(lines))
+    return code
 
 
 def _has_word_of_ones(folder: Folder, manifest: Manifest) -> bool:

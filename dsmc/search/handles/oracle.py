@@ -1,4 +1,4 @@
-"""Answers the questions of `runtime/symbolic/paths.h` with the operations of the symbolic engine.
+"""Answers the questions of `runtime/symbolic/oracle.h` with the operations of the symbolic engine.
 
 C refers to terms, conditions and stores by numbers that the oracle gives out. For example, it asks:
 "under condition 4, is term 300 at most term 301?" The answer may be: "yes under condition 5, and no under

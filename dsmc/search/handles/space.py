@@ -25,7 +25,7 @@ import weakref
 from contextlib import ExitStack, closing
 
 from dsmc.backends.c.codegen.layout import Layout
-from dsmc.backends.handles.generate import generate
+from dsmc.backends.handles.generate import generate, measure_source
 from dsmc.backends.handles.rewrite import rewrite_system
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Pruner, UnsupportedError
@@ -135,7 +135,8 @@ class HandleSpace(StateSpace):
         self._traces: dict[int, list[int]] = {}
         self._runs: dict[int, Run] = {}
 
-        self._compilation_work = _CHARACTER_WORK * len(source)
+        characters = measure_source(source, is_symmetric=bool(used_symmetry))
+        self._compilation_work = _CHARACTER_WORK * characters
         self._pauses = 0
         self._inconclusive_lookups = 0
         self._seconds_in_c = 0.0

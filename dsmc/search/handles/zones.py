@@ -5,7 +5,7 @@ Node 0 is the number zero, and node `n + 1` is the unknown `n`. For example, `2 
 `bounds[1][0] = 9` and `bounds[0][1] = -2`.
 
 The words of a zone are its number of nodes, the rows of its matrix, and a *link* for each node but the
-first. The node's term is its distance from the node that the link names (`runtime/symbolic/deadlines.h`).
+first. The node's term is its distance from the node that the link names (`runtime/symbolic/term_trees.h`).
 
 The translation is exact, provided that:
 

@@ -1,11 +1,12 @@
 """Plants a fault in the C code of the symbolic search."""
 
-from dsmc.backends.c.codegen.generate import read_header
+from dsmc.backends.c import RUNTIME
+from dsmc.backends.c.headers import read_header
 from dsmc.backends.c.toolchain import build
 
 
 def plant(monkeypatch, file, old, new):
-    text = read_header(file)
+    text = (RUNTIME / file).read_text("utf-8")
     assert text.count(old) == 1
     if file.endswith(".c"):
         runtime = build.search_text().replace(old, new)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.codegen.canonical import Canonical
 from dsmc.backends.c.codegen.deciders import Deciders
 from dsmc.backends.c.codegen.ends import Tags
@@ -16,6 +15,7 @@ from dsmc.backends.c.codegen.steps import Steps
 from dsmc.backends.c.codegen.stubborn import generate_selection
 from dsmc.backends.c.codegen.support import UnrepresentableError, find_obstacle
 from dsmc.backends.c.codegen.unused import drop_variables
+from dsmc.backends.c.headers import read_header
 from dsmc.backends.fairness import list_groups
 from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.properties import list_predicates
@@ -157,8 +157,3 @@ def write_load(channels: Sequence[str], layout: Layout, pool: Pool) -> list[str]
     if not parts:
         return []
     return ["static u64 load(const u64 *s)", "{", f"\treturn {' + '.join(parts)};", "}", ""]
-
-
-def read_header(name: str) -> str:
-    """Return the text of a header of the runtime, which generated code contains."""
-    return (RUNTIME / name).read_text(encoding="utf-8")

@@ -68,7 +68,8 @@ _PLATFORM = (
     "platform/posix.h",
     "platform/windows.h",
 )
-_COMMON = (*_PLATFORM, "thresholds.h", "model/values.h", "search/observe.h")
+_VALUES = ("model/bits.h", "model/boxes.h", "model/bags.h", "model/choices.h")
+_COMMON = (*_PLATFORM, "thresholds.h", *_VALUES, "search/observe.h")
 _HEADERS = (
     *_COMMON,
     "storage/table.h",

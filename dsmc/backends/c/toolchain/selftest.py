@@ -18,7 +18,7 @@ from contextlib import suppress
 from importlib.resources import files
 from pathlib import Path
 
-from dsmc.backends.c import RUNTIME
+from dsmc.backends.c.headers import read_header
 from dsmc.backends.c.toolchain import outcomes, probe, tinycc
 from dsmc.backends.c.toolchain.probe import Outcome, Request, Status
 from dsmc.backends.c.toolchain.tinycc import CompileError
@@ -41,8 +41,8 @@ class SelfTestError(CompileError):
 @functools.cache
 def read_probe() -> str:
     """Return the test's model as one C file."""
-    parts = (RUNTIME / "model/model.h", RUNTIME / "model/values.h", files(__package__) / "probe.c")
-    return "\n".join(part.read_text(encoding="utf-8") for part in parts)
+    model = (files(__package__) / "probe.c").read_text(encoding="utf-8")
+    return "\n".join((read_header("model/model.h"), read_header("model/values.h"), model))
 
 
 class Candidate:

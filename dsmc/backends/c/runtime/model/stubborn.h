@@ -1,93 +1,149 @@
-/* Selects the stubborn set of a state, with the same choices as reduce/partial_order/sets.py.
+/* Partial-order reduction: selects the stubborn set of a state, whose enabled transitions the search takes.
  *
- * Generated code precedes this with the type `steps` of SET_WORDS words, and with the tables of that module.
- * A list of conditions is an offset into `lists`, and ends with ~0.
+ * `reduce/partial_order/sets.py` has the method, and makes the same choices. A stubborn set must:
+ *
+ * 1. be *closed*: no transition outside it can interfere with an enabled member, or enable a disabled one
+ *    (`close_set`);
+ * 2. contain the visible transitions (`select_transitions`);
+ * 3. keep each *target* within reach, which is the set of states that decide a property (`cover_target`).
+ *
+ * Where that leaves a choice, few enabled transitions are preferred. Soundness does not rest on those costs.
+ *
+ * `codegen/stubborn.py` defines these before this file. All are constant, so threads need no ordering.
+ *
+ *	steps            a bit set of transitions, in the SET_WORDS words `w`
+ *	lists            lists of conditions, each up to END_OF_LIST; a list is given by its offset
+ *	guards[t]        the list of conditions that transition `t` needs
+ *	dependent[t]     the transitions that must join `t` in a set where it is enabled
+ *	enablers[k]      the transitions that can make condition `k` true
+ *	visible          the transitions that may themselves decide a property
+ *	targets          each is a disjunction of `count` lists, which begin at `alternatives[first]`
+ *
+ * In all functions, `truths[k]` says whether condition `k` is true or undefined in the current state.
  */
-#define EACH_WORD for (u32 w = 0; w < SET_WORDS; w++)
+#define END_OF_LIST (~0u)
 
-static u32 count_common(const steps *a, const steps *b)
+/* Count the enabled transitions in a set. */
+static u32 count_enabled(const steps *set, const steps *enabled)
 {
 	u32 count = 0;
-	EACH_WORD count += (u32)ones(a->w[w] & b->w[w]);
+	for (u32 i = 0; i < SET_WORDS; i++)
+		count += (u32)ones(set->w[i] & enabled->w[i]);
 	return count;
 }
 
-/* The enablers of the false condition that adds the fewest enabled transitions, then the fewest. */
-static const steps *find_enablers(const char *truths, const steps *enabled, u32 list, const steps *known)
+/* Choose a false condition of a list, and return its enablers. Return NULL if none is false.
+ * The choice adds the fewest enabled transitions to the `members`, and among those the fewest in all. */
+static const steps *choose_enablers(const char *truths, const steps *enabled, u32 list, const steps *members)
 {
-	const steps *found = 0;
-	for (u32 least = ~0u; least && lists[list] != ~0u; list++) {
-		const steps *one = &enablers[lists[list]];
-		u32 cost = 0;
-		if (truths[lists[list]])
+	enum { ENABLED_COST = TRANSITIONS + 1 }; /* more than all disabled transitions together */
+	const steps *best = 0;
+	u32 best_cost = ~0u;
+	for (; best_cost > 0 && lists[list] != END_OF_LIST; list++) {
+		u32 condition = lists[list];
+		if (truths[condition])
 			continue;
-		EACH_WORD {
-			u64 more = one->w[w] & ~known->w[w];
-			if (more)
-				cost += (u32)ones(more & enabled->w[w]) * (TRANSITIONS + 1) + (u32)ones(more);
+
+		const steps *candidate = &enablers[condition];
+		u32 cost = 0;
+		for (u32 i = 0; i < SET_WORDS; i++) {
+			u64 added = candidate->w[i] & ~members->w[i];
+			if (added)
+				cost += (u32)ones(added & enabled->w[i]) * ENABLED_COST + (u32)ones(added);
 		}
-		if (cost < least) {
-			least = cost;
-			found = one;
+		if (cost < best_cost) {
+			best_cost = cost;
+			best = candidate;
 		}
 	}
-	return found;
+	return best;
 }
 
-/* Add some transitions to a closed set, and close it again. */
-static void close_set(const char *truths, const steps *enabled, steps *known, const steps *more)
+/* Add the `needed` transitions to a closed set, and then all that it takes to close it again.
+ *
+ * An enabled member needs the transitions that depend on it. A disabled one has a false condition, and needs
+ * the enablers of just that one, since it stays disabled until one of them runs.
+ */
+static void close_set(const char *truths, const steps *enabled, steps *members, const steps *needed)
 {
-	steps waiting = {{0}};
+	steps pending = {{0}}; /* the members whose needs have not been added yet */
 	for (;;) {
-		u32 at = 0;
-		EACH_WORD {
-			waiting.w[w] |= more->w[w] & ~known->w[w];
-			known->w[w] |= more->w[w];
+		for (u32 i = 0; i < SET_WORDS; i++) {
+			pending.w[i] |= needed->w[i] & ~members->w[i];
+			members->w[i] |= needed->w[i];
 		}
-		while (at < SET_WORDS && !waiting.w[at])
-			at++;
-		if (at == SET_WORDS)
+
+		/* Remove the lowest pending transition. */
+		u32 word = 0;
+		while (word < SET_WORDS && !pending.w[word])
+			word++;
+		if (word == SET_WORDS)
 			return;
-		u32 bit = (u32)lowest(waiting.w[at]), number = at * 64 + bit;
-		waiting.w[at] &= waiting.w[at] - 1;
-		more = enabled->w[at] >> bit & 1 ? &dependent[number] : find_enablers(truths, enabled, guards[number], known);
+		u32 bit = (u32)lowest(pending.w[word]);
+		u32 transition = word * 64 + bit;
+		pending.w[word] &= pending.w[word] - 1;
+
+		if ((enabled->w[word] >> bit) & 1)
+			needed = &dependent[transition];
+		else
+			needed = choose_enablers(truths, enabled, guards[transition], members);
 	}
 }
 
-static void add_target(const char *truths, const steps *enabled, const target *t, steps *chosen)
+/* Extend a closed set, so that a search which takes only its transitions can still reach a target.
+ * The target's *keys* are transitions of which any enabled one is enough for that. */
+static void cover_target(const char *truths, const steps *enabled, const target *goal, steps *members)
 {
-	steps keys, best = *chosen;
-	EACH_WORD keys.w[w] = t->keys.w[w] & enabled->w[w];
-	if (count_common(&keys, chosen))
+	steps enabled_keys;
+	for (u32 i = 0; i < SET_WORDS; i++)
+		enabled_keys.w[i] = goal->keys.w[i] & enabled->w[i];
+	if (count_enabled(members, &enabled_keys))
 		return;
-	for (u32 n = 0; n < t->count; n++) {
-		const steps *more = find_enablers(truths, enabled, alternatives[t->first + n], &best);
-		close_set(truths, enabled, &best, more ? more : &t->otherwise);
+
+	/* One way is to include a step that each alternative needs in order to become true. */
+	steps best = *members;
+	for (u32 i = 0; i < goal->count; i++) {
+		const steps *needed = choose_enablers(truths, enabled, alternatives[goal->first + i], &best);
+		close_set(truths, enabled, &best, needed ? needed : &goal->otherwise);
 	}
-	u32 least = count_common(chosen, enabled) + 1;
-	for (u64 n = next_member(keys.w, 0, SET_WORDS); n != ~0ull && count_common(&best, enabled) > least;
-	     n = next_member(keys.w, n + 1, SET_WORDS)) {
-		steps key = {{0}}, other = *chosen;
-		key.w[n >> 6] = 1ull << (n & 63);
-		close_set(truths, enabled, &other, &key);
-		if (count_common(&other, enabled) < count_common(&best, enabled))
-			best = other;
+
+	/* The other is to include any one key, which adds at least one enabled transition. */
+	u32 fewest_with_key = count_enabled(members, enabled) + 1;
+	u64 key = next_member(enabled_keys.w, 0, SET_WORDS);
+	while (key != NO_MEMBER && count_enabled(&best, enabled) > fewest_with_key) {
+		steps only_key = {{0}};
+		only_key.w[key >> 6] = 1ull << (key & 63);
+		steps with_key = *members;
+		close_set(truths, enabled, &with_key, &only_key);
+		if (count_enabled(&with_key, enabled) < count_enabled(&best, enabled))
+			best = with_key;
+		key = next_member(enabled_keys.w, key + 1, SET_WORDS);
 	}
-	*chosen = best;
+	*members = best;
 }
 
-/* The enabled transitions of the stubborn set, given the conditions that are not false. */
+/* Set `taken` to the enabled transitions of a state's stubborn set. */
 static void select_transitions(const ctx *c, const char *truths, steps *taken)
 {
-	steps enabled = {{0}}, chosen = {{0}};
-	for (u32 n = 0; n < TRANSITIONS; n++) {
-		const u32 *guard = lists + guards[n];
-		while (*guard != ~0u && truths[*guard])
-			guard++;
-		enabled.w[n >> 6] |= (u64)(*guard == ~0u) << (n & 63);
+	/* A transition is enabled if no condition of its guard is false. */
+	steps enabled = {{0}};
+	for (u32 transition = 0; transition < TRANSITIONS; transition++) {
+		const u32 *condition = lists + guards[transition];
+		while (*condition != END_OF_LIST && truths[*condition])
+			condition++;
+		enabled.w[transition >> 6] |= (u64)(*condition == END_OF_LIST) << (transition & 63);
 	}
-	close_set(truths, &enabled, &chosen, c->is_tracing ? &enabled : &visible);
-	for (u32 n = 0; n < TARGETS && !c->is_tracing; n++)
-		add_target(truths, &enabled, &targets[n], &chosen);
-	EACH_WORD taken->w[w] = chosen.w[w] & enabled.w[w];
+
+	/* A trace may pass through a symmetric state with another stubborn set, so it needs every transition. */
+	if (c->is_tracing) {
+		*taken = enabled;
+		return;
+	}
+
+	steps stubborn = {{0}};
+	close_set(truths, &enabled, &stubborn, &visible);
+	for (u32 i = 0; i < TARGETS; i++)
+		cover_target(truths, &enabled, &targets[i], &stubborn);
+	for (u32 i = 0; i < SET_WORDS; i++)
+		taken->w[i] = stubborn.w[i] & enabled.w[i];
 }

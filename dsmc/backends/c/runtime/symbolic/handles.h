@@ -1,369 +1,300 @@
-/* Steps and properties for states with handles (`symbolic/paths.h`).
+/* The functions that a symbolic model offers to the search: initial states, successors and properties.
+ * `paths.h` explains symbolic states, and is the file to read first.
  *
- * A stored state numbers its distinct terms in the order in which it has them, and its store describes their
- * values. So it does not depend on the way to it, nor on the order in which threads have asked questions.
+ * `backends/handles/generate.py` writes this loop for each action:
  *
- * Generated code stands before this. It defines `properties` and the functions that go through a state.
+ *	begin_action(c);
+ *	do {
+ *		int result = path_N(c, state, begin_step(c, state));
+ *		end_step(c, state, result, prevents);
+ *	} while (again(c));
+ *	end_action(c, prevents);
+ *
+ * Each concrete step lies on one of these paths, so the successors have all concrete successors. A property is
+ * evaluated along each path through its condition. It is *hit* if one of them violates it, or is its witness.
+ *
+ * Handing a successor to the search may make that evaluate new states, which overwrites the current path.
+ * So it is always the last thing that a path does.
  */
 
+/* The results of a path through generated code, besides UNDEFINED for a range error. */
+enum { PATH_BLOCKED, PATH_COMPLETED };
+
+/* Generated after this file: run the loop above for all actions, or only for the delay step. */
+static void take_actions(ctx *c, const u64 *state);
+static void take_delay(ctx *c, const u64 *state);
+
+/* ---- Properties */
+
+/* Return whether the search still looks for a hit of the property with some number. */
 static inline int is_wanted(const ctx *c, u32 number)
 {
-	return c->wanted[number >> 6] >> (number & 63) & 1;
+	return (c->wanted[number >> 6] >> (number & 63)) & 1;
 }
 
+/* Tell the search that the property with some number is violated, or has its witness. */
 static inline void record_hit(ctx *c, u32 number)
 {
 	c->flags[number >> 6] |= 1ull << (number & 63);
 }
 
-/* Return the result of generated code. After a range error, no call of a function is in progress. */
-static inline int recover(ctx *c, int result)
+/* Reset the recursion depths of the spec's functions, which a range error leaves without counting down. */
+static void reset_call_depths(ctx *c)
 {
-	for (u32 i = 0; result == UNDEFINED && i < FUNCTIONS; i++)
+	for (u32 i = 0; i < FUNCTIONS; i++)
 		c->depth[i] = 0;
-	return result;
 }
 
-/* ---- the end of a step */
-
-/* Return the store for some live handles and set their new names, or return NULL if it is not a zone. */
-static const box *project_in_zone(ctx *c, path *p, const i64 *live, u32 count)
-{
-	difference terms[MOST_NODES];
-	u32 nodes = 1;
-	terms[0] = make_difference(0, 0, 0);
-	for (u32 i = 0; i < count; i++) {
-		difference d = get_difference(p, live[i]);
-		i64 *name = &WORKSPACE(c)->renamed[live[i] - SMALL];
-		if (is_number(d) && is_small(d.offset)) {
-			*name = d.offset;
-			continue;
-		}
-		u32 node = 1;
-		for (; node < nodes; node++)
-			if (!bound_gap(&p->zone, d, terms[node]) && !bound_gap(&p->zone, terms[node], d))
-				break;
-		if (node == MOST_NODES)
-			return 0;
-		if (node == nodes)
-			terms[nodes++] = d;
-		*name = SMALL + node - 1;
-	}
-	term_tree tree;
-	if (!build_tree(&p->zone, &tree, terms, nodes))
-		return 0;
-	if (c->settings->precision == FEW_ZONES && !tree.is_exact && !are_tied(&p->zone, tree.lost.plus, tree.lost.minus)) {
-		pin_difference(c, p, tree.lost);
-		return project_in_zone(c, p, live, count);
-	}
-	if (c->settings->precision == COARSE && !HAS_DEADLINES)
-		build_flat_tree(&tree, terms, nodes);
-	int may_link = HAS_DEADLINES || c->settings->precision == FEW_ZONES;
-	int is_usable = c->settings->precision == COARSE || (tree.is_exact && (may_link || is_flat(tree.links, nodes)));
-	return is_usable && fits_tree(&p->zone, &tree) ? project_tree(c, &p->zone, &tree) : 0;
-}
-
-/* The same in Python, whose table has the number of stores, and then each with the new names. */
-static const box *project_in_python(ctx *c, const i64 *live, u32 count)
-{
-	const path *p = leave_zone(c);
-	u64 words[1 + MOST_TERMS];
-	words[0] = p->condition;
-	for (u32 i = 0; i < count; i++)
-		words[1 + i] = get_number(p, live[i]);
-	const u64 *table = find_table(c, ask_about(c, ASK_PROJECT, words, 1 + count));
-	const u64 *taken = table + 1 + (1 + count) * fork_path(c, table[0]);
-	for (u32 i = 0; i < count; i++)
-		WORKSPACE(c)->renamed[live[i] - SMALL] = (i64)taken[1 + i];
-	return BOX(taken[0]);
-}
-
-/* Give the result of a step its own store, without the unknowns that it no longer needs. */
-static void close_state(ctx *c, u64 *state)
-{
-	workspace *w = WORKSPACE(c);
-	i64 live[MOST_TERMS];
-	u64 seen[MOST_TERMS / 64];
-	u32 count = 0, is_in_order = 1, is_renamed = 0;
-	clear(seen, MOST_TERMS / 64);
-	w->slots = 0;
-	list_slots(c, state, state);
-	for (u32 i = 0; i < w->slots; i++) {
-		i64 term = w->slot[i] - SMALL;
-		if (term < 0 || seen[term >> 6] >> (term & 63) & 1)
-			continue;
-		seen[term >> 6] |= 1ull << (term & 63);
-		is_in_order &= term == count;
-		live[count++] = w->slot[i];
-	}
-	if (is_in_order && !w->path.forks && count == count_terms(w->path.store))
-		return;
-	path *p = get_path(c);
-	const box *store = p->condition ? 0 : project_in_zone(c, p, live, count);
-	state[STORE_AT] = WORD(store ? store : project_in_python(c, live, count));
-	for (u32 i = 0; i < count; i++)
-		is_renamed |= rename_handle(c, live[i]) != live[i];
-	if (is_renamed)
-		rename_handles(c, state, state);
-}
-
-static inline void keep_successor(ctx *c)
-{
-	c->out += WORDS;
-	if (c->out >= c->end)
-		c->full(c);
-}
-
-/* Add the state at `c->out` to the successors. As in the other engines, the part of it that is outside the
- * state constraint is only evaluated. */
-static void add_successor(ctx *c, const u64 *s)
-{
-	workspace *w = WORKSPACE(c);
-	u64 *next = c->out;
-	int is_inside = recover(c, is_within(c, s, next)) == 1;
-	arrange_names(c, next);
-	close_state(c, next);
-	if (is_inside && w->collected)
-		w->collected = box_push(c, w->collected, next, WORDS);
-	else if (is_inside)
-		keep_successor(c);
-	else if (!w->is_delaying)
-		c->beyond(c, next);
-}
-
-/* Return the constraints of the current path as a store. A zone is projected onto the state's unknowns. */
-static const box *pack_path(ctx *c)
-{
-	path *p = get_path(c);
-	if (!p->condition && !p->is_moved)
-		return pack_zone(c, &p->zone, count_terms(p->store) + 1);
-	if (!p->condition) {
-		term_tree stored;
-		find_stored_nodes(c, p, &stored);
-		if (can_project(&p->zone, stored.nodes, stored.count))
-			return project_tree(c, &p->zone, &stored);
-	}
-	box *made = box_new(c, STORE_TERMS, 1);
-	made->count = STORE_TERMS;
-	clear(made->item, STORE_TERMS);
-	made->item[STORE_CONDITION] = p->condition ? p->condition : number_zone(c, p);
-	return made;
-}
-
-static void add_move(ctx *c, u64 store, u32 prevented)
-{
-	u64 move[2];
-	move[0] = store, move[1] = prevented;
-	WORKSPACE(c)->moves = box_push(c, WORKSPACE(c)->moves, move, 2);
-}
-
-/* Record that the values of the current path are not in some kinds of rest. */
-static void record_move(ctx *c, u32 prevented)
-{
-	workspace *w = WORKSPACE(c);
-	if (!w->path.forks)
-		w->resting &= ~prevented;
-	if (!(w->resting & prevented))
-		return;
-	u64 store = WORD(pack_path(c));
-	if (!w->path.is_relaxed)
-		add_move(c, store, prevented);
-	else if (w->relaxed_moves)
-		w->relaxed_moves = box_push(c, w->relaxed_moves, &store, 1);
-}
-
-/* Record that the current path is blocked, or changes nothing. */
-static inline void record_no_move(ctx *c)
-{
-	if (WORKSPACE(c)->path.is_relaxed)
-		WORKSPACE(c)->relaxed_moves = 0;
-}
-
-static inline void begin_action(ctx *c)
-{
-	restart(c);
-	WORKSPACE(c)->relaxed_moves = c->settings->precision == COARSE ? box_new(c, 0, 1) : 0;
-}
-
-/* A value of a relaxed path may really take another relaxed path. So it surely moves only if they all do. */
-static inline void end_action(ctx *c, u32 prevents)
-{
-	const box *stores = WORKSPACE(c)->relaxed_moves;
-	for (u32 i = 0; stores && i < stores->count; i++)
-		add_move(c, stores->item[i], prevents);
-}
-
-static void record_error(ctx *c)
-{
-	recover(c, UNDEFINED);
-	c->broken = 0;
-	record_hit(c, ERROR);
-	record_move(c, AT_REST | DEADLOCKED);
-}
-
-static int decides(ctx *c, const property *one, const u64 *before, const u64 *state)
-{
-	return (recover(c, one->evaluate(c, before, state)) == 1) == (one->kind == WITNESS);
-}
-
-/* End a path through an action, whose result is at `c->out`. It `prevents` some kinds of rest if it is a move.
- *
- * A test of the step may fork, which must not split its result. So the path is taken again for each test.
- */
-static void end_step(ctx *c, const u64 *s, int result, u32 prevents)
+/* Return whether the result of a generated condition is true. A range error counts as false. */
+static inline int is_true(ctx *c, int result)
 {
 	if (result == UNDEFINED)
-		record_error(c);
-	if (!result)
-		record_no_move(c);
-	if (result != 1)
-		return;
-	const u64 *next = c->out;
-	int may_stay = (WORKSPACE(c)->resting & prevents) && has_same_shape(c, s, next);
-	u32 test = choose(c, may_stay || TRANSITIONS ? 2 + TRANSITIONS : 1);
-	if (test == 0) {
-		c->count++;
-		if (!may_stay)
-			record_move(c, prevents);
-		add_successor(c, s);
-	} else if (test == 1) {
-		if (may_stay && has_same_values(c, s, next))
-			record_no_move(c);
-		else if (may_stay)
-			record_move(c, prevents);
-	} else {
-		const property *one = &properties[test - 2];
-		if (is_wanted(c, one->number) && decides(c, one, s, next))
-			record_hit(c, one->number);
-	}
+		reset_call_depths(c);
+	return result == 1;
 }
 
-static inline u64 *begin_step(ctx *c, const u64 *s)
+/* Record that the current path ends in a range error. Its values count as neither quiescent nor deadlocked. */
+static void record_error(ctx *c)
 {
-	begin_path(c, s);
-	copy(c->out, s, WORDS);
-	return c->out;
+	reset_call_depths(c);
+	c->broken = 0;
+	record_hit(c, ERROR);
+	record_move(c, ANY_REST);
 }
 
-/* ---- properties of states */
-
-/* Return whether some values of the current path take none of the recorded steps that prevent a kind of rest. */
-static int may_rest(ctx *c, u32 kind)
+/* Evaluate a property on the current path, and return whether that finds a witness or a violation. */
+static int is_hit(ctx *c, const property *prop, const u64 *before, const u64 *state)
 {
-	const workspace *w = WORKSPACE(c);
-	box *stores = box_new(c, 2 + w->moves->count, 1);
-	stores->item[stores->count++] = WORD(w->path.store);
-	stores->item[stores->count++] = WORD(pack_path(c));
-	for (u32 i = 0; i < w->moves->count; i++)
-		if (w->moves->item[2 * i + 1] & kind)
-			stores->item[stores->count++] = w->moves->item[2 * i];
-	if (stores->count > MOST_MOVES)
-		refuse(c);
-	u32 zones = 0;
-	for (u32 i = 0; i < stores->count; i++)
-		zones += is_zone(BOX(stores->item[i])->item);
-	if (zones == stores->count) {
-		zone own = view_zone(BOX(stores->item[1])->item);
-		return has_point_outside(c, &own, stores->item + 2, stores->count - 2);
-	}
-	for (u32 i = 0; i < stores->count; i++)
-		stores->item[i] = number_store(c, BOX(stores->item[i])->item, BOX(stores->item[i])->count);
-	return (int)ask_about(c, ASK_REST, stores->item, stores->count);
+	int holds = is_true(c, prop->evaluate(c, before, state));
+	return prop->kind == WITNESS ? holds : !holds;
 }
 
-/* Evaluate the wanted properties of some kinds along each path through their conditions. */
-static void judge_state(ctx *c, const u64 *s, u32 kinds)
+/* Record each wanted property, of a set of `kinds`, that some values of a state hit. */
+static void check_state(ctx *c, const u64 *state, u32 kinds)
 {
-	for (const property *one = properties; one->kind; one++) {
-		if (!(one->kind & kinds) || !is_wanted(c, one->number))
+	for (const property *prop = properties; prop->kind; prop++) {
+		if (!(prop->kind & kinds) || !is_wanted(c, prop->number))
 			continue;
+
+		/* Try each path through its condition. */
+		int applies_only_at_rest = prop->kind & ANY_REST;
 		restart(c);
 		do {
-			begin_path(c, s);
-			if (decides(c, one, s, s) && (!(one->kind & (AT_REST | DEADLOCKED)) || may_rest(c, one->kind))) {
-				record_hit(c, one->number);
+			begin_path(c, state);
+			if (is_hit(c, prop, state, state) && (!applies_only_at_rest || may_rest(c, prop->kind))) {
+				record_hit(c, prop->number);
 				break;
 			}
 		} while (again(c));
 	}
 }
 
-/* A search with few zones may still drop a new state, so it judges only those that it expands. */
-static void look(ctx *c, const u64 *s)
+/* ---- Steps */
+
+/* Hand the state at `c->out` to the search, and make room for the next one. */
+static inline void emit_successor(ctx *c)
+{
+	c->out += WORDS;
+	if (c->out >= c->end)
+		c->full(c);
+}
+
+/* Turn the result of a step, which is at `c->out`, into a successor of a state.
+ * As in the other engines, values outside the state constraint are evaluated, but not stored. */
+static void add_successor(ctx *c, const u64 *state)
+{
+	workspace *w = WORKSPACE(c);
+	u64 *next = c->out;
+	int meets_constraint = is_true(c, is_within(c, state, next)); /* this may fork, so it comes first */
+	arrange_names(c, next);
+	detach_state(c, next);
+
+	if (!meets_constraint) {
+		if (!w->is_delaying)
+			c->beyond(c, next);
+	} else if (w->deferred) {
+		w->deferred = box_push(c, w->deferred, next, WORDS);
+	} else {
+		emit_successor(c);
+	}
+}
+
+/* Start a path through an action. Return a copy of the state, at `c->out`, for the action to change. */
+static inline u64 *begin_step(ctx *c, const u64 *state)
+{
+	begin_path(c, state);
+	copy(c->out, state, WORDS);
+	return c->out;
+}
+
+/* Finish a path through an action, whose new state is at `c->out`. If that differs from the old one, the path
+ * `prevents` some kinds of rest (`rest.h`).
+ *
+ * A completed path has several tasks: to add the successor, to test whether anything changed, and to check each
+ * property of transitions. A test may fork, which must not split the successor. So the task is one more choice,
+ * and the path is run again for each.
+ */
+static void end_step(ctx *c, const u64 *state, int result, u32 prevents)
+{
+	if (result == UNDEFINED) {
+		record_error(c);
+		return;
+	}
+	if (result == PATH_BLOCKED) {
+		record_no_move(c);
+		return;
+	}
+
+	enum { ADD_SUCCESSOR, TEST_CHANGE, FIRST_PROPERTY };
+	const u64 *next = c->out;
+	/* A state with another shape has surely changed. */
+	int must_test_change = (WORKSPACE(c)->possible_rest & prevents) && has_same_shape(c, state, next);
+	u32 task_count = must_test_change || TRANSITIONS ? FIRST_PROPERTY + TRANSITIONS : 1;
+	u32 task = choose(c, task_count);
+
+	if (task == ADD_SUCCESSOR) {
+		c->count++;
+		if (!must_test_change)
+			record_move(c, prevents);
+		add_successor(c, state);
+	} else if (task == TEST_CHANGE) {
+		if (!must_test_change)
+			return;
+		if (has_same_values(c, state, next))
+			record_no_move(c);
+		else
+			record_move(c, prevents);
+	} else {
+		const property *prop = &properties[task - FIRST_PROPERTY];
+		if (is_wanted(c, prop->number) && is_hit(c, prop, state, next))
+			record_hit(c, prop->number);
+	}
+}
+
+/* ---- Delays */
+
+/* Return the successors of a state by the delay step. Their hits and their number are discarded, because the step
+ * is taken again when the state is expanded. */
+static const box *list_delayed_states(ctx *c, const u64 *state)
+{
+	workspace *w = WORKSPACE(c);
+	w->deferred = box_new(c, 0, WORDS);
+	w->is_delaying = 1;
+	w->possible_rest = 0;
+
+	u64 discarded_hits[FLAG_WORDS];
+	u64 *saved_hits = c->flags;
+	u64 saved_count = c->count;
+	c->flags = discarded_hits; /* if the step is abandoned, the worker resets this pointer */
+	take_delay(c, state);
+	c->flags = saved_hits;
+	c->count = saved_count;
+	return w->deferred;
+}
+
+/* Write a state to `c->out`, enlarged by the values that a delay leads to, as far as the union is exactly a zone.
+ *
+ * All those values are reachable. Without this, each step would be taken both at once and after a delay, and
+ * every combination would have its own zone.
+ */
+static void include_delays(ctx *c, const u64 *state)
+{
+	const box *delayed_states = list_delayed_states(c, state);
+	const box *enlarged = 0; /* the union so far, if there is one */
+	u64 shape[WORDS];
+	for (u32 i = 0; i < delayed_states->count; i++) {
+		const u64 *delayed = delayed_states->item + i * WORDS;
+		u64 delayed_shape[WORDS];
+		find_shape(c, state, shape);
+		find_shape(c, delayed, delayed_shape);
+		if (!has_same_shape(c, shape, delayed_shape))
+			continue;
+
+		const box *region = enlarged ? enlarged : find_region(c, state);
+		const box *united = unite(c, region, find_region(c, delayed), 0);
+		if (united)
+			enlarged = united;
+	}
+
+	if (enlarged) {
+		copy(c->out, shape, WORDS);
+		set_region(c, c->out, enlarged);
+	} else {
+		copy(c->out, state, WORDS);
+	}
+}
+
+/* ---- What the search calls */
+
+/* Check the invariants and reachability goals in a new state.
+ * A search with few zones may still drop that state, so it does this in `expand` instead. */
+static void look(ctx *c, const u64 *state)
 {
 	if (c->settings->precision != FEW_ZONES)
-		judge_state(c, s, INVARIANT | WITNESS);
+		check_state(c, state, INVARIANT | WITNESS);
 }
 
-/* ---- what the search calls */
-
-static void take_actions(ctx *c, const u64 *s);
-static void take_delay(ctx *c, const u64 *s);
-
-/* Write a state to `c->out`, enlarged by the results of its delay step as far as their union is a zone.
- *
- * Otherwise each step would be taken both at once and after a delay, and every combination would have its own
- * zone. What the delay step decides is ignored here, because it is taken again when the state is expanded.
- */
-static void include_delays(ctx *c, const u64 *s)
+/* Emit the successors of a state, and check the properties of its steps, of quiescence and of deadlock. */
+static void expand(ctx *c, const u64 *state)
 {
 	workspace *w = WORKSPACE(c);
-	u64 *flags = c->flags, ignored[FLAG_WORDS], count = c->count, shape[WORDS], other[WORDS];
-	c->flags = ignored;
-	w->collected = box_new(c, 0, WORDS), w->is_delaying = 1, w->resting = 0;
-	take_delay(c, s);
-	c->flags = flags, c->count = count;
-	const box *united = 0;
-	for (u32 i = 0; i < w->collected->count; i++) {
-		const u64 *later = w->collected->item + i * WORDS;
-		find_shape(c, s, shape);
-		find_shape(c, later, other);
-		if (has_same_shape(c, shape, other)) {
-			const box *own = united ? united : find_region(c, s), *larger = unite(c, own, find_region(c, later), 0);
-			united = larger ? larger : united;
-		}
-	}
-	copy(c->out, united ? shape : s, WORDS);
-	if (united)
-		set_region(c, c->out, united);
-}
-
-static void expand(ctx *c, const u64 *s)
-{
-	workspace *w = WORKSPACE(c);
-	w->resting = 0;
-	for (const property *one = properties; one->kind; one++)
-		if (is_wanted(c, one->number))
-			w->resting |= one->kind & (AT_REST | DEADLOCKED);
-	w->moves = box_new(c, 0, 2);
-	w->collected = HAS_DELAYS ? box_new(c, 0, WORDS) : 0;
+	w->possible_rest = 0;
+	for (const property *prop = properties; prop->kind; prop++)
+		if (is_wanted(c, prop->number))
+			w->possible_rest |= prop->kind & ANY_REST;
+	w->moves = box_new(c, 0, MOVE_WORDS);
+	/* A delay cannot be taken in the middle of another step, so with delays the successors wait until the end. */
+	w->deferred = HAS_DELAYS ? box_new(c, 0, WORDS) : 0;
 	w->is_delaying = 0;
-	take_actions(c, s);
-	judge_state(c, s, w->resting | (c->settings->precision == FEW_ZONES ? INVARIANT | WITNESS : 0));
-	const box *collected = w->collected;
-	for (u32 i = 0; collected && i < collected->count; i++) {
-		include_delays(c, collected->item + i * WORDS);
-		keep_successor(c);
+
+	take_actions(c, state);
+
+	u32 kinds = w->possible_rest;
+	if (c->settings->precision == FEW_ZONES)
+		kinds |= INVARIANT | WITNESS; /* see `look` */
+	check_state(c, state, kinds);
+
+	const box *successors = w->deferred;
+	if (!successors)
+		return;
+	for (u32 i = 0; i < successors->count; i++) {
+		include_delays(c, successors->item + i * WORDS);
+		emit_successor(c);
 	}
 }
 
+/* Emit the initial states: one for each path through the initialisation. */
 static void initial(ctx *c)
 {
-	u64 s[WORDS];
-	box *empty = allocate_zone(c, 1);
 	workspace *w = WORKSPACE(c);
-	empty->item[1] = w->resting = w->is_delaying = 0;
-	w->collected = 0;
-	write_defaults(s);
-	s[STORE_AT] = WORD(empty);
+	w->possible_rest = 0;
+	w->deferred = 0;
+	w->is_delaying = 0;
+
+	/* It starts from the default values, and a zone that has only node 0. */
+	box *store = allocate_zone(c, 1);
+	store->item[ZONE_MATRIX] = 0;
+	u64 defaults[WORDS];
+	write_defaults(defaults);
+	defaults[STORE_AT] = WORD(store);
+
 	restart(c);
 	do {
-		int result = initialise(c, s, begin_step(c, s));
+		int result = initialise(c, defaults, begin_step(c, defaults));
 		if (result == UNDEFINED)
 			record_error(c);
-		if (result == 1)
-			add_successor(c, s);
+		else if (result == PATH_COMPLETED)
+			add_successor(c, defaults);
 	} while (again(c));
 }
 
-static const subsumption regions = {sizeof(workspace), find_shape, find_region, covers, join, find_outline, set_region, are_similar};
+static const subsumption regions = {
+	.workspace = sizeof(workspace),
+	.find_shape = find_shape,
+	.find_region = find_region,
+	.covers = covers,
+	.unite = join_regions,
+	.find_outline = find_outline,
+	.set_region = set_region,
+	.are_similar = are_similar,
+};

@@ -1,139 +1,156 @@
-/* The current path through a step: its terms, its constraints, and its questions to Python.
+/* Symbolic execution: the terms and constraints of the current path through a step.
  *
- * A handle from LOW up to SMALL is that number. A higher one is an index into the terms of the current path
- * through a step. The first terms are those of the state's store, and the step adds others. So equal handles
- * have equal values, but nothing else follows from their bits.
+ * A symbolic state has a *handle* in place of each wide integer, and such a place is a *slot*. A handle from LOW
+ * up to SMALL is simply that number. A higher one is an index into the *terms* of the current path, which are
+ * expressions over unknowns. So equal handles have equal values, but nothing else follows from their bits.
  *
- * A path keeps its constraints in a zone while it can, and its terms are then differences. Otherwise it has
- * the numbers of a condition and of terms in Python, which executes each operation once for those numbers
- * (`search/handles/oracle.py`). A comparison with two feasible outcomes is a choice like any other.
+ * The state's *store* is a box with its terms and the constraints on their unknowns. A path starts from there,
+ * and the step adds terms and constraints. A comparison with two feasible outcomes *forks* the path, which is a
+ * choice like any other (`model/choices.h`). So each concrete step lies on some path.
  *
- * Generated code defines the constants of `backends/handles/interface.py` before this.
+ * A path keeps its constraints in a zone while it can, and its terms are then differences. Otherwise it has the
+ * ids of a condition and of terms in Python (`oracle.h`). When a fixed capacity is exhausted, the path leaves
+ * the zone or calls `refuse`. Nothing is cut off.
+ *
+ * Each worker has its own `workspace`, and stores never change, so nothing here needs a lock.
+ * Generated code defines the constants of `backends/handles/interface.py` before this file.
  */
 
-/* The words of a store that is not a zone. The first is 0, and the numbers of its terms come last. */
-enum { STORE_RANK = 1, STORE_CONDITION, STORE_TERMS };
+/* Whether a handle is simply a number; and the conversions between any other and the index of its term. */
+#define IS_LITERAL(handle) ((handle) < SMALL)
+#define TERM_INDEX(handle) ((handle) - SMALL)
+#define TERM_HANDLE(index) (SMALL + (index))
+/* In a stored zone, term `i` has the node `i + 1`. */
+#define NODE_OF(handle) (TERM_INDEX(handle) + 1)
+#define NODE_HANDLE(node) TERM_HANDLE((node) - 1)
+
+/* The words of a store that is not a zone. Word 0 is 0, where a zone has its number of nodes. */
+enum {
+	STORE_RANK = 1,  /* a hash of the contents; unlike the ids, it is the same in every run */
+	STORE_CONDITION, /* the id of the condition */
+	STORE_TERMS      /* from here on, the id of each term */
+};
 enum { MOST_SLOTS = 4096 };
-/* Each move is a level of recursion or a word of a question, and both are limited. */
-enum { MOST_MOVES = 4096 };
 
 static const shape store_shape = {.bits = 64, .is_whole = 1};
 
-/* A sum whose narrower part has been replaced by its range, and the node that then stands for its end. */
+/* Records that `node` approximates `origin + (plus - minus)`, all of which are nodes (`relax_sum`). */
 typedef struct relaxed_sum {
 	u32 origin, plus, minus, node;
 } relaxed_sum;
 
 typedef struct path {
-	const u64 *state;        /* from which it starts */
-	const box *store;        /* of that state */
-	u32 is_relaxed;          /* may it have values that do not take it? */
-	u32 forks;               /* on unknowns. Without any, all values of the state take this path. */
-	u32 is_loaded;           /* have the fields below been set from the store? */
-	u32 condition;           /* 0 while the constraints are in the zone */
-	u32 is_moved;            /* have the store's nodes been moved (`move_part`)? */
-	u32 terms, sums;
-	relaxed_sum sum[MOST_NODES];
+	const u64 *state;  /* from which it starts */
+	const box *store;  /* of that state */
+	u32 is_relaxed;    /* whether it has approximated a sum, so that some of its values may not really take it */
+	u32 forks;         /* on unknowns; without any, all values of the state take this path */
+	u32 is_loaded;     /* whether `load_store` has set the fields below */
+
+	u32 condition;     /* Python's id for the constraints, or 0 while they are in the zone */
+	u32 is_moved;      /* whether `move_part` has changed the meaning of the store's nodes */
+	u32 term_count;
+	u32 relaxed_count;
+	relaxed_sum relaxed[MOST_NODES];     /* each has its own node, so they fit */
 	zone zone;
-	difference differences[MOST_TERMS];
-	u32 numbers[MOST_TERMS];
-	i64 bounds[MOST_NODES * MOST_NODES];
+	difference differences[MOST_TERMS];  /* the terms, while the path is in the zone */
+	u32 term_ids[MOST_TERMS];            /* the terms, after it has left */
+	i64 bounds[MOST_NODES * MOST_NODES]; /* the matrix of the zone */
 } path;
 
-/* A row of the generated table `properties`, which ends with one of kind 0. */
+#define IS_IN_ZONE(p) ((p)->condition == 0)
+
+/* A row of the generated table `properties`. Those of transitions come first, and a kind of 0 ends it. */
 typedef struct property {
-	u32 kind, number;
-	int (*evaluate)(ctx *, const u64 *before, const u64 *state); /* 0, 1 or UNDEFINED */
+	u32 kind;   /* one of the bits TRANSITION, INVARIANT, WITNESS, AT_REST and DEADLOCKED */
+	u32 number; /* among all properties of the system */
+	int (*evaluate)(ctx *, const u64 *before, const u64 *state); /* returns 0, 1 or UNDEFINED */
 } property;
 
-/* What one thread needs besides its `ctx`. */
+/* What one worker needs besides its `ctx`. */
 typedef struct workspace {
 	path path;
-	u32 slots;               /* the handles of a state, in order */
-	i64 slot[MOST_SLOTS];
-	i64 renamed[MOST_TERMS]; /* for each term of the path, its handle in the next state */
-	i64 spare[MOST_NODES * MOST_NODES]; /* for a copy of a stored zone */
-	u32 resting;             /* the kinds of rest in which the expanded state may still be */
-	box *moves;              /* pairs: the store of a step that needs certain values, and the kinds it prevents */
-	box *relaxed_moves;      /* the stores of the relaxed moves of this action; NULL: they cannot be trusted */
-	box *collected;          /* the successors that wait for `include_delays`; NULL: they go to `out` at once */
-	u32 is_delaying;         /* is that taking the delay step? */
+
+	/* Scratch space, which any function may overwrite. */
+	u32 slot_count;
+	i64 slots[MOST_SLOTS];       /* the handles of a state, in order */
+	i64 new_handles[MOST_TERMS]; /* for each term of the path, its handle in the successor */
+	i64 scratch_matrix[MOST_NODES * MOST_NODES];
+
+	/* For quiescence and deadlock of the state that is being expanded (`rest.h`). */
+	u32 possible_rest;           /* those of AT_REST and DEADLOCKED that are wanted, and not yet ruled out */
+	box *moves;                  /* the moves that only some values can take */
+	box *relaxed_moves;          /* the stores of this action's relaxed moves; NULL if they cannot be trusted */
+
+	/* For `include_delays`. */
+	box *deferred;               /* unless it is NULL, successors are collected here instead of in `c->out` */
+	u32 is_delaying;             /* whether the current step is the extra delay of a successor */
 } workspace;
 
 #define WORKSPACE(c) ((workspace *)(c)->workspace)
 
-/* ---- questions to Python. The runtime remembers their answers. */
+/* End this search without a result (`oracle.h`). */
+static i64 refuse(ctx *c);
 
-static inline u32 ask_about(ctx *c, u32 question, const u64 *words, u32 count)
-{
-	return c->observe(c, ORACLE, question, words, count);
-}
+/* ---- Stores */
 
-static inline u32 ask(ctx *c, u32 question, u64 first, u64 second, u64 third, u64 fourth)
-{
-	u64 words[4];
-	words[0] = first, words[1] = second, words[2] = third, words[3] = fourth;
-	return ask_about(c, question, words, 4);
-}
-
-/* Return the words of an answer that is the number of a table. */
-static const u64 *find_table(ctx *c, u32 table)
-{
-	u64 low = ask(c, ASK_ADDRESS, table, 0, 0, 0), high = ask(c, ASK_ADDRESS, table, 32, 0, 0);
-	return (const u64 *)(address)(high << 32 | low);
-}
-
-static u32 number_store(ctx *c, const u64 *store, u32 words)
-{
-	return ask_about(c, ASK_STORE, store, words);
-}
-
-/* Leave the search to Python. This does not return. */
-static i64 refuse(ctx *c)
-{
-	return ask(c, ASK_REFUSE, 0, 0, 0, 0);
-}
-
-/* ---- the current path */
-
+/* Return whether the words of a store are a zone, and not ids of Python. */
 static inline int is_zone(const u64 *store)
 {
-	return store[0] != 0;
+	return store[ZONE_NODES] != 0;
 }
 
+/* Count the terms of a store. A zone has one for each node but 0. */
 static inline u32 count_terms(const box *store)
 {
-	return is_zone(store->item) ? (u32)store->item[0] - 1 : store->count - STORE_TERMS;
+	if (is_zone(store->item))
+		return (u32)store->item[ZONE_NODES] - 1;
+	return store->count - STORE_TERMS;
 }
 
+/* ---- The current path */
+
+/* Start a path from a state. Its store is loaded only on demand, since most steps never need it. */
 static inline void begin_path(ctx *c, const u64 *state)
 {
 	path *p = &WORKSPACE(c)->path;
-	p->state = state, p->store = BOX(state[STORE_AT]);
-	p->forks = p->is_relaxed = p->is_loaded = c->at = 0;
+	p->state = state;
+	p->store = BOX(state[STORE_AT]);
+	p->forks = 0;
+	p->is_relaxed = 0;
+	p->is_loaded = 0;
+	c->at = 0; /* replay the choices from the first one on */
 }
 
+/* Copy the terms and constraints of a path's store into the path, where the step can change them. */
 static void load_store(path *p)
 {
 	const u64 *store = p->store->item;
-	p->is_loaded = 1, p->is_moved = p->sums = 0;
-	p->terms = count_terms(p->store);
-	p->condition = is_zone(store) ? 0 : (u32)store[STORE_CONDITION];
-	if (p->condition) {
-		for (u32 i = 0; i < p->terms; i++)
-			p->numbers[i] = (u32)store[STORE_TERMS + i];
+	p->is_loaded = 1;
+	p->is_moved = 0;
+	p->relaxed_count = 0;
+	p->term_count = count_terms(p->store);
+
+	if (!is_zone(store)) {
+		p->condition = (u32)store[STORE_CONDITION];
+		for (u32 i = 0; i < p->term_count; i++)
+			p->term_ids[i] = (u32)store[STORE_TERMS + i];
 		return;
 	}
+
 	zone stored = view_zone(store);
-	u32 nodes = p->zone.nodes = stored.nodes;
-	p->zone.stride = MOST_NODES, p->zone.bounds = p->bounds;
-	for (u32 i = 0; i < nodes; i++)
-		copy((u64 *)&BOUND(&p->zone, i, 0), store + 1 + i * nodes, nodes);
-	for (u32 i = 0; i < p->terms; i++)
-		p->differences[i] = read_term(get_links(&stored), i + 1);
+	p->condition = 0;
+	p->zone.nodes = stored.nodes;
+	p->zone.stride = MOST_NODES; /* which leaves room for new nodes */
+	p->zone.bounds = p->bounds;
+	for (u32 row = 0; row < stored.nodes; row++)
+		copy((u64 *)&BOUND(&p->zone, row, 0), (const u64 *)&BOUND(&stored, row, 0), stored.nodes);
+
+	const u64 *links = get_links(&stored);
+	for (u32 i = 0; i < p->term_count; i++)
+		p->differences[i] = read_term(links, i + 1);
 }
 
-/* Return the current path. Most steps never ask for it. */
+/* Return the current path, with its store loaded. */
 static inline path *get_path(ctx *c)
 {
 	path *p = &WORKSPACE(c)->path;
@@ -142,7 +159,7 @@ static inline path *get_path(ctx *c)
 	return p;
 }
 
-/* Return which of some feasible outcomes the current path takes. */
+/* Return which of some feasible outcomes the current path takes. The caller then adds its constraint. */
 static u32 fork_path(ctx *c, u64 outcomes)
 {
 	if (outcomes == 1)
@@ -152,120 +169,54 @@ static u32 fork_path(ctx *c, u64 outcomes)
 	return choose(c, (u32)outcomes);
 }
 
+/* ---- The terms of a path that is in its zone */
+
+/* Return whether a number is its own handle. */
 static inline int is_small(i64 value)
 {
 	return LOW <= value && value < SMALL;
 }
 
+/* Return the difference that a handle stands for. */
 static inline difference get_term(const path *p, i64 handle)
 {
-	return handle < SMALL ? make_difference(0, 0, handle) : p->differences[handle - SMALL];
+	return IS_LITERAL(handle) ? MAKE_CONSTANT(handle) : p->differences[TERM_INDEX(handle)];
 }
 
-/* The same, but a term that has only one value is that number. */
+/* Return the difference that a handle stands for, as a constant if the zone leaves it only one value. */
 static inline difference get_difference(const path *p, i64 handle)
 {
 	return simplify(&p->zone, get_term(p, handle));
 }
 
-/* Return the handle of a difference. */
-static i64 name_difference(ctx *c, path *p, difference d)
+/* Return the handle of a difference, and add it to the path's terms if it is new. */
+static i64 intern_difference(ctx *c, path *p, difference d)
 {
-	if (is_number(d) && is_small(d.offset))
+	if (is_constant(d) && is_small(d.offset))
 		return d.offset;
-	for (u32 i = 0; i < p->terms; i++) {
+	for (u32 i = 0; i < p->term_count; i++) {
 		const difference *known = &p->differences[i];
 		if (known->plus == d.plus && known->minus == d.minus && known->offset == d.offset)
-			return SMALL + i;
+			return TERM_HANDLE(i);
 	}
-	if (p->terms == MOST_TERMS)
+
+	if (p->term_count == MOST_TERMS)
 		refuse(c);
-	p->differences[p->terms] = d;
-	return SMALL + p->terms++;
+	p->differences[p->term_count] = d;
+	return TERM_HANDLE(p->term_count++);
 }
 
-/* Return Python's number for the term of a handle. The small integers have the first numbers. */
-static inline u32 get_number(const path *p, i64 handle)
-{
-	return handle < SMALL ? (u32)(handle - LOW) : p->numbers[handle - SMALL];
-}
-
-/* Return the handle of a term in Python. */
-static i64 name_number(ctx *c, path *p, u32 number)
-{
-	if (number < SMALL - LOW)
-		return (i64)number + LOW;
-	for (u32 i = 0; i < p->terms; i++)
-		if (p->numbers[i] == number)
-			return SMALL + i;
-	if (p->terms == MOST_TERMS)
-		refuse(c);
-	p->numbers[p->terms] = number;
-	return SMALL + p->terms++;
-}
-
-/* Find the nodes of the state's store in the zone of a path that has moved them. */
+/* Express the original nodes of the state's store in the zone of a path that has moved them.
+ * Moves keep the values of terms, so the nodes can be rebuilt from the store's terms and links. */
 static void find_stored_nodes(ctx *c, path *p, term_tree *tree)
 {
 	zone stored = view_zone(p->store->item);
-	tree->count = stored.nodes, tree->nodes[0] = make_difference(0, 0, 0);
-	for (u32 i = 1; i < stored.nodes; i++)
-		tree->nodes[i] = get_difference(p, SMALL + i - 1), tree->links[i] = get_links(&stored)[i];
+	tree->count = stored.nodes;
+	tree->nodes[0] = MAKE_CONSTANT(0);
+	for (u32 node = 1; node < stored.nodes; node++) {
+		tree->nodes[node] = get_difference(p, NODE_HANDLE(node));
+		tree->links[node] = get_links(&stored)[node];
+	}
 	if (!follow_links(&p->zone, tree, 0))
 		refuse(c);
-}
-
-/* Return how many unknowns in Python come before those for the nodes of a path.
- *
- * The first unknowns must be the nodes of the store. If those have been moved, they need their own.
- */
-static inline u32 count_skipped(const path *p)
-{
-	return p->is_moved ? count_terms(p->store) : 0;
-}
-
-/* Return Python's number for the zone of a path. The question ends with the value of each skipped unknown. */
-static u32 number_zone(ctx *c, path *p)
-{
-	u32 skipped = count_skipped(p);
-	box *words = pack_zone(c, &p->zone, p->zone.nodes);
-	term_tree stored;
-	if (skipped)
-		find_stored_nodes(c, p, &stored);
-	for (u32 i = 1; i <= skipped; i++) {
-		u64 node[3];
-		node[0] = stored.nodes[i].plus, node[1] = stored.nodes[i].minus, node[2] = (u64)stored.nodes[i].offset;
-		for (u32 word = 0; word < 3; word++)
-			words = box_push(c, words, &node[word], 1);
-	}
-	return ask_about(c, ASK_CONDITION, words->item, words->count);
-}
-
-/* Return the current path, with its constraints and terms in Python. */
-static path *leave_zone(ctx *c)
-{
-	path *p = get_path(c);
-	if (p->condition)
-		return p;
-	for (u32 i = 0; i < p->terms; i++) {
-		difference d = get_difference(p, SMALL + i);
-		p->numbers[i] = ask(c, ASK_TERM, d.plus, d.minus, (u64)d.offset, count_skipped(p));
-	}
-	p->condition = number_zone(c, p);
-	return p;
-}
-
-/* Let Python execute an operation. An odd answer has the result of its only path. An even one has a table: the
- * number of paths, and then the result and the condition of each. */
-static i64 apply_operation(ctx *c, u64 operation, i64 a, i64 b)
-{
-	path *p = leave_zone(c);
-	u32 condition = operation == DO_ADD || operation == DO_SUBTRACT ? 0 : p->condition;
-	u32 answer = ask(c, ASK_APPLY, operation, condition, get_number(p, a), get_number(p, b)), result = answer >> 1;
-	if (!(answer & 1)) {
-		const u64 *table = find_table(c, answer >> 1), *taken = table + 1 + 2 * fork_path(c, table[0]);
-		result = (u32)taken[0], p->condition = (u32)taken[1];
-	}
-	c->broken |= result == NO_RESULT;
-	return c->broken ? 0 : name_number(c, p, result);
 }

@@ -1,264 +1,267 @@
-/* Compares and unites the values of states with handles (`symbolic/paths.h`), for subsumption (`symbolic/subsumption.c`).
+/* Compares the values of symbolic states (`paths.h`), for subsumption (`subsumption.c`).
  *
- * A state's *shape* is what remains when its handles are erased, and its *region* has their values.
- * Generated code stands before this. It defines the functions that go through a state.
+ * A state's *shape* is what remains when its handles and its store are erased. Its *region* is the erased part:
+ * the handle in each slot, and the store. States of one shape have the same slots, so one includes another if
+ * its region has every combination of values that the other has.
+ *
+ * `covers` may miss an inclusion, which only costs states. It must never report a false one.
+ *
+ * Generated code before this file defines the functions that visit the slots of a state, such as `list_slots`
+ * and `erase_handles`. Like a step, each takes the state before, and a copy that it may change.
  */
 
-/* Exchange symmetric names by their signatures in the shape. Ties that remain only cost states. */
+/* ---- Shapes */
+
+/* Reduce a state by symmetry, in place: sort its names by their signatures in its shape (`model/canonical.h`).
+ * Any renaming is sound, so ties that remain only cost states. */
 static void arrange_names(ctx *c, u64 *state)
 {
 #ifdef IS_SYMMETRIC
-	u64 shape[WORDS], seen[NAMES + 1], colour[NAMES + 1];
-	u32 tied[KINDS], moved = 0;
-	u16 order[NAMES], to[NAMES];
+	u64 shape[WORDS];
 	copy(shape, state, WORDS);
 	erase_handles(c, shape, shape);
-	clear(seen, NAMES + 1);
-	add_unary_facts(shape, seen);
-	u32 ties = sort_names(seen, order, to, tied);
-	for (u32 before = ~0u; ties && ties < before && !COMPLETE; ties = sort_names(seen, order, to, tied)) {
-		before = ties;
-		copy(colour, seen, NAMES + 1);
-		refine(shape, colour, seen);
+
+	u64 signatures[NAMES + 1];
+	u32 pairs_by_type[KINDS];
+	u16 order[NAMES];
+	u16 renaming[NAMES];
+	clear(signatures, NAMES + 1);
+	add_unary_facts(shape, signatures);
+	u32 tied_pairs = sort_names(signatures, order, renaming, pairs_by_type);
+
+	/* Refine the signatures as long as that breaks ties. */
+	u32 pairs_before = ~0u;
+	while (!COMPLETE && tied_pairs > 0 && tied_pairs < pairs_before) {
+		u64 previous[NAMES + 1];
+		copy(previous, signatures, NAMES + 1);
+		refine(shape, previous, signatures);
+		pairs_before = tied_pairs;
+		tied_pairs = sort_names(signatures, order, renaming, pairs_by_type);
 	}
-	for (u32 i = 0; i < NAMES; i++)
-		moved |= to[i] ^ ordinal_of[i];
-	if (moved) {
-		rename_all(c, state, shape, to);
-		copy(state, shape, WORDS);
+
+	u32 is_renamed = 0;
+	for (u32 name = 0; name < NAMES; name++)
+		is_renamed |= renaming[name] != ordinal_of[name];
+	if (is_renamed) {
+		u64 renamed[WORDS];
+		rename_all(c, state, renamed, renaming);
+		copy(state, renamed, WORDS);
 	}
 #endif
 }
 
-static void find_shape(ctx *c, const u64 *s, u64 *shape)
+/* Write the shape of a state: a copy without its handles and its store. */
+static void find_shape(ctx *c, const u64 *state, u64 *shape)
 {
-	copy(shape, s, WORDS);
-	erase_handles(c, s, shape);
+	copy(shape, state, WORDS);
+	erase_handles(c, state, shape);
 }
 
-static void find_outline(ctx *c, const u64 *s, u64 *outline)
+/* Write the *outline* of a state, by which the audit looks up concrete states: its shape without the hidden
+ * variables, which have other values in a concrete run. */
+static void find_outline(ctx *c, const u64 *state, u64 *outline)
 {
-	find_shape(c, s, outline);
-	erase_hidden(c, s, outline);
+	find_shape(c, state, outline);
+	erase_hidden(c, state, outline);
 	arrange_names(c, outline);
 }
 
-/* The words of a region. The slots are followed by the store. */
-enum { REGION_RANK, REGION_COUNT, REGION_SLOTS };
+/* ---- Regions */
 
-static box *make_region(ctx *c, const i64 *slot, u32 slots, const box *store)
+/* The words of a region. The handles of the slots are followed by the words of the store. */
+enum { REGION_RANK, REGION_SLOT_COUNT, REGION_SLOTS };
+#define SLOT_COUNT(region) ((u32)(region)->item[REGION_SLOT_COUNT])
+#define SLOTS(region) ((const i64 *)(region)->item + REGION_SLOTS)
+#define STORE_WORDS(region) ((region)->count - REGION_SLOTS - SLOT_COUNT(region))
+
+/* Return a region with copies of some handles and their store. Its rank is not set. */
+static box *make_region(ctx *c, const i64 *slots, u32 slot_count, const box *store)
 {
-	box *made = box_new(c, REGION_SLOTS + slots + store->count, 1);
-	made->count = made->room;
-	made->item[REGION_COUNT] = slots;
-	copy(made->item + REGION_SLOTS, (const u64 *)slot, slots);
-	copy(made->item + REGION_SLOTS + slots, store->item, store->count);
-	return made;
+	box *region = box_new(c, REGION_SLOTS + slot_count + store->count, 1);
+	region->count = region->room;
+	region->item[REGION_SLOT_COUNT] = slot_count;
+	copy(region->item + REGION_SLOTS, (const u64 *)slots, slot_count);
+	copy(region->item + REGION_SLOTS + slot_count, store->item, store->count);
+	return region;
 }
 
+/* Return the words of a region's store, which follow its slots. */
 static inline const u64 *get_store(const box *region)
 {
-	return region->item + REGION_SLOTS + region->item[REGION_COUNT];
+	return region->item + REGION_SLOTS + SLOT_COUNT(region);
 }
 
-/* Return a number below 2^32 that grows with the size of a zone. */
+/* Return a number below 2^32 that grows with the size of a zone: the sum of the spreads of all pairs of nodes. */
 static u64 measure_zone(zone z)
 {
+	enum { MOST_SPREAD = 1 << 22 }; /* there are fewer than 2^10 pairs */
 	u64 size = 0;
 	for (u32 i = 0; i < z.nodes; i++)
-		for (u32 j = 0; j < i; j++)
-			size += measure_spread(&z, i, j) < 1 << 22 ? measure_spread(&z, i, j) : 1 << 22;
+		for (u32 j = 0; j < i; j++) {
+			i64 spread = measure_spread(&z, i, j);
+			size += spread < MOST_SPREAD ? spread : MOST_SPREAD;
+		}
 	return size;
 }
 
-static const box *find_region(ctx *c, const u64 *s)
+/* Return the sort key of a region. It is a hash of the contents, and is the same in every run. */
+static u64 rank_region(const ctx *c, const box *region)
+{
+	/* Python's ids depend on the threads, so a store with ids is hashed only up to its own rank. */
+	const u64 *store = get_store(region);
+	const u64 *end = is_zone(store) ? store + STORE_WORDS(region) : store + STORE_RANK + 1;
+	u64 hash = 0;
+	for (const u64 *word = region->item + REGION_SLOTS; word < end; word++) {
+		hash = (hash ^ *word) * 0x9E3779B97F4A7C15ull;
+		hash ^= hash >> 29;
+	}
+
+	/* A coarse search puts large zones first, since they may spare the work on smaller ones. */
+	if (c->settings->precision == COARSE && is_zone(store))
+		return (~measure_zone(view_zone(store)) << 32) | (hash >> 32);
+	return hash;
+}
+
+/* Return the region of a state, with its rank. */
+static const box *find_region(ctx *c, const u64 *state)
 {
 	workspace *w = WORKSPACE(c);
-	const box *store = BOX(s[STORE_AT]);
-	w->slots = 0;
-	list_slots(c, s, (u64 *)s);
-	box *made = make_region(c, w->slot, w->slots, store);
-	/* The numbers that Python has given depend on the threads. */
-	u32 repeatable = is_zone(store->item) ? made->count : REGION_SLOTS + w->slots + STORE_RANK + 1;
-	u64 rank = 0;
-	for (u32 i = REGION_SLOTS; i < repeatable; i++) {
-		rank = (rank ^ made->item[i]) * 0x9E3779B97F4A7C15ull;
-		rank ^= rank >> 29;
-	}
-	if (c->settings->precision == COARSE && is_zone(store->item)) /* a large zone may spare the work on smaller ones */
-		rank = ~measure_zone(view_zone(store->item)) << 32 | rank >> 32;
-	made->item[REGION_RANK] = rank;
-	return made;
+	w->slot_count = 0;
+	list_slots(c, state, (u64 *)state); /* fills `w->slots` */
+	box *region = make_region(c, w->slots, w->slot_count, BOX(state[STORE_AT]));
+	region->item[REGION_RANK] = rank_region(c, region);
+	return region;
 }
 
-/* Return the difference that a handle names in a stored zone. */
+/* Turn a shape into a state, by filling in the handles and the store of a region. */
+static void set_region(ctx *c, u64 *shape, const box *region)
+{
+	workspace *w = WORKSPACE(c);
+	copy((u64 *)w->slots, (const u64 *)SLOTS(region), SLOT_COUNT(region));
+	w->slot_count = 0;
+	fill_slots(c, shape, shape); /* reads `w->slots` */
+
+	u32 store_begin = REGION_SLOTS + SLOT_COUNT(region);
+	shape[STORE_AT] = WORD(box_slice(c, region, store_begin, region->count, 1));
+}
+
+/* ---- Inclusion */
+
+/* Return the difference that a handle stands for in a stored zone. */
 static inline difference read_handle(const zone *z, i64 handle)
 {
-	return handle < SMALL ? make_difference(0, 0, handle) : read_term(get_links(z), (u32)(handle - SMALL) + 1);
+	return IS_LITERAL(handle) ? MAKE_CONSTANT(handle) : read_term(get_links(z), (u32)NODE_OF(handle));
 }
 
-/* Return whether a stored zone contains the values of some handles of another. */
-static int zone_covers(ctx *c, zone outer, zone inner, const i64 *handles)
+/* Return true only if the terms of the stored zone `outer` can take all values of some handles of `inner`.
+ * `inner_handles` has one for each outer term. */
+static int zone_covers(ctx *c, zone outer, zone inner, const i64 *inner_handles)
 {
+	/* Express the outer nodes in the inner zone, by arranging the inner terms along the outer links. */
+	const u64 *outer_links = get_links(&outer);
 	term_tree tree;
 	difference *nodes = tree.nodes;
-	tree.count = outer.nodes, nodes[0] = make_difference(0, 0, 0);
+	tree.count = outer.nodes;
+	nodes[0] = MAKE_CONSTANT(0);
 	for (u32 i = 1; i < outer.nodes; i++) {
-		difference wanted = read_term(get_links(&outer), i), given = read_handle(&inner, handles[i - 1]);
-		if (find_lowest(&inner, given) < find_lowest(&outer, wanted))
-			return 0;
-		nodes[i] = simplify(&inner, given), tree.links[i] = get_links(&outer)[i];
+		difference outer_term = read_term(outer_links, i);
+		difference inner_term = read_handle(&inner, inner_handles[i - 1]);
+		if (find_lowest(&inner, inner_term) < find_lowest(&outer, outer_term))
+			return 0; /* a cheap early exit */
+		nodes[i] = simplify(&inner, inner_term);
+		tree.links[i] = outer_links[i];
 	}
-	if (!follow_links(&inner, &tree, WORKSPACE(c)->spare))
+	if (!follow_links(&inner, &tree, WORKSPACE(c)->scratch_matrix))
 		return 0;
+
+	/* Each outer bound must hold throughout the inner zone. */
 	for (u32 i = 1; i < outer.nodes; i++)
-		for (u32 j = 0; j < i; j++)
-			if (bound_gap(&inner, nodes[i], nodes[j]) > BOUND(&outer, i, j)
-			    || bound_gap(&inner, nodes[j], nodes[i]) > BOUND(&outer, j, i))
+		for (u32 j = 0; j < i; j++) {
+			if (bound_gap(&inner, nodes[i], nodes[j]) > BOUND(&outer, i, j))
 				return 0;
+			if (bound_gap(&inner, nodes[j], nodes[i]) > BOUND(&outer, j, i))
+				return 0;
+		}
 	return 1;
 }
 
-/* Return true only if each value of the `inner` region is in the `outer` one. Both have the same shape. */
+/* Return true only if each value of the `inner` region is in the `outer` one. Both have the same shape.
+ *
+ * The outer slots are a pattern that the inner ones must match. For example, `(a, a, 5)` matches `(3, 3, 5)`, but
+ * not `(3, 4, 5)`. The stores then decide whether the outer terms can take the values of their matches.
+ */
 static int covers(ctx *c, const box *outer, const box *inner)
 {
-	u32 head = REGION_SLOTS + (u32)outer->item[REGION_COUNT];
-	const u64 *outer_store = get_store(outer), *inner_store = get_store(inner);
-	u32 terms = is_zone(outer_store) ? (u32)outer_store[0] - 1 : outer->count - head - STORE_TERMS;
-	u64 words[2 + MOST_TERMS];
-	i64 *matched = (i64 *)words + 2; /* for each outer term, the inner handle in its slots */
-	for (u32 i = 0; i < terms; i++)
-		matched[i] = LOW - 1;
-	for (u32 i = REGION_SLOTS; i < head; i++) {
-		i64 wanted = (i64)outer->item[i], given = (i64)inner->item[i];
-		if (wanted >= SMALL && matched[wanted - SMALL] < LOW)
-			matched[wanted - SMALL] = given;
-		if (given != (wanted < SMALL ? wanted : matched[wanted - SMALL]))
+	enum { UNMATCHED = LOW - 1 };          /* no handle */
+	enum { OUTER_ID, INNER_ID, MATCHES }; /* the words of the question to Python */
+	u64 question[MATCHES + MOST_TERMS];
+	i64 *matches = (i64 *)question + MATCHES; /* for each outer term, the inner handle in its slots */
+
+	const u64 *outer_store = get_store(outer);
+	const u64 *inner_store = get_store(inner);
+	u32 term_count = is_zone(outer_store) ? (u32)outer_store[ZONE_NODES] - 1 : STORE_WORDS(outer) - STORE_TERMS;
+	for (u32 i = 0; i < term_count; i++)
+		matches[i] = UNMATCHED;
+
+	u32 slot_count = SLOT_COUNT(outer);
+	for (u32 i = 0; i < slot_count; i++) {
+		i64 pattern = SLOTS(outer)[i];
+		i64 handle = SLOTS(inner)[i];
+		if (IS_LITERAL(pattern)) {
+			if (handle != pattern)
+				return 0;
+		} else if (matches[TERM_INDEX(pattern)] == UNMATCHED) {
+			matches[TERM_INDEX(pattern)] = handle;
+		} else if (matches[TERM_INDEX(pattern)] != handle) {
 			return 0;
+		}
 	}
+
 	if (is_zone(outer_store) && is_zone(inner_store))
-		return zone_covers(c, view_zone(outer_store), view_zone(inner_store), matched);
-	words[0] = number_store(c, outer_store, outer->count - head);
-	words[1] = number_store(c, inner_store, inner->count - head);
-	return (int)ask_about(c, ASK_COVERS, words, 2 + terms);
+		return zone_covers(c, view_zone(outer_store), view_zone(inner_store), matches);
+	question[OUTER_ID] = find_store_id(c, outer_store, STORE_WORDS(outer));
+	question[INNER_ID] = find_store_id(c, inner_store, STORE_WORDS(inner));
+	return (int)ask_about(c, ASK_COVERS, question, MATCHES + term_count);
 }
 
+/* ---- Similarity */
+
+/* Return whether the stores of both regions are zones. */
 static inline int are_zones(const box *first, const box *second)
 {
 	return is_zone(get_store(first)) && is_zone(get_store(second));
 }
 
-/* Return whether some integer lies between the values that two zones give one slot. */
+/* Return whether the ranges of some slot in two regions neither overlap nor touch. Both must be zones. */
 static int are_apart(const box *first, const box *second)
 {
-	zone left = view_zone(get_store(first)), right = view_zone(get_store(second));
-	for (u32 i = REGION_SLOTS; i < REGION_SLOTS + first->item[REGION_COUNT]; i++) {
-		difference a = read_handle(&left, (i64)first->item[i]), b = read_handle(&right, (i64)second->item[i]);
-		if (find_highest(&left, a) + 1 < find_lowest(&right, b) || find_highest(&right, b) + 1 < find_lowest(&left, a))
+	zone first_zone = view_zone(get_store(first));
+	zone second_zone = view_zone(get_store(second));
+	for (u32 i = 0; i < SLOT_COUNT(first); i++) {
+		difference a = read_handle(&first_zone, SLOTS(first)[i]);
+		difference b = read_handle(&second_zone, SLOTS(second)[i]);
+		if (find_highest(&first_zone, a) + 1 < find_lowest(&second_zone, b))
+			return 1;
+		if (find_highest(&second_zone, b) + 1 < find_lowest(&first_zone, a))
 			return 1;
 	}
 	return 0;
 }
 
-/* Return whether a hunt may take one region for the other. They must agree in their small numbers, such as
- * counters, and in which timers have expired. Zones must also meet, so that a clock can still advance. */
+/* Return whether a search with few zones may drop one region because it has the other.
+ * That search proves nothing, so this is only a heuristic. */
 static int are_similar(const box *first, const box *second)
 {
-	for (u32 i = REGION_SLOTS; i < REGION_SLOTS + first->item[REGION_COUNT]; i++) {
-		i64 a = (i64)first->item[i], b = (i64)second->item[i];
-		if (a != b && (!a || !b || (a < SMALL && b < SMALL)))
-			return 0;
+	for (u32 i = 0; i < SLOT_COUNT(first); i++) {
+		i64 a = SLOTS(first)[i];
+		i64 b = SLOTS(second)[i];
+		if (a == b)
+			continue;
+		if (a == 0 || b == 0)
+			return 0; /* likely a timer that has expired in only one of them */
+		if (IS_LITERAL(a) && IS_LITERAL(b))
+			return 0; /* likely different values of a counter */
 	}
+	/* Zones must also meet, so that a clock can still advance. */
 	return !are_zones(first, second) || !are_apart(first, second);
-}
-
-/* The distinct pairs of handles that two regions have in one slot. Each is a term of their union. */
-typedef struct pairing {
-	u32 count;
-	zone zones[2];
-	i64 handles[2][MOST_NODES];
-} pairing;
-
-/* Return one side of a pairing as a store with the links of the `leading` side, or NULL if it is no such zone. */
-static box *project_side(ctx *c, const pairing *pairs, u32 side, u32 leading)
-{
-	term_tree tree;
-	zone own = pairs->zones[side];
-	const i64 *led = pairs->handles[leading];
-	tree.count = pairs->count;
-	for (u32 i = 0; i < tree.count; i++) {
-		u64 link = led[i] < SMALL ? 0 : get_links(&pairs->zones[leading])[led[i] - SMALL + 1];
-		u32 parent = 0;
-		while (PARENT(link) && led[parent] != SMALL + PARENT(link) - 1)
-			parent++;
-		tree.links[i] = MAKE_LINK(parent, IS_REVERSED(link));
-		tree.nodes[i] = simplify(&own, read_handle(&own, pairs->handles[side][i]));
-	}
-	int is_exact = follow_links(&own, &tree, WORKSPACE(c)->spare) && can_project(&own, tree.nodes, tree.count);
-	return is_exact ? project_tree(c, &own, &tree) : 0;
-}
-
-/* Return the smallest zone around two regions, or NULL if none is found. Unless it `may_add` values, it has
- * exactly theirs. */
-static const box *unite(ctx *c, const box *first, const box *second, int may_add)
-{
-	if (!are_zones(first, second) || are_apart(first, second))
-		return 0;
-	pairing pairs;
-	u32 slots = (u32)first->item[REGION_COUNT];
-	i64 *left = pairs.handles[0], *right = pairs.handles[1], *united = WORKSPACE(c)->slot;
-	pairs.zones[0] = view_zone(get_store(first)), pairs.zones[1] = view_zone(get_store(second));
-	pairs.count = 1, left[0] = right[0] = 0;
-	for (u32 i = 0; i < slots; i++) {
-		i64 a = (i64)first->item[REGION_SLOTS + i], b = (i64)second->item[REGION_SLOTS + i];
-		united[i] = a;
-		if (a == b && a < SMALL)
-			continue;
-		u32 node = 1;
-		while (node < pairs.count && (left[node] != a || right[node] != b))
-			node++;
-		if (node == MOST_NODES)
-			return 0;
-		pairs.count += node == pairs.count;
-		left[node] = a, right[node] = b, united[i] = SMALL + node - 1;
-	}
-	for (u32 leading = 2; leading--;) {
-		box *other = project_side(c, &pairs, !leading, leading), *own;
-		if (!other || !(own = project_side(c, &pairs, leading, leading)))
-			continue;
-		zone hull = view_zone(own->item), added = view_zone(other->item);
-		if (!are_adjacent(&hull, &added) || (!may_add && has_gap(&hull, &added)))
-			return 0;
-		for (u32 i = 0; i < hull.nodes; i++)
-			for (u32 j = 0; j < hull.nodes; j++)
-				BOUND(&hull, i, j) = bound_hull(&hull, &added, i, j);
-		return make_region(c, united, slots, own);
-	}
-	return 0;
-}
-
-/* Unite two stored regions of a shape. A coarse search takes their hull if they have the same handles, and so
- * the same equal values. It never unites two small numbers, because a hull of counters would lose too much. */
-static const box *join(ctx *c, const box *first, const box *second)
-{
-	int may_add = c->settings->precision == COARSE && are_zones(first, second);
-	for (u32 i = REGION_SLOTS, end = may_add ? i + (u32)first->item[REGION_COUNT] : 0; i < end; i++) {
-		i64 a = (i64)first->item[i], b = (i64)second->item[i];
-		if (a != b && a < SMALL && b < SMALL)
-			return 0;
-		may_add &= a == b;
-	}
-	return unite(c, first, second, may_add);
-}
-
-/* Give a shape the values of a region that is a zone. */
-static void set_region(ctx *c, u64 *shape, const box *region)
-{
-	workspace *w = WORKSPACE(c);
-	box *store = allocate_zone(c, (u32)get_store(region)[0]);
-	copy(store->item, get_store(region), store->count);
-	copy((u64 *)w->slot, region->item + REGION_SLOTS, (u32)region->item[REGION_COUNT]);
-	w->slots = 0;
-	fill_slots(c, shape, shape);
-	shape[STORE_AT] = WORD(store);
 }

@@ -1,101 +1,138 @@
-/* Keeps the sum or the difference of two terms in the zone of a path (`symbolic/paths.h`).
+/* Keeps the sum or the difference of two terms in the zone of a path (`paths.h`).
  *
  * Two differences add up to one if a node cancels. If they are unrelated, one can be moved so that it does
- * (`symbolic/deadlines.h`). Otherwise an exact search asks Python, and the other two approximate the sum.
+ * (`deadlines.h`). Both are exact. Otherwise it depends on the precision of the search:
+ *
+ *	EXACT      asks Python.
+ *	COARSE     *relaxes* the sum, which only adds values. So its proofs are valid.
+ *	FEW_ZONES  *pins* one operand to its extremes, which only removes values. So its violations are real.
  */
 
-static int list_parameters(ctx *c, const u64 *s, u64 *p);
+/* Generated: calls `add_slot` for the handles in the variables that only the initialisation writes. */
+static int list_parameters(ctx *c, const u64 *before, u64 *state);
 
+/* Return the set of the nodes that a path has from its store, including node 0. */
 static inline u32 get_stored_nodes(const path *p)
 {
-	return ~0u >> (31 - count_terms(p->store));
+	return BITS_BELOW(count_terms(p->store) + 1);
 }
 
-static inline int has_choice(const path *p, difference d)
+/* Return whether a difference has a node that this step has added, such as the length of a delay. */
+static inline int has_new_node(const path *p, difference d)
 {
 	return (get_ends(d) & ~get_stored_nodes(p)) != 0;
 }
 
-/* Let the second difference begin where the first ends, if they are unrelated. */
+/* Try to move one of two differences, so that the second begins where the first ends. That node then cancels
+ * in their sum. A move rewrites the path's terms, so the caller must read them again. */
 static void chain_differences(path *p, difference first, difference second)
 {
 	if (first.plus == second.minus)
 		return;
-	int moves_first = has_choice(p, first) && !has_choice(p, second);
-	difference moved = moves_first ? negate(first) : second, fixed = moves_first ? negate(second) : first;
-	u32 part = find_movable(&p->zone, p->differences, p->terms, moved, fixed);
-	int is_stored = (part & get_stored_nodes(p)) != 0;
-	if (!part || (is_stored && !HAS_DEADLINES))
+
+	/* Prefer to move new nodes. Negating both differences exchanges their roles. */
+	difference moved = second;
+	difference fixed = first;
+	if (has_new_node(p, first) && !has_new_node(p, second)) {
+		moved = negate(first);
+		fixed = negate(second);
+	}
+
+	u32 part = find_movable(&p->zone, p->differences, p->term_count, moved, fixed);
+	if (!part)
+		return; /* they depend on each other */
+	int moves_stored_nodes = (part & get_stored_nodes(p)) != 0;
+	if (moves_stored_nodes && !HAS_DEADLINES)
 		return;
-	if (move_part(&p->zone, p->differences, p->terms, part, moved.minus, fixed.plus))
-		p->is_moved |= is_stored, p->sums = 0;
+	if (move_part(&p->zone, p->differences, p->term_count, part, moved.minus, fixed.plus)) {
+		p->is_moved |= moves_stored_nodes;
+		p->relaxed_count = 0; /* those records refer to the old nodes */
+	}
 }
 
-/* Return whether a difference is the value of a variable that only the initialisation writes, plus a number. */
+/* Return whether a difference has the nodes of a *parameter*: a variable that only the initialisation writes. */
 static int is_parameter(ctx *c, const path *p, difference d)
 {
 	workspace *w = WORKSPACE(c);
-	w->slots = 0;
-	list_parameters(c, p->state, (u64 *)p->state);
-	for (u32 i = 0; i < w->slots; i++)
-		if (get_ends(get_difference(p, w->slot[i])) == get_ends(d))
+	w->slot_count = 0;
+	list_parameters(c, p->state, (u64 *)p->state); /* fills `w->slots` */
+	for (u32 i = 0; i < w->slot_count; i++)
+		if (get_ends(get_difference(p, w->slots[i])) == get_ends(d))
 			return 1;
 	return 0;
 }
 
-/* Return whether one operand of a sum should come before the other in time. Either order is exact.
- *
- * The offset of a clock goes before its start, because it will be added again when the clock has advanced.
- * Anything else is likely a duration from now on.
- */
+/* Guess whether `a` should come before `b` on the time line, when they are chained for a sum.
+ * Either order is exact, but a good one lets later sums stay in the zone too. */
 static int comes_first(ctx *c, const path *p, difference a, difference b)
 {
-	if (has_choice(p, a) != has_choice(p, b))
-		return has_choice(p, b);
+	/* A value that this step has chosen is likely a duration from now on. */
+	if (has_new_node(p, a) != has_new_node(p, b))
+		return has_new_node(p, b);
+	/* The offset of a clock goes before its start, because it will be added again when the clock has advanced. */
 	if (is_parameter(c, p, a) != is_parameter(c, p, b))
 		return is_parameter(c, p, a);
+	/* Otherwise the one that varies less is taken for the duration. */
 	return measure_spread(&p->zone, a.plus, a.minus) >= measure_spread(&p->zone, b.plus, b.minus);
 }
 
-/* Give a sum more values: its `narrow` part may be any number of its range. Return false if there is no room.
- *
- * Until a part is moved, equal sums share a node, so that `if a + b > x { x := a + b }` still raises `x`.
- */
-static int relax_sum(path *p, difference *wide, difference narrow)
+/* Add `narrow`, which has no offset, to `*sum`, as if it could be any number of its range. This
+ * over-approximation takes a new node. Return false if the zone has no room for it. */
+static int relax_sum(path *p, difference *sum, difference narrow)
 {
-	zone *z = &p->zone;
-	for (const relaxed_sum *known = p->sum; known < p->sum + p->sums; known++) {
-		if (known->origin == wide->plus && known->plus == narrow.plus && known->minus == narrow.minus)
-			return wide->plus = known->node, 1;
-		if (known->origin == wide->minus && known->plus == narrow.minus && known->minus == narrow.plus)
-			return wide->minus = known->node, 1;
+	/* Equal sums share a node, so that `if a + b > x { x := a + b }` still raises `x`. */
+	for (u32 i = 0; i < p->relaxed_count; i++) {
+		const relaxed_sum *known = &p->relaxed[i];
+		if (known->origin == sum->plus && known->plus == narrow.plus && known->minus == narrow.minus) {
+			sum->plus = known->node;
+			return 1;
+		}
+		if (known->origin == sum->minus && known->plus == narrow.minus && known->minus == narrow.plus) {
+			sum->minus = known->node; /* the known sum is subtracted here */
+			return 1;
+		}
 	}
-	i64 low = find_lowest(z, narrow), high = find_highest(z, narrow);
-	if (z->nodes == MOST_NODES || !can_place(z, wide->plus, low, high))
+
+	zone *z = &p->zone;
+	i64 low = find_lowest(z, narrow);
+	i64 high = find_highest(z, narrow);
+	if (!can_add_node(z, sum->plus, low, high))
 		return 0;
-	relaxed_sum *added = &p->sum[p->sums++];
-	added->origin = wide->plus, added->plus = narrow.plus, added->minus = narrow.minus;
-	wide->plus = added->node = z->nodes++;
-	place_node(z, added->node, added->origin, low, high);
-	return p->is_relaxed = 1;
+
+	relaxed_sum *added = &p->relaxed[p->relaxed_count++];
+	added->origin = sum->plus;
+	added->plus = narrow.plus;
+	added->minus = narrow.minus;
+	added->node = add_node(z, added->origin, low, high);
+	sum->plus = added->node;
+	p->is_relaxed = 1;
+	return 1;
 }
 
-/* Keep only the paths on which a difference has its lowest or its highest value. */
+/* Fork into one path on which a difference has its lowest value, and one on which it has its highest.
+ * This under-approximation drops all values between them. */
 static void pin_difference(ctx *c, path *p, difference d)
 {
-	d = fork_path(c, 2) ? negate(d) : d;
+	int takes_highest = fork_path(c, 2);
+	if (takes_highest)
+		d = negate(d);
 	d.offset -= find_lowest(&p->zone, d);
 	restrict_zone(&p->zone, d);
-	WORKSPACE(c)->resting = 0; /* the other values may move too */
+
+	/* The dropped values may have steps too, so they must not be reported as quiescent or deadlocked. */
+	WORKSPACE(c)->possible_rest = 0;
 }
 
-/* Add two differences as precisely as the search must. Return false if that needs Python. */
+/* Write `a + b` as one difference, approximately if the search allows that. Return false if it needs Python. */
 static int add_in_zone(ctx *c, path *p, difference a, difference b, difference *sum)
 {
 	if (add_differences(&p->zone, a, b, sum))
 		return 1;
-	split_sum(&p->zone, &a, &b);
-	if (c->settings->precision == EXACT || !fits(a.offset))
+	if (c->settings->precision == EXACT)
+		return 0;
+
+	regroup_sum(&p->zone, &a, &b); /* `b` is approximated, so it should vary least */
+	if (!fits_zone(a.offset))
 		return 0;
 	if (c->settings->precision == FEW_ZONES) {
 		pin_difference(c, p, b);
@@ -105,27 +142,39 @@ static int add_in_zone(ctx *c, path *p, difference a, difference b, difference *
 	return relax_sum(p, sum, b);
 }
 
-/* Return whether the path is in a zone in which `a + b` is a difference. */
+/* Write the sum of two handles as a difference in the path's zone. Return false if it needs Python. */
 static int find_sum(ctx *c, path *p, i64 a, i64 b, difference *sum)
 {
-	if (p->condition)
+	if (!IS_IN_ZONE(p))
 		return 0;
-	difference left = get_difference(p, a), right = get_difference(p, b);
-	if (!is_number(left) && !is_number(right) && (HAS_DEADLINES || !add_differences(&p->zone, left, right, sum))) {
-		int is_in_order = comes_first(c, p, left, right);
-		chain_differences(p, is_in_order ? left : right, is_in_order ? right : left);
-	}
+
+	difference left = get_difference(p, a);
+	difference right = get_difference(p, b);
+	if (is_constant(left) || is_constant(right))
+		return add_in_zone(c, p, left, right, sum);
+	/* With deadlines, the operands are put in order on the time line even if a node already cancels. */
+	if (!HAS_DEADLINES && add_differences(&p->zone, left, right, sum))
+		return 1;
+
+	if (comes_first(c, p, left, right))
+		chain_differences(p, left, right);
+	else
+		chain_differences(p, right, left);
 	return add_in_zone(c, p, get_difference(p, a), get_difference(p, b), sum);
 }
 
-/* The same for `a - b`. */
+/* Write `a - b`, for two handles, as a difference in the path's zone. Return false if it needs Python. */
 static int find_gap(ctx *c, path *p, i64 a, i64 b, difference *gap)
 {
-	if (p->condition)
+	if (!IS_IN_ZONE(p))
 		return 0;
-	difference left = get_difference(p, a), right = negate(get_difference(p, b));
-	if (add_differences(&p->zone, left, right, gap))
+
+	difference left = get_difference(p, a);
+	difference negated_right = negate(get_difference(p, b));
+	if (add_differences(&p->zone, left, negated_right, gap))
 		return 1;
-	chain_differences(p, right, left);
+
+	/* Let both begin at the same node, and try again with the moved terms. */
+	chain_differences(p, negated_right, left);
 	return add_in_zone(c, p, get_difference(p, a), negate(get_difference(p, b)), gap);
 }

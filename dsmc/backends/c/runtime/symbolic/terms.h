@@ -1,272 +1,356 @@
-/* The operations on handles (`symbolic/paths.h`), which generated code calls in place of those on wide integers. */
+/* The operations on handles (`paths.h`), which generated code calls in place of those on wide integers.
+ * `Primitive` in `backends/handles/interface.py` lists them.
+ *
+ * Each tries plain numbers first, then the zone of the path, and then Python, whose integers cannot overflow.
+ * Where the result depends on the unknowns, the path forks. Each outcome is feasible, and together they have
+ * all values of the path, except in a search with few zones.
+ *
+ * A range error sets `c->broken`, which generated code tests after the call.
+ */
 
-/* ---- arithmetic */
+/* ---- Arithmetic */
 
+/* Return a handle for a plain integer. */
 static i64 hold_integer(ctx *c, i64 value)
 {
 	if (is_small(value))
 		return value;
 	path *p = get_path(c);
-	if (!p->condition && fits(value))
-		return name_difference(c, p, make_difference(0, 0, value));
-	return name_number(c, leave_zone(c), ask(c, ASK_TERM, 0, 0, (u64)value, 0));
+	if (IS_IN_ZONE(p) && fits_zone(value))
+		return intern_difference(c, p, MAKE_CONSTANT(value));
+
+	leave_zone(c);
+	u32 id = ask(c, ASK_TERM, 0, 0, (u64)value, 0); /* node 0 minus node 0, plus the value */
+	return intern_term_id(c, p, id);
 }
 
+/* Return the handle of `a + b`. */
 static i64 add_terms(ctx *c, i64 a, i64 b)
 {
-	if (a < SMALL && b < SMALL)
+	if (IS_LITERAL(a) && IS_LITERAL(b))
 		return hold_integer(c, a + b);
 	path *p = get_path(c);
 	difference sum;
-	return find_sum(c, p, a, b, &sum) ? name_difference(c, p, sum) : apply_operation(c, DO_ADD, a, b);
+	if (find_sum(c, p, a, b, &sum))
+		return intern_difference(c, p, sum);
+	return apply_operation(c, DO_ADD, a, b);
 }
 
+/* Return the handle of `a - b`. */
 static i64 subtract_terms(ctx *c, i64 a, i64 b)
 {
-	if (a < SMALL && b < SMALL)
+	if (IS_LITERAL(a) && IS_LITERAL(b))
 		return hold_integer(c, a - b);
 	path *p = get_path(c);
 	difference gap;
-	return find_gap(c, p, a, b, &gap) ? name_difference(c, p, gap) : apply_operation(c, DO_SUBTRACT, a, b);
+	if (find_gap(c, p, a, b, &gap))
+		return intern_difference(c, p, gap);
+	return apply_operation(c, DO_SUBTRACT, a, b);
 }
 
-/* Return whether a handle is plainly a number of less than 31 bits. */
-static int read_number(ctx *c, i64 handle, i64 *value)
+/* Return whether a handle is known to be a constant so small that no product of two overflows.
+ * If so, `value` gets that constant. */
+static int read_constant(ctx *c, i64 handle, i64 *value)
 {
+	enum { FACTOR_LIMIT = 1 << 30 };
+	if (IS_LITERAL(handle)) {
+		*value = handle;
+		return 1;
+	}
 	path *p = get_path(c);
-	if (handle >= SMALL && p->condition)
+	if (!IS_IN_ZONE(p))
 		return 0;
 	difference d = get_difference(p, handle);
 	*value = d.offset;
-	return is_number(d) && -(1 << 30) < d.offset && d.offset < 1 << 30;
+	return is_constant(d) && -FACTOR_LIMIT < d.offset && d.offset < FACTOR_LIMIT;
 }
 
+/* Return the handle of `a * b`. Unless both are constants, Python computes it with its `operation`. */
 static i64 multiply_terms(ctx *c, i64 operation, i64 a, i64 b)
 {
 	i64 left, right;
-	if (read_number(c, a, &left) && read_number(c, b, &right))
+	if (read_constant(c, a, &left) && read_constant(c, b, &right))
 		return hold_integer(c, left * right);
 	return apply_operation(c, (u64)operation, a, b);
 }
 
-/* Divide by a positive number by forking on the quotient. Return false if the zone leaves too many. A search
- * with few zones tries only the first few. */
-static int divide_in_zone(ctx *c, i64 a, i64 b, i64 *whole, i64 *remainder)
+/* Divide the handle `a` by `b` within the zone, by forking on each possible quotient. Return false, and change
+ * nothing, unless `b` is a positive constant and there are few enough quotients. */
+static int divide_in_zone(ctx *c, i64 a, i64 b, i64 *quotient_handle, i64 *remainder_handle)
 {
 	path *p = get_path(c);
-	if (p->condition)
+	if (!IS_IN_ZONE(p))
 		return 0;
-	difference rest = get_difference(p, a), divisor = get_difference(p, b);
-	if (!is_number(divisor) || divisor.offset <= 0)
+	zone *z = &p->zone;
+	difference dividend = get_difference(p, a);
+	difference divisor_term = get_difference(p, b);
+	i64 divisor = divisor_term.offset;
+	if (!is_constant(divisor_term) || divisor <= 0)
 		return 0;
-	i64 least = quotient(find_lowest(&p->zone, rest), divisor.offset);
-	i64 count = quotient(find_highest(&p->zone, rest), divisor.offset) - least + 1;
-	if (!fits(rest.offset - least * divisor.offset) || !fits(rest.offset - (least + count) * divisor.offset))
-		return 0;
-	if (c->settings->precision == FEW_ZONES && count > FEW_QUOTIENTS)
-		count = FEW_QUOTIENTS, WORKSPACE(c)->resting = 0;
+
+	i64 least = quotient(find_lowest(z, dividend), divisor);
+	i64 greatest = quotient(find_highest(z, dividend), divisor);
+	if (!fits_zone(dividend.offset - least * divisor) || !fits_zone(dividend.offset - (greatest + 1) * divisor))
+		return 0; /* the offset of some remainder would be too large */
+	i64 count = greatest - least + 1;
+	if (c->settings->precision == FEW_ZONES && count > FEW_QUOTIENTS) {
+		count = FEW_QUOTIENTS;
+		WORKSPACE(c)->possible_rest = 0; /* the dropped values may have steps too */
+	}
 	if (count > MOST_VALUES)
 		return 0;
-	i64 taken = least + fork_path(c, (u64)count);
-	rest.offset -= taken * divisor.offset;
-	restrict_zone(&p->zone, negate(rest));
-	restrict_zone(&p->zone, make_difference(rest.plus, rest.minus, rest.offset - divisor.offset + 1));
-	*whole = hold_integer(c, taken), *remainder = name_difference(c, p, simplify(&p->zone, rest));
+
+	/* Choose a quotient, and require that `0 <= remainder <= divisor - 1`. */
+	i64 chosen = least + fork_path(c, (u64)count);
+	difference remainder = dividend;
+	remainder.offset -= chosen * divisor;
+	restrict_zone(z, negate(remainder));
+	restrict_zone(z, make_difference(remainder.plus, remainder.minus, remainder.offset - (divisor - 1)));
+
+	*quotient_handle = hold_integer(c, chosen);
+	*remainder_handle = intern_difference(c, p, simplify(z, remainder));
 	return 1;
 }
 
+/* Return the handle of the quotient of `a` and `b`, rounded down, or of the remainder.
+ * Python's `operation` computes the hard cases, and reports a division by zero. */
 static i64 divide_terms(ctx *c, i64 operation, i64 is_remainder, i64 a, i64 b)
 {
-	i64 left, right;
-	if (read_number(c, a, &left) && read_number(c, b, &right) && right)
-		return hold_integer(c, is_remainder ? modulo(left, right) : quotient(left, right));
-	i64 whole, remainder;
-	if (HAS_DEADLINES && divide_in_zone(c, a, b, &whole, &remainder))
-		return is_remainder ? remainder : whole;
+	i64 dividend, divisor;
+	if (read_constant(c, a, &dividend) && read_constant(c, b, &divisor) && divisor != 0)
+		return hold_integer(c, is_remainder ? modulo(dividend, divisor) : quotient(dividend, divisor));
+
+	i64 quotient_handle, remainder_handle;
+	if (HAS_DEADLINES && divide_in_zone(c, a, b, &quotient_handle, &remainder_handle))
+		return is_remainder ? remainder_handle : quotient_handle;
 	return apply_operation(c, (u64)operation, a, b);
 }
 
-/* ---- comparisons */
+/* ---- Comparisons */
 
-/* Return whether the zone of a path shows that `a - b` is at most some number. */
-static inline int is_within_gap(const path *p, i64 a, i64 b, i64 most)
+/* Return whether a path is in a zone that implies `a - b <= limit`, for two handles. It never forks. */
+static inline int implies_gap(const path *p, i64 a, i64 b, i64 limit)
 {
-	return !p->condition && bound_gap(&p->zone, get_term(p, a), get_term(p, b)) <= most;
+	return IS_IN_ZONE(p) && bound_gap(&p->zone, get_term(p, a), get_term(p, b)) <= limit;
 }
 
+/* Return whether `a <= b` on the current path, which forks if both outcomes are feasible. */
 static u64 is_at_most(ctx *c, i64 a, i64 b)
 {
-	if (a == b || (a < SMALL && b < SMALL))
+	if (a == b || (IS_LITERAL(a) && IS_LITERAL(b)))
 		return a <= b;
 	path *p = get_path(c);
-	zone *z = &p->zone;
-	difference gap;
-	if (is_within_gap(p, a, b, 0))
+	if (implies_gap(p, a, b, 0))
 		return 1;
-	if (is_within_gap(p, b, a, -1))
+	if (implies_gap(p, b, a, -1))
 		return 0;
+
+	zone *z = &p->zone;
+	difference gap; /* a - b */
 	if (!find_gap(c, p, a, b, &gap))
 		return (u64)apply_operation(c, DO_AT_MOST, a, b);
-	if (find_highest(z, gap) <= 0 || find_lowest(z, gap) > 0)
-		return find_highest(z, gap) <= 0;
-	if (fork_path(c, 2)) {
-		restrict_to_positive(z, gap);
+	/* An approximation of the gap may have decided its sign. */
+	if (find_highest(z, gap) <= 0)
+		return 1;
+	if (find_lowest(z, gap) > 0)
 		return 0;
-	}
-	restrict_zone(z, gap);
-	return 1;
+
+	int is_greater = fork_path(c, 2);
+	if (is_greater)
+		restrict_to_positive(z, gap);
+	else
+		restrict_zone(z, gap);
+	return !is_greater;
 }
 
-/* A zone has no disequality, so it forks on the order. Among many unknowns there would be too many orders, so
- * Python keeps the disequality, unless the search depends on staying in zones. */
+/* Return whether `a == b` on the current path, which forks if both outcomes are feasible. */
 static u64 is_equal(ctx *c, i64 a, i64 b)
 {
-	if (a == b || (a < SMALL && b < SMALL))
+	if (a == b || (IS_LITERAL(a) && IS_LITERAL(b)))
 		return a == b;
 	path *p = get_path(c);
-	difference gap;
-	if (is_within_gap(p, a, b, -1) || is_within_gap(p, b, a, -1))
+	if (implies_gap(p, a, b, -1) || implies_gap(p, b, a, -1))
 		return 0;
+
+	/* A zone cannot say `a != b`, so it forks into `<`, `==` and `>`. Among many unknowns that gives too many
+	 * orders. So Python keeps such a disequality, unless the search depends on staying in zones. */
+	difference gap;
 	if (find_gap(c, p, a, b, &gap)) {
 		int has_both_signs = find_lowest(&p->zone, gap) < 0 && find_highest(&p->zone, gap) > 0;
-		if (HAS_DEADLINES || c->settings->precision != EXACT || !(has_both_signs && gap.plus && gap.minus))
+		int would_order_unknowns = has_both_signs && gap.plus != 0 && gap.minus != 0;
+		int must_stay_in_zone = HAS_DEADLINES || c->settings->precision != EXACT;
+		if (must_stay_in_zone || !would_order_unknowns)
 			return is_at_most(c, a, b) && is_at_most(c, b, a);
 	}
 	return (u64)apply_operation(c, DO_EQUAL, a, b);
 }
 
-/* Return whether one handle is the least of two. A tie needs no fork, because either will do. */
+/* Return true if `a <= b`, and false if `b <= a`. For equal values either will do, which can save a fork. */
 static u64 is_least(ctx *c, i64 a, i64 b)
 {
-	return !is_within_gap(get_path(c), b, a, 0) && is_at_most(c, a, b);
+	if (implies_gap(get_path(c), b, a, 0))
+		return 0;
+	return is_at_most(c, a, b);
 }
 
+/* Return the handle of `min(a, b)`. */
 static i64 take_least(ctx *c, i64 a, i64 b)
 {
 	return is_least(c, a, b) ? a : b;
 }
 
+/* Return the handle of `max(a, b)`. */
 static i64 take_greatest(ctx *c, i64 a, i64 b)
 {
 	return is_least(c, b, a) ? a : b;
 }
 
-/* Return a handle, or fail with a range error if it is below another. */
+/* Return a handle unchanged. The path on which it is below the handle `low` gets a range error. */
 static i64 check_low(ctx *c, i64 handle, i64 low)
 {
-	c->broken |= !is_at_most(c, low, handle);
+	if (!is_at_most(c, low, handle))
+		c->broken = 1;
 	return handle;
 }
 
+/* Return a handle unchanged. The path on which it is above the handle `high` gets a range error. */
 static i64 check_high(ctx *c, i64 handle, i64 high)
 {
-	c->broken |= !is_at_most(c, handle, high);
+	if (!is_at_most(c, handle, high))
+		c->broken = 1;
 	return handle;
 }
 
-/* Combine a sequence of handles. It is a range error if there are none. */
-static i64 combine_terms(ctx *c, const box *handles, i64 (*combine)(ctx *, i64, i64))
+/* ---- Sequences of handles */
+
+/* Fold a sequence of handles from the left. An empty one is a range error. */
+static i64 fold_terms(ctx *c, const box *handles, i64 (*combine)(ctx *, i64, i64))
 {
-	c->broken |= !handles->count;
-	i64 result = handles->count ? (i64)handles->item[0] + LOW : 0;
+	if (handles->count == 0) {
+		c->broken = 1;
+		return 0;
+	}
+	/* Like any integer in a box, a handle is stored as its distance from the lowest value of its type. */
+	i64 result = (i64)handles->item[0] + LOW;
 	for (u32 i = 1; i < handles->count; i++)
 		result = combine(c, result, (i64)handles->item[i] + LOW);
 	return result;
 }
 
+/* Return the handle of the sum of a sequence, which is 0 if that is empty. */
 static i64 sum_terms(ctx *c, const box *handles)
 {
-	return handles->count ? combine_terms(c, handles, add_terms) : 0;
+	return handles->count ? fold_terms(c, handles, add_terms) : 0;
 }
 
+/* Return the handle of the least value in a sequence. */
 static i64 find_minimum(ctx *c, const box *handles)
 {
-	return combine_terms(c, handles, take_least);
+	return fold_terms(c, handles, take_least);
 }
 
+/* Return the handle of the greatest value in a sequence. */
 static i64 find_maximum(ctx *c, const box *handles)
 {
-	return combine_terms(c, handles, take_greatest);
+	return fold_terms(c, handles, take_greatest);
 }
 
-/* ---- between numbers and unknowns */
+/* ---- Between numbers and unknowns */
 
-/* Return an unknown that stands for every integer of a range, which must not be empty. */
+/* Return a new unknown that stands for every integer between two handles. The path must imply `low <= high`. */
 static i64 choose_term(ctx *c, i64 low, i64 high)
 {
 	if (low == high)
 		return low;
 	path *p = get_path(c);
+	if (!USES_ZONES || !IS_IN_ZONE(p))
+		return apply_operation(c, DO_CHOOSE, low, high);
+
+	/* The unknown will be `node - origin`. A zone can compare that with a bound that has the same origin. */
 	zone *z = &p->zone;
-	if (USES_ZONES && !p->condition && z->nodes < MOST_NODES) {
-		difference from = get_difference(p, low), to = get_difference(p, high);
-		i64 least = find_lowest(z, from), most = find_highest(z, to);
-		u32 origin = is_number(from) ? to.minus : from.minus;
-		if ((is_number(to) || to.minus == origin) && can_place(z, origin, least, most)) {
-			u32 node = z->nodes++;
-			place_node(z, node, origin, least, most);
-			if (!is_number(from))
-				restrict_zone(z, make_difference(from.plus, node, from.offset));
-			if (!is_number(to))
-				restrict_zone(z, make_difference(node, to.plus, -to.offset));
-			return name_difference(c, p, make_difference(node, origin, 0));
-		}
-	}
-	return apply_operation(c, DO_CHOOSE, low, high);
+	difference lower = get_difference(p, low);
+	difference upper = get_difference(p, high);
+	u32 origin = is_constant(lower) ? upper.minus : lower.minus;
+	int has_one_origin = is_constant(upper) || upper.minus == origin;
+	i64 least = find_lowest(z, lower);
+	i64 greatest = find_highest(z, upper);
+	if (!has_one_origin || !can_add_node(z, origin, least, greatest))
+		return apply_operation(c, DO_CHOOSE, low, high);
+
+	u32 node = add_node(z, origin, least, greatest);
+	if (!is_constant(lower))
+		restrict_zone(z, make_difference(lower.plus, node, lower.offset)); /* lower - unknown <= 0 */
+	if (!is_constant(upper))
+		restrict_zone(z, make_difference(node, upper.plus, -upper.offset)); /* unknown - upper <= 0 */
+	return intern_difference(c, p, make_difference(node, origin, 0));
 }
 
-/* Return the value of a handle, by forking on each that it can have. */
+/* Return the plain value of a handle, by forking on each that it can have. */
 static i64 fork_on_values(ctx *c, i64 handle)
 {
-	if (handle < SMALL)
+	if (IS_LITERAL(handle))
 		return handle;
 	path *p = get_path(c);
-	if (p->condition) {
-		u32 number = get_number(p, apply_operation(c, DO_SETTLE, handle, 0));
-		return (i64)find_table(c, ask(c, ASK_VALUE, number, 0, 0, 0))[0];
+	if (!IS_IN_ZONE(p)) {
+		i64 constant = apply_operation(c, DO_SETTLE, handle, 0);
+		u32 table_id = ask(c, ASK_VALUE, get_term_id(p, constant), 0, 0, 0);
+		return (i64)find_table(c, table_id)[0];
 	}
+
 	difference d = get_difference(p, handle);
-	i64 least = find_lowest(&p->zone, d), most = find_highest(&p->zone, d);
-	if (most - least >= MOST_VALUES)
+	i64 least = find_lowest(&p->zone, d);
+	i64 count = find_highest(&p->zone, d) - least + 1;
+	if (count > MOST_VALUES)
 		refuse(c);
-	i64 value = least + fork_path(c, (u64)(most - least + 1));
+	i64 value = least + fork_path(c, (u64)count);
+
+	/* Require that `d - value` is both at most and at least 0. */
 	d.offset -= value;
 	restrict_zone(&p->zone, d);
 	restrict_zone(&p->zone, negate(d));
 	return value;
 }
 
-/* The same for a type's range. A coarse search may have other values, and code must not index with them. */
+/* Return the plain value of a handle whose type is `low..high`, by forking on each that it can have. */
 static i64 settle_term(ctx *c, i64 handle, i64 low, i64 high)
 {
 	i64 value = fork_on_values(c, handle);
-	c->broken |= c->settings->precision == COARSE && (value < low || value > high);
+	/* A coarse search may have values outside the type, and generated code must not index with them. */
+	if (c->settings->precision == COARSE && (value < low || value > high))
+		c->broken = 1;
 	return value;
 }
 
-/* Return the end of a range that code goes through, unless that is too long for the engine in Python. */
+/* Return `last`, the plain upper bound of a loop. Refuse a loop that the engine in Python finds too long,
+ * since that engine must be able to follow each trace. */
 static i64 limit_range(ctx *c, i64 first, i64 last)
 {
-	return last > first && (u64)last - (u64)first >= MOST_ROUNDS ? refuse(c) : last;
+	if (last > first && (u64)last - (u64)first >= MOST_ROUNDS)
+		refuse(c);
+	return last;
 }
 
-/* ---- the handles of a state */
+/* ---- Generated code calls one of these for each slot of a state, and the result is the slot's new handle */
 
+/* Append a handle to the workspace's list, and return it unchanged. `list_slots` calls this. */
 static i64 add_slot(ctx *c, i64 handle)
 {
 	workspace *w = WORKSPACE(c);
-	if (w->slots == MOST_SLOTS)
+	if (w->slot_count == MOST_SLOTS)
 		refuse(c);
-	return w->slot[w->slots++] = handle;
+	w->slots[w->slot_count++] = handle;
+	return handle;
 }
 
+/* Return the next handle of the workspace's list, with `slot_count` as the cursor. `fill_slots` calls this. */
 static i64 take_slot(ctx *c)
 {
 	workspace *w = WORKSPACE(c);
-	return w->slot[w->slots++];
+	return w->slots[w->slot_count++];
 }
 
+/* Translate a handle of the path into that of the successor's store. `rename_handles` calls this. */
 static i64 rename_handle(ctx *c, i64 handle)
 {
-	return handle < SMALL ? handle : WORKSPACE(c)->renamed[handle - SMALL];
+	return IS_LITERAL(handle) ? handle : WORKSPACE(c)->new_handles[TERM_INDEX(handle)];
 }
