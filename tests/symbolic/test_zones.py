@@ -118,7 +118,7 @@ FAULTS = {
     ),
     "hull: it is not expanded": (
         *("a corner", COARSE, "symbolic/subsumption.c"),
-        *("w->ctx.settings->precision != COARSE || !one->is_united", "1"),
+        *("s->settings.precision != COARSE || !kept->is_united", "1"),
     ),
     "few zones: unpinned values are at rest": (
         *("related sums", FEW, "symbolic/sums.h"),

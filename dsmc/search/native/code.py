@@ -7,6 +7,8 @@ compilation" in docs/design/search.md. The delays in this module affect only spe
 
 from __future__ import annotations
 
+import re
+
 from dsmc.backends.c.toolchain import build, tinycc
 from dsmc.backends.c.toolchain.tier import Tier
 from dsmc.engine.outcome import Engine
@@ -16,6 +18,7 @@ from dsmc.search.native.stack import Stack
 _RUNTIME_DELAY = 0.1
 #: The same for the model, per character of its code: about half of the time that compiling it takes.
 _MODEL_DELAY = 5e-6
+_COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 
 
 class NativeCode:
@@ -29,7 +32,7 @@ class NativeCode:
         runtime_source = runtime or build.search_text()
         self.runtime = Tier(runtime_source, build.SEARCH_FLAGS, shared=True, compiler=compiler)
         self.stack = Stack(model)
-        self._model_delay = _MODEL_DELAY * len(model)
+        self._model_delay = _MODEL_DELAY * len(_COMMENT.sub("", model))
 
         try:
             # Begin both before waiting, so that the system compiler can build them in parallel.

@@ -1,12 +1,16 @@
-/* What generated code and the search agree on.
+/* The interface between the search and a *model*, which is the C code that is generated for one system.
  *
- * This file stands at the head of every generated model, and is included by the search. It includes
- * nothing and calls nothing, so that the smallest of compilers can read it in no time.
+ * Every model begins with this file, and the search includes it. It includes nothing, since TinyCC may run on a
+ * machine without headers.
  *
- * A state is an array of words: `packed` words of bits, then a pointer to a box for each variable
- * that has no fixed width (a bag, a sequence without a bound, and what contains them).
+ * Data: a state is an array of words. The first `packed` have the bits of the variables with a fixed width.
+ * Then comes a pointer to a box for each other variable, such as a bag or an unbounded sequence.
  *
- * Checkpoints do not hash this file, so it must hold nothing that decides successors or stored states.
+ * Correctness: a model has no mutable global data. It changes only the `ctx` that it is given, and each worker
+ * has its own. So threads share a model without locks, and gcc's code can replace TinyCC's between two calls.
+ *
+ * Checkpoints of formats 1 to 3 hash the generated code. So the fields that it names must keep their names, and
+ * those of `part`, `shape` and `model` their order.
  */
 #ifndef DSMC_MODEL_H
 #define DSMC_MODEL_H
@@ -16,36 +20,38 @@ typedef long long i64;
 typedef unsigned int u32;
 typedef __SIZE_TYPE__ address; /* not `long`, which has 32 bits on Windows */
 
-/* A value without a fixed width. `count` elements (of a variant: words), each of so many words as
- * its type says. Never changed once somebody else can see it. */
+/* A value without a fixed width: an array or a variant (`boxes.h`). It is immutable once it has been built. */
 typedef struct box {
-	u32 count;
-	u32 room; /* elements that fit: only of use to who makes it */
+	u32 count; /* the elements of an array, or the words of a variant */
+	u32 room;  /* the capacity, which matters only while the box is being built */
 	u64 item[];
 } box;
 
-/* How to read a box. */
+/* The type of a box, as far as it is needed to compare, hash and store it. */
 typedef struct shape shape;
 
-/* A field of a variant's case: its first word, its width, and how to read it if it is a box. */
+/* A field in one case of a variant. */
 typedef struct part {
-	u32 at, bits;
-	const shape *of;
+	u32 at;          /* the index of its first word */
+	u32 bits;        /* its width */
+	const shape *of; /* its type if it is a box; otherwise NULL */
 } part;
 
 struct shape {
-	u32 cases;               /* of a variant; 0: an array of elements */
-	u32 bits;                /* of an element */
-	const shape *of;         /* of an element that is a box */
-	const u32 *counts;       /* fields of each case */
-	const part *const *parts; /* of each case */
-	u32 keys;                /* of a map; otherwise 0 */
-	u32 is_whole;            /* is it an array of words that is stored in one piece? */
+	u32 cases;                /* the number of cases of a variant; 0 for an array */
+	u32 bits;                 /* array: the width of an element */
+	const shape *of;          /* array: the type of the elements if they are boxes; otherwise NULL */
+	const u32 *counts;        /* variant: the number of fields of each case */
+	const part *const *parts; /* variant: the fields of each case */
+	u32 keys;                 /* the number of keys if the array is a map; otherwise 0 */
+	u32 is_whole;             /* whether it is an array of words that is stored without compression */
 };
 
-/* A cached answer of `model/ranking.h`. */
+/* An entry of a worker's cache for `ranking.h`. The first two fields are its key. */
 typedef struct ranking {
-	u64 question, candidates, least;
+	u64 question;   /* the number of a part of the state, and its value */
+	u64 candidates; /* a bit set of renamings */
+	u64 least;      /* those of them that make the value least */
 } ranking;
 enum { RANKING_BITS = 13 };
 
@@ -66,82 +72,114 @@ typedef struct settings {
 typedef struct ctx ctx;
 typedef struct memory memory;
 
-/* A worker: where successors go, and what the steps that are looked at decide. */
+/* The part of a worker that generated code uses. Only that worker's thread reads or writes it during a task.
+ * A callback that runs out of memory or time does not return, so generated code checks no results. */
 struct ctx {
-	u64 *out, *end;          /* where the next successor is written; the end of the room */
-	void (*full)(ctx *);     /* makes room */
-	char *heap, *heap_end;   /* room for boxes */
-	void *(*more)(ctx *, u64 bytes);
-	u64 count;               /* successors so far */
-	u64 *flags;              /* bits of the properties that were decided */
-	u64 *wanted;             /* bits of the properties that are still looked for */
-	u32 moved;               /* bits: did a step of work, a request, a fault change the state? */
-	u32 phase;               /* which of these is looked at */
-	u32 failed;              /* did a step have no result? */
-	u32 broken;              /* did a function have none? */
-	u32 probing;             /* count successors only */
-	u32 made, at, room;      /* choices of the way that is looked at */
-	u32 *choice;             /* for each: which, of how many */
-	void (*longer)(ctx *);   /* makes room for choices */
-	u32 *depth;              /* for each function: calls that are not over */
-	void (*beyond)(ctx *, const u64 *state); /* a state outside of the bound */
-	/* The number of what an observer of a history remembers after an event, from that of what it
-	 * remembered before and what the event is about; ~0: the event cannot be. */
-	u32 (*observe)(ctx *, u32 which, u32 event, const u64 *words, u32 count);
-	memory *memory;          /* of what observers answered */
+	/* The buffer of successors */
+	u64 *out;            /* where the next one is written */
+	u64 *end;
+	void (*full)(ctx *); /* called when `out` reaches `end`; it may move or empty the buffer */
+
+	/* The arena for boxes */
+	char *heap;                      /* the free part of its current chunk */
+	char *heap_end;
+	void *(*more)(ctx *, u64 bytes); /* allocates a box that does not fit there */
+
+	/* The results of steps */
+	u64 count;   /* the transitions so far */
+	u64 *flags;  /* a bit for each property that was hit, by a violation or a witness */
+	u64 *wanted; /* a bit for each property that the search still looks for */
+	u32 moved;   /* a bit for each phase in which a step has changed the state */
+	u32 phase;   /* the kind of the current action: 0 for work, 1 for a request, 2 for a fault */
+	u32 failed;  /* whether a step from this state had a range error */
+	u32 broken;  /* set by a function with a range error, until its caller has handled that */
+	u32 probing; /* whether steps are only counted, to see if an action is enabled */
+
+	/* The stack of choices (`choices.h`) */
+	u32 made;              /* its height */
+	u32 at;                /* how many of them the current run has passed */
+	u32 room;              /* its capacity */
+	u32 *choice;           /* for each choice: the alternative that is taken, and how many there are */
+	void (*longer)(ctx *); /* increases the capacity */
+
+	u32 *depth;                              /* the recursion depth of each function of the spec */
+	void (*beyond)(ctx *, const u64 *state); /* receives a successor that `explore while` excludes */
+
+	/* Return the next state of a history observer, or ~0 if the event is impossible. The words are its
+	 * current state and the values of the event. */
+	u32 (*observe)(ctx *, u32 observer, u32 event, const u64 *words, u32 count);
+	memory *memory; /* caches those answers */
+
 	const settings *settings;
-	void (*abandon)(ctx *);  /* leaves the generated code; does not return */
-	u32 is_tracing;          /* does `expand` ignore stubborn sets? They differ between symmetric states. */
-	ranking *rankings;       /* 1 << RANKING_BITS of them */
-	void *workspace;         /* of a model with a `subsumption` */
+	void (*abandon)(ctx *); /* leaves generated code by a jump, with the state half expanded */
+	u32 is_tracing;         /* whether a trace is being rebuilt, for which `expand` ignores stubborn sets */
+	ranking *rankings;      /* 1 << RANKING_BITS entries, at first all zero */
+	void *workspace;        /* of a symbolic model (`symbolic/paths.h`) */
 };
 
 /* A coarse search has more states than the model, and one with few zones has fewer (`Precision` in Python). */
 enum { EXACT, COARSE, FEW_ZONES };
 
-/* Stands in every loop and recursion that can make a single state expensive. */
+/* Every loop and recursion that can make a single state expensive must pass this, so that limits apply. */
 #define CANCEL_POINT(c) ((c)->settings->is_cancelled ? (c)->abandon(c) : (void)0)
 
-/* What a model offers if each of its states stands for many (`symbolic/regions.h`). */
+/* The extra functions of a symbolic model, each of whose states stands for many (`symbolic/regions.h`). */
 typedef struct subsumption {
-	u64 workspace;           /* the bytes that each thread needs */
-	/* A state without its wide integers. */
+	u64 workspace; /* the bytes of `ctx.workspace` */
+	/* Write the *shape* of a state, which is the state without its wide integers. */
 	void (*find_shape)(ctx *, const u64 *state, u64 *shape);
-	/* The values that those may have. The first word orders regions in the same way in every run. */
+	/* Return its *region*: the values that those may have. The first word is a reproducible sort key. */
 	const box *(*find_region)(ctx *, const u64 *state);
+	/* Return true only if `outer` has all values of `inner`. */
 	int (*covers)(ctx *, const box *outer, const box *inner);
-	/* The region with the values of two others, and in a coarse search more; NULL if none is found. */
+	/* Return a region with the values of two others, and in a coarse search more; NULL if none is found. */
 	const box *(*unite)(ctx *, const box *first, const box *second);
-	/* A shape without the variables that differ from those of a concrete run. */
+	/* Write the shape of a state without the variables that differ from those of a concrete run. */
 	void (*find_outline)(ctx *, const u64 *state, u64 *outline);
-	/* Gives a shape the values of a united region. */
+	/* Turn a shape into the state with the values of a region. */
 	void (*set_region)(ctx *, u64 *shape, const box *region);
-	/* Whether a search with few zones may drop one region because it has the other. */
+	/* Return whether a search with few zones may drop one region because it has the other. */
 	int (*are_similar)(const box *first, const box *second);
 } subsumption;
 
-/* What a generated model offers. */
+/* The sizes and functions of a model, which exports this as `dsmc_model`. */
 typedef struct model {
-	u32 abi, words, packed, bits, boxes, properties, functions, error;
-	u32 ends;                /* bits: are there properties of states at rest, and stuck? */
-	u32 decides;             /* are there properties of states? */
-	u32 unused;              /* generated code sets it, and checkpoints hash that code */
-	u32 expands_forms;       /* may a canonical form be expanded in place of the state that was found? */
-	const shape *const *shapes;
+	u32 abi;           /* not read; it keeps the positions of the other fields */
+	u32 words;         /* of a state */
+	u32 packed;        /* those of them that have plain bits */
+	u32 bits;          /* the bits that are used in those */
+	u32 boxes;         /* the words after those, which point to boxes */
+	u32 properties;    /* how many the system has */
+	u32 functions;     /* the length of `ctx.depth` */
+	u32 error;         /* the number of the property that a range error violates */
+	u32 ends;          /* bit 0 is set if `rest` checks any property, and bit 1 if `stuck` does */
+	u32 decides;       /* whether `look` checks any property */
+	u32 unused;        /* like `abi` */
+	u32 expands_forms; /* whether a canonical form may be expanded in place of the state that was found */
+	const shape *const *shapes; /* the type of each box of a state */
+
+	/* These write states to `ctx.out`. */
 	void (*initial)(ctx *);
 	void (*expand)(ctx *, const u64 *state);
-	void (*look)(ctx *, const u64 *state);
-	void (*rest)(ctx *, const u64 *state);
-	void (*stuck)(ctx *, const u64 *state);
-	u64 (*load)(const u64 *state); /* messages in flight; none: they have a bound */
-	/* The canonical form of a state, and for how many states it stands (0: too many to count); none:
-	 * every state stands for itself. */
+
+	/* These check properties, and set `ctx.flags`. */
+	void (*look)(ctx *, const u64 *state);  /* in any state: invariants and reachability */
+	void (*rest)(ctx *, const u64 *state);  /* in a quiescent state */
+	void (*stuck)(ctx *, const u64 *state); /* in a deadlocked state */
+
+	/* Count the messages in flight. It is NULL if all channels are bounded. */
+	u64 (*load)(const u64 *state);
+	/* Write the canonical form of a state, and return the size of its orbit, or 0 if that is too large to
+	 * count. It is NULL without symmetry. */
 	u64 (*canonical)(ctx *, const u64 *state, u64 *form);
-	/* Of whole runs, if anything is asked of them: the successors, with a word behind each that says to
-	 * whom the step is owed (~0: to nobody); and what is true of a state. */
+
+	/* These two are NULL without temporal properties. The first is like `expand`, but each successor is
+	 * followed by a word with the fairness constraint of its step, or ~0 if it has none. */
 	void (*owing)(ctx *, const u64 *state);
+	/* Return two bits for each temporal predicate: whether it may be true, and whether it may be false. */
 	u64 (*facts)(ctx *, const u64 *state);
-	const subsumption *subsumption; /* none: each state stands for itself */
+
+	const subsumption *subsumption; /* NULL unless the model is symbolic */
 } model;
 
 #endif

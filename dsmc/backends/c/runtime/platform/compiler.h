@@ -1,4 +1,20 @@
-/* What TinyCC lacks of GCC and Clang: atomic words, vectors, and hints for the optimiser. */
+/* Atomic operations and hints for the optimiser, in one form for TinyCC and one for GCC and Clang.
+ *
+ * The atomic operations take the address of an aligned `u32` or `u64`:
+ *
+ *	LOAD(p)                   reads, with acquire ordering
+ *	STORE(p, v)               writes, with release ordering: a thread that loads `v` sees all earlier writes
+ *	ADD(p, v)                 adds, and returns the old value; it orders no other access
+ *	SWAP_IF(p, expected, v)   is a compare-and-swap with both orderings. If `*p` equals `*expected`, it writes
+ *	                          `v` and returns true. Otherwise it copies `*p` to `*expected`.
+ *
+ * The others do nothing with TinyCC:
+ *
+ *	PREFETCH(p)   starts to load a cache line
+ *	LIKELY(x)     marks a condition that is usually true
+ *	OWN_FRAME     prevents inlining, as into a caller of `setjmp`, whose variables a jump may clobber
+ *	KEEP_LOOP     prevents a short loop from being replaced by a call of `memcpy` or `memset`
+ */
 #ifndef DSMC_COMPILER_H
 #define DSMC_COMPILER_H
 
@@ -21,6 +37,7 @@ void *memset(void *, int, size_t);
 #define LOAD(p) (*(p))
 #define STORE(p, v) (*(p) = (v))
 #ifdef __x86_64__
+/* Atomically add to a word of `size` bytes, 4 or 8, and return its old value. */
 static inline u64 locked_add(void *word, u64 size, u64 value)
 {
 	if (size == sizeof(u64))
@@ -30,9 +47,12 @@ static inline u64 locked_add(void *word, u64 size, u64 value)
 	return value;
 }
 
+/* Atomically write `value` to a word of `size` bytes, 4 or 8, if it equals `*expected`. Return whether it did.
+ * `*expected` gets the value that the word had. */
 static inline int locked_swap_if(void *word, u64 size, void *expected, u64 value)
 {
-	u64 old = size == sizeof(u64) ? *(u64 *)expected : *(u32 *)expected, found = old;
+	u64 old = size == sizeof(u64) ? *(u64 *)expected : *(u32 *)expected;
+	u64 found = old; /* `cmpxchg` compares with this register, and leaves the word's value in it */
 	if (size == sizeof(u64)) {
 		__asm__ volatile("lock; cmpxchgq %%rdx, (%%rcx)" : "+a"(found) : "c"(word), "d"(value) : "memory");
 		*(u64 *)expected = found;
@@ -59,13 +79,15 @@ static inline int locked_swap_if(void *word, u64 size, void *expected, u64 value
 /* GCC drops calls of a function that only prefetches, unless it has a side effect. */
 #define PREFETCH(p) do { __builtin_prefetch(p); __asm__ volatile(""); } while (0)
 #define LIKELY(x) __builtin_expect(!!(x), 1)
-#define OWN_FRAME __attribute__((noinline)) /* its variables are not those of who marked a place */
-#define KEEP_LOOP __extension__({ __asm__(""); }) /* in a short loop that GCC would replace by a call */
+#define OWN_FRAME __attribute__((noinline))
+#define KEEP_LOOP __extension__({ __asm__(""); })
 #define LOAD(p) __atomic_load_n(p, __ATOMIC_ACQUIRE)
 #define STORE(p, v) __atomic_store_n(p, v, __ATOMIC_RELEASE)
 #define ADD(p, v) __atomic_fetch_add(p, v, __ATOMIC_RELAXED)
 #define SWAP_IF(p, old, v) \
 	__atomic_compare_exchange_n(p, old, v, 0, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE)
+
+/* Four words as one vector, and access to them at any address of a `u32`. */
 typedef u64 quad __attribute__((vector_size(32), aligned(4), may_alias));
 #define QUAD(p) (*(quad *)(p))
 #endif

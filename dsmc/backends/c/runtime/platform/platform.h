@@ -2,17 +2,19 @@
  * `platform/posix.h` and `platform/windows.h` implement it, and no other file calls the system.
  *
  * Code from one compiler may continue a search that another began, so every type has a fixed size.
+ * This layer has no data of its own. It reports a failure by its result, and never ends the process.
  */
 #ifndef DSMC_PLATFORM_H
 #define DSMC_PLATFORM_H
 
 #include "platform/compiler.h"
 
-/* Asked where one state takes long: shall all of it end? */
+/* A callback that is polled during long work, and returns whether a limit has been reached. */
 typedef int (*over)(void);
 
-/* ---- memory. NULL or false means that there is none. */
+/* ---- Memory. A result of NULL or false means that it has run out. */
 
+/* These behave like `malloc`, `calloc`, `realloc` and `free`. */
 static inline void *allocate(u64 bytes);
 static inline void *allocate_zeroed(u64 count, u64 size);
 static inline void *reallocate(void *at, u64 bytes);
@@ -37,7 +39,7 @@ static inline int reserve_addresses(reservation *r, u64 bytes);
 static inline int commit_pages(void *at, u64 bytes);
 static inline void release_addresses(reservation *r);
 
-/* ---- files, given by a descriptor or a Windows handle */
+/* ---- Files, given by a descriptor or a Windows handle */
 
 /* Write some bytes at the end of a file, which is at `offset`, and return how many; 0 on failure. */
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset);
@@ -47,16 +49,17 @@ static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used);
 /* Give back the memory of a part (whole pages) of the view. It can be read again, even meanwhile. */
 static inline void evict_pages(const reservation *r, u64 offset, u64 bytes);
 
-/* ---- a clock that never goes back */
+/* ---- A clock that never goes back */
 
 static inline double seconds_now(void);
 
-/* ---- threads. Where THREADS is 0, none can be started. */
+/* ---- Threads. Where THREADS is 0, none can be started. */
 
 typedef struct mutex { u64 words[16]; } mutex;
 typedef struct condition { u64 words[16]; } condition;
 typedef struct os_thread { u64 handle; } os_thread;
 
+/* These behave like their counterparts in POSIX threads. `start_thread` returns whether it succeeded. */
 static inline int start_thread(os_thread *t, void *(*run)(void *), void *argument, u64 stack_bytes);
 static inline void join_thread(os_thread *t);
 static inline void init_mutex(mutex *m);
@@ -65,39 +68,42 @@ static inline void unlock_mutex(mutex *m);
 static inline void init_condition(condition *c);
 static inline void wake_all(condition *c);
 static inline void wait_on(condition *c, mutex *m);
-/* False: the time ran out. */
+/* Like `wait_on`, but return false if the time runs out first. Both may wake without a cause. */
 static inline int wait_at_most(condition *c, mutex *m, double seconds);
 
-/* ---- jumps
+/* ---- Jumps
  *
- * Generated code cannot be ended by a result. Its caller marks a place with AGAIN(&place), which gives 0, and
- * gives something else after GO_BACK(&place). */
+ * Generated code has no error results, so it is left by a jump. AGAIN(&point) is like `setjmp`: it returns 0,
+ * and returns again with another value after GO_BACK(&point) on the same thread. */
 
 typedef struct place { u64 words[48]; } place;
 
 #include "platform/posix.h"
 #include "platform/windows.h"
 
-/* ---- the same on every system */
+/* ---- The same on every system */
 
 #define LARGE_PAGE (2ull << 20)
 
-/* Where the first large page begins that is no earlier. */
-static inline u64 large_page_after(const void *room)
+/* Round an address up to the start of a large page. */
+static inline u64 large_page_after(const void *at)
 {
-	return ((u64)room + LARGE_PAGE - 1) & ~(LARGE_PAGE - 1);
+	return ((u64)at + LARGE_PAGE - 1) & ~(LARGE_PAGE - 1);
 }
 
-/* Large room that is looked at here and there is found with fewer steps in large pages. */
-static inline void *in_large_pages(void *room, u64 bytes)
+/* Ask for large pages within a big block that is read at random, since they cause fewer TLB misses.
+ * Return the block, which may be NULL. */
+static inline void *in_large_pages(void *block, u64 bytes)
 {
-	u64 begin = large_page_after(room);
-	if (room && bytes > 2 * LARGE_PAGE)
-		prefer_large_pages((void *)begin, ((u64)room + bytes - begin) & ~(LARGE_PAGE - 1));
-	return room;
+	if (block && bytes > 2 * LARGE_PAGE) {
+		u64 begin = large_page_after(block);
+		u64 end = ((u64)block + bytes) & ~(LARGE_PAGE - 1);
+		prefer_large_pages((void *)begin, end - begin);
+	}
+	return block;
 }
 
-/* The same, all 0. */
+/* Allocate a zeroed array that is read at random, in large pages if it is big. Return NULL on failure. */
 static inline void *zeroed(u64 count, u64 size)
 {
 	return in_large_pages(allocate_zeroed(count, size), count * size);

@@ -1,4 +1,8 @@
-/* `platform/platform.h` for Linux and macOS. */
+/* Implements `platform/platform.h`, which describes each function, for Linux and macOS.
+ *
+ * A reservation is an anonymous mapping, whose pages the system provides on first use. Spilling maps a file over
+ * its start, so the array never moves.
+ */
 #ifndef _WIN32
 
 #ifdef __TINYC__
@@ -31,13 +35,14 @@ void _longjmp(jmp_buf, int);
 #include <unistd.h>
 #endif
 
-/* ---- memory */
+/* ---- Memory */
 
 static inline void *allocate(u64 bytes) { return malloc(bytes); }
 static inline void *allocate_zeroed(u64 count, u64 size) { return calloc(count, size); }
 static inline void *reallocate(void *at, u64 bytes) { return realloc(at, bytes); }
 static inline void deallocate(void *at) { free(at); }
 
+/* Map zeroed, writable pages, with some extra flags for `mmap`. Return NULL on failure. */
 static inline void *map_anonymous(u64 bytes, int flags)
 {
 	void *at = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);
@@ -47,6 +52,7 @@ static inline void *map_anonymous(u64 bytes, int flags)
 static inline void *map_pages(u64 bytes) { return map_anonymous(bytes, 0); }
 static inline void unmap_pages(void *at, u64 bytes) { munmap(at, bytes); }
 
+/* Ask for transparent huge pages, where the system has them. */
 static inline void prefer_large_pages(void *at, u64 bytes)
 {
 	(void)at, (void)bytes;
@@ -55,15 +61,17 @@ static inline void prefer_large_pages(void *at, u64 bytes)
 #endif
 }
 
+/* Fault in some pages with one call, where the system can. That is faster than one fault for each. */
 static inline void populate_pages(void *at, u64 bytes)
 {
 	(void)at, (void)bytes;
 #ifdef MADV_POPULATE_WRITE
-	u64 before = (u64)at % 4096;
-	madvise((char *)at - before, before + bytes, MADV_POPULATE_WRITE);
+	u64 offset_in_page = (u64)at % 4096; /* `madvise` needs the start of a page */
+	madvise((char *)at - offset_in_page, offset_in_page + bytes, MADV_POPULATE_WRITE);
 #endif
 }
 
+/* Reserve a range of addresses, which takes no memory yet. Return false on failure. */
 static inline int reserve_addresses(reservation *r, u64 bytes)
 {
 	r->at = map_anonymous(bytes, MAP_NORESERVE);
@@ -72,13 +80,14 @@ static inline int reserve_addresses(reservation *r, u64 bytes)
 	return r->at != NULL;
 }
 
-/* The system gives a page when it is first touched. */
+/* Make a part of a reservation usable. There is nothing to do, since a page appears when it is first touched. */
 static inline int commit_pages(void *at, u64 bytes)
 {
 	(void)at, (void)bytes;
 	return 1;
 }
 
+/* Give back the addresses and the memory of a reservation, if it has any. */
 static inline void release_addresses(reservation *r)
 {
 	if (r->at)
@@ -86,8 +95,9 @@ static inline void release_addresses(reservation *r)
 	r->at = NULL;
 }
 
-/* ---- files */
+/* ---- Files */
 
+/* Write some bytes at an offset of a file. Return how many, which may be fewer, or 0 on failure. */
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 {
 	u64 most = 1u << 30; /* macOS refuses more than INT_MAX bytes at once */
@@ -95,14 +105,16 @@ static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 	return done > 0 ? (u64)done : 0;
 }
 
+/* Replace a part of a reservation by a read-only view of the same part of a file. Return false on failure. */
 static inline int map_part(const reservation *r, i64 file, u64 offset, u64 bytes)
 {
 	void *at = (char *)r->at + offset;
 	return mmap(at, bytes, PROT_READ, MAP_PRIVATE | MAP_FIXED, (int)file, (i64)offset) == at;
 }
 
-/* Other threads may be reading the pages, so Linux leaves the mapping in place. On macOS, MADV_DONTNEED is
- * only a hint. There an equal mapping, which has no resident pages, replaces it. */
+/* Free the memory of some pages that are a view of a file.
+ * Other threads may be reading them, so Linux leaves the mapping in place. On macOS, MADV_DONTNEED is only
+ * a hint. There an equal mapping, which has no resident pages, replaces it. */
 static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
 {
 #if defined(__linux__) && defined(MADV_DONTNEED)
@@ -112,7 +124,8 @@ static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
 #endif
 }
 
-/* Mapping the earlier part again also evicts what was read there, but not in order. */
+/* Replace the first `bytes` of a reservation by a view of a file. Return false on failure.
+ * This also maps the part again that was a view already, which evicts the pages that were read there. */
 static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 {
 	(void)used;
@@ -123,8 +136,9 @@ static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 	return 1;
 }
 
-/* ---- the clock */
+/* ---- The clock */
 
+/* Return the seconds on a monotonic clock. */
 static inline double seconds_now(void)
 {
 	struct timespec t;
@@ -132,7 +146,7 @@ static inline double seconds_now(void)
 	return (double)t.tv_sec + 1e-9 * (double)t.tv_nsec;
 }
 
-/* ---- threads */
+/* ---- Threads */
 
 #ifdef __TINYC__
 /* TinyCC's code runs only until the system compiler's is ready, and needs no threads for that. */
@@ -153,17 +167,18 @@ _Static_assert(sizeof(pthread_mutex_t) <= sizeof(mutex), "a mutex does not fit")
 _Static_assert(sizeof(pthread_cond_t) <= sizeof(condition), "a condition does not fit");
 _Static_assert(sizeof(jmp_buf) <= sizeof(place), "a place does not fit");
 
+/* Start a thread that calls `run(argument)`, with a stack of the given size. Return false on failure. */
 static inline int start_thread(os_thread *t, void *(*run)(void *), void *argument, u64 stack_bytes)
 {
 	pthread_attr_t attributes;
-	pthread_t made;
+	pthread_t thread;
 	if (pthread_attr_init(&attributes))
 		return 0;
 	int is_started = !pthread_attr_setstacksize(&attributes, stack_bytes)
-	    && !pthread_create(&made, &attributes, run, argument);
+	    && !pthread_create(&thread, &attributes, run, argument);
 	pthread_attr_destroy(&attributes);
 	if (is_started)
-		t->handle = (u64)made;
+		t->handle = (u64)thread;
 	return is_started;
 }
 
@@ -175,6 +190,7 @@ static inline void init_condition(condition *c) { pthread_cond_init((void *)c, N
 static inline void wake_all(condition *c) { pthread_cond_broadcast((void *)c); }
 static inline void wait_on(condition *c, mutex *m) { pthread_cond_wait((void *)c, (void *)m); }
 
+/* Wait on a condition, whose mutex the caller holds. Return false if the time runs out first. */
 static inline int wait_at_most(condition *c, mutex *m, double seconds)
 {
 	struct timespec until;
@@ -186,7 +202,7 @@ static inline int wait_at_most(condition *c, mutex *m, double seconds)
 }
 #endif
 
-/* ---- jumps */
+/* ---- Jumps */
 
 #define AGAIN(p) _setjmp((void *)(p))
 #define GO_BACK(p) _longjmp((void *)(p), 1)

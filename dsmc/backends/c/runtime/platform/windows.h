@@ -1,4 +1,8 @@
-/* `platform/platform.h` for Windows on x86-64, compiled by TinyCC. There `long` has 32 bits, so it is not used. */
+/* Implements `platform/platform.h`, which describes each function, for Windows on x86-64 with TinyCC.
+ *
+ * Reserved pages must be committed before use. After spilling, a reservation consists of two adjacent regions:
+ * a view of the file, and the reserved rest. `long` has 32 bits here, so it is not used.
+ */
 #ifdef _WIN32
 
 /* What the headers would declare. `toolchain/tinycc.py` links the same functions. */
@@ -28,13 +32,14 @@ enum { PAGE_NOACCESS = 1, PAGE_READONLY = 2, PAGE_READWRITE = 4, FILE_MAP_WRITE 
 enum { STACK_SIZE_PARAM_IS_A_RESERVATION = 0x10000 };
 #define INFINITE 0xffffffffu
 
-/* ---- memory */
+/* ---- Memory */
 
 static inline void *allocate(u64 bytes) { return malloc(bytes); }
 static inline void *allocate_zeroed(u64 count, u64 size) { return calloc(count, size); }
 static inline void *reallocate(void *at, u64 bytes) { return realloc(at, bytes); }
 static inline void deallocate(void *at) { free(at); }
 
+/* Allocate zeroed, writable pages. Return NULL on failure. */
 static inline void *map_pages(u64 bytes)
 {
 	return VirtualAlloc(NULL, bytes, MEM_RESERVE | MEM_COMMIT, PAGE_READWRITE);
@@ -45,6 +50,7 @@ static inline void unmap_pages(void *at, u64 bytes) { VirtualFree(at, 0, MEM_REL
 static inline void prefer_large_pages(void *at, u64 bytes) {}
 static inline void populate_pages(void *at, u64 bytes) {}
 
+/* Reserve a range of addresses, which takes no memory yet. Return false on failure. */
 static inline int reserve_addresses(reservation *r, u64 bytes)
 {
 	r->at = VirtualAlloc(NULL, bytes, MEM_RESERVE, PAGE_NOACCESS);
@@ -53,11 +59,13 @@ static inline int reserve_addresses(reservation *r, u64 bytes)
 	return r->at != NULL;
 }
 
+/* Make a part of a reservation usable. Return false if memory runs out. */
 static inline int commit_pages(void *at, u64 bytes)
 {
 	return !bytes || VirtualAlloc(at, bytes, MEM_COMMIT, PAGE_READWRITE);
 }
 
+/* Give back the addresses and the memory of a reservation, if it has any. */
 static inline void release_addresses(reservation *r)
 {
 	if (r->at && r->in_file)
@@ -67,13 +75,17 @@ static inline void release_addresses(reservation *r)
 	r->at = NULL;
 }
 
-/* ---- files */
+/* ---- Files */
 
-/* Windows keeps the views of a file coherent with each other, but not with WriteFile. So this writes through
+/* Write some bytes at an offset of a file. Return how many, which may be fewer, or 0 on failure.
+ *
+ * Windows keeps the views of a file coherent with each other, but not with WriteFile. So this writes through
  * a view, which is small because it counts as resident. Creating the mapping extends the file, or fails. */
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 {
-	u64 most = 4u << 20, count = bytes < most ? bytes : most, end = offset + count;
+	u64 most = 4u << 20;
+	u64 count = bytes < most ? bytes : most;
+	u64 end = offset + count;
 	u64 start = offset & ~0xffffull; /* a view begins at a multiple of 64 KiB */
 	u64 mapping = CreateFileMappingW(file, NULL, PAGE_READWRITE, (u32)(end >> 32), (u32)end, NULL);
 	if (!mapping)
@@ -87,13 +99,15 @@ static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 	return count;
 }
 
-/* Pages that are not locked leave the working set. */
+/* Free the memory of some pages of the view. Unlocking pages that are not locked removes them from the
+ * working set. */
 static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
 {
 	VirtualUnlock((char *)r->at + offset, bytes);
 }
 
-/* Find free addresses, and put a view and then a reservation there. False: another thread was faster. */
+/* Make a reservation of `bytes` that begins with a view of `in_file` bytes of a file mapping.
+ * Free addresses are found by reserving and releasing them, so this fails if another thread takes them first. */
 static inline int place_view(reservation *r, u64 mapping, u64 in_file, u64 bytes)
 {
 	if (!reserve_addresses(r, bytes))
@@ -111,7 +125,8 @@ static inline int place_view(reservation *r, u64 mapping, u64 in_file, u64 bytes
 	return 1;
 }
 
-/* A view cannot replace a part of a reservation, so the array moves. */
+/* Replace the first `bytes` of a reservation by a view of a file, and keep the rest up to `used`.
+ * A view cannot replace a part of a reservation, so the array moves. Return false on failure. */
 static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 {
 	reservation moved;
@@ -124,6 +139,8 @@ static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 	CloseHandle(mapping); /* the view keeps it open */
 	if (!is_placed)
 		return 0;
+
+	/* Copy the part that is not in the file. */
 	if (!commit_pages((char *)moved.at + bytes, used - bytes)) {
 		release_addresses(&moved);
 		return 0;
@@ -135,8 +152,9 @@ static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 	return 1;
 }
 
-/* ---- the clock */
+/* ---- The clock */
 
+/* Return the seconds on a monotonic clock. */
 static inline double seconds_now(void)
 {
 	i64 ticks, per_second;
@@ -145,16 +163,18 @@ static inline double seconds_now(void)
 	return (double)ticks / (double)per_second;
 }
 
-/* ---- threads */
+/* ---- Threads */
 
 #define THREADS 1
 
+/* Start a thread that calls `run(argument)`, with a stack of the given size. Return false on failure. */
 static inline int start_thread(os_thread *t, void *(*run)(void *), void *argument, u64 stack_bytes)
 {
 	t->handle = CreateThread(NULL, stack_bytes, run, argument, STACK_SIZE_PARAM_IS_A_RESERVATION, NULL);
 	return t->handle != 0;
 }
 
+/* Wait until a thread has ended, and free its handle. */
 static inline void join_thread(os_thread *t)
 {
 	WaitForSingleObject(t->handle, INFINITE);
@@ -168,12 +188,13 @@ static inline void init_condition(condition *c) { memset(c, 0, sizeof *c); }
 static inline void wake_all(condition *c) { WakeAllConditionVariable(c); }
 static inline void wait_on(condition *c, mutex *m) { SleepConditionVariableSRW(c, m, INFINITE, 0); }
 
+/* Wait on a condition, whose mutex the caller holds. Return false if the time runs out first. */
 static inline int wait_at_most(condition *c, mutex *m, double seconds)
 {
 	return SleepConditionVariableSRW(c, m, (u32)(int)(seconds * 1000), 0);
 }
 
-/* ---- jumps. The buffer has 256 bytes, aligned to 16. Without a frame, `longjmp` restores the registers
+/* ---- Jumps. The buffer has 256 bytes, aligned to 16. Without a frame, `longjmp` restores the registers
  * and does not unwind. */
 
 #define JUMP_BUFFER(p) ((void *)(((u64)(p) + 15) & ~15ull))

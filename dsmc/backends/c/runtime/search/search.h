@@ -191,13 +191,16 @@ typedef struct extent {
 
 /* What `symbolic/subsumption.c` knows of the stored states. */
 typedef struct covering {
-	key_map shapes;          /* the latest entry of each shape */
+	key_map chains;        /* maps the key of a shape to its latest entry */
 	list entries;
-	list shared, sorted;     /* of the last level: the shapes with several entries; the new entries of one */
-	u64 comparisons, unions, most;
-	u32 most_similar;          /* the regions that a search with few zones keeps of those that are similar */
-	key_map outlines;        /* for `dsmc_match` */
-	list alike;
+	list shapes_to_filter; /* the shapes in which a state of the last level is not alone */
+	list sorted_entries;   /* the new entries of one of those */
+	u32 most_similar;      /* how many similar regions a search with few zones keeps */
+	u64 comparisons;       /* of two regions, so far */
+	u64 unions;            /* attempts to unite two regions */
+	u64 max_shape_size;    /* the most states that one shape has kept */
+	key_map outlines;      /* maps the key of an outline to its number, for `dsmc_match` */
+	list matches;          /* the result of that function */
 } covering;
 
 struct search {
