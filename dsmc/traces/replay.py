@@ -39,6 +39,7 @@ from dsmc.traces.record.changes import (
     changes,
     chosen,
     list_bindings,
+    list_down,
     turned,
 )
 from dsmc.traces.record.code import write_span
@@ -345,6 +346,10 @@ class _Teller:
         if is_tick(step) and after is not None:  # cite a timer that this tick changes
             span = next((v.span for v in self._ticking if before[v.name] != after[v.name]), span)
         down, up = turned(self._system, before, after) if after is not None else ([], [])
+        if after is not None and (stops := Stopped.among(step.events)):
+            # A node that crashes during its recovery is down both before and after the step.
+            stopped = {stop.ordinal for stop in stops} & list_down(self._system, after)
+            down = sorted(stopped.union(down))
         found = Step(
             number, lane, "", _sort(step),
             fault_in(step), shown(step.action.name), place(span, self._system.file),

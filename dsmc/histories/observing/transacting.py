@@ -12,6 +12,7 @@ from typing import NamedTuple, TypeAlias
 
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
+from dsmc.histories.clients import NamedThread
 from dsmc.histories.model import (
     Access,
     Name,
@@ -86,6 +87,8 @@ class Tx(Frozen):
     def session(self) -> str:
         """The name of its client."""
         node, thread = self.client
+        if isinstance(thread, NamedThread):
+            return f"{node} ({thread.name})"
         return f"{node}/{thread}" if thread else f"{node}"
 
 

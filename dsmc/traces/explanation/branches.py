@@ -290,6 +290,11 @@ class Outcomes:
         if jumps(syntax.then) or (skips_watched and find_skipped(syntax, holds)):
             return Branch(syntax, holds, [condition], has_effect=True)
 
+        # The title of an atomic block lists its changes, but not that one leads to another.
+        deciding = {change.place.variable for change in step.deciding if change.place}
+        if step.is_summary and not deciding.isdisjoint(s.assigned(statement.then)):
+            return Branch(syntax, holds, [condition], has_effect=True)
+
         conjuncts = map(condition.select, x.list_written_conjuncts(condition.expr))
         informative = [part for part in conjuncts if not self._is_evident(step, part)]
         return Branch(syntax, holds, informative, has_effect=skips_watched) if informative else None

@@ -6,6 +6,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
+from dsmc.traces.explanation.bystanders import confirm_bystanders
 from dsmc.traces.explanation.certainty import mark_certain_causes
 from dsmc.traces.explanation.counterfactual import (
     Deliveries,
@@ -88,7 +89,8 @@ def add_causes(
 
     trace = _rank(trace, ties)
     add_skipped_resends(trace)
-    return replace(trace, has_untested_causes=is_out_of_budget)
+    bystanders = confirm_bystanders(trace, replays, prop)
+    return replace(trace, bystanders=bystanders, has_untested_causes=is_out_of_budget)
 
 
 def _add_messages_and_races(

@@ -10,6 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression, find_statement
+from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.names import split_qualified
 from dsmc.traces.explanation.replays import Replays
@@ -98,6 +99,8 @@ def _follow_until_crash(
             continue
         variable = system.variable(target.variable)
         if (variable.purpose, variable.subject) == (y.Purpose.STATUS, "up"):
+            if access.evaluation and access.evaluation.expr == x.TRUE:
+                continue  # a recovery begins by bringing its node up
             return targets, dict(access.evaluation.state) if access.evaluation else None
         if not any(earlier.contains(target) for earlier in targets):
             targets = [earlier for earlier in targets if not target.contains(earlier)]

@@ -29,6 +29,7 @@ from dsmc.traces.record.code import is_quotable
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.failures import FailureTracer
 from dsmc.traces.record.graph import Dependence, Edge, Graph, Vertex
+from dsmc.traces.record.locations import locate
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.threads import find_node
@@ -115,6 +116,8 @@ class _Walk:
 
     def add_property(self) -> None:
         """Begin with what the property reads. An assertion does its reading inside the last step."""
+        buffers = [locate(buffer.place) for buffer in self.trace.buffers if buffer.place]
+        self.add_reads(self.graph.root, buffers)
         prop = self.criterion.prop
         if isinstance(prop, y.Invariant | y.Quiescent | y.Reachable):
             world = make_world(self.system, self.trace.states[-1])

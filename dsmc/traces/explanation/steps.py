@@ -12,6 +12,8 @@ from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.threads import Node
 
 Test = ast.IfStatement | ast.WhileStatement | ast.ForStatement
+_Jump = ast.BreakStatement | ast.StopStatement | ast.ReturnStatement | ast.Skip
+_ControlFlow = Test | _Jump | ast.Loop | ast.MatchStatement | ast.Either
 
 
 def list_accesses(trace: TraceData) -> list[list[Access]]:
@@ -41,6 +43,21 @@ def find_test(trace: TraceData, step: Step) -> Test | None:
     may_test = step.is_branch or origin.construct in (y.Construct.CONTROL, y.Construct.LOOP_END)
     syntax = find_statement(origin.span) if may_test and step.plain_title == origin.text else None
     return syntax if isinstance(syntax, Test) else None
+
+
+def is_control_flow(trace: TraceData, step: Step) -> bool:
+    """Is a step only a branch, a loop or a jump of a thread, without a label?"""
+    if trace.execution is None or step.is_summary:
+        return False
+    origin = trace.execution.steps[step.number - 1].action.origin
+    return not origin.labels and isinstance(find_statement(origin.span), _ControlFlow)
+
+
+def is_recovery(trace: TraceData, step: Step) -> bool:
+    """Does a step restart its node, even if a crash then interrupts it?"""
+    if trace.execution is None or not step.number:
+        return False
+    return trace.execution.steps[step.number - 1].action.origin.construct is y.Construct.RESTART
 
 
 def has_effects(step: Step) -> bool:

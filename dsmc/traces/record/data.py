@@ -304,6 +304,8 @@ class StepRelevance(Frozen):
     incidental: tuple[Change, ...] = ()
     #: Its changes that give the witness its final values.
     cited: tuple[Change, ...] = ()
+    #: Its changes that bear on a condition which decides the violation.
+    deciding: tuple[Change, ...] = ()
     #: The shared state that it reads and the property depends on.
     reads: tuple[Change, ...] = ()
     #: Of a restart: the durable state that matters afterwards.
@@ -339,7 +341,7 @@ class Step(StepExplanation, StepRelevance, StepFaults, StepEvents, StepCode, Ste
         "emits", "abstract", "stated", "is_interrupted", "interrupted_in", "reads", "cited",
         "is_merged", "thread", "starts_thread", "operations", "branches", "is_branch", "is_summary",
         "code", "prevents", "erases", "picks", "calculations", "wraps_or_caps", "leap", "is_routine",
-        "sources", "distance", "distances", "absences", "is_server_step", "unsynced",
+        "sources", "distance", "distances", "absences", "is_server_step", "unsynced", "deciding",
     )  # fmt: skip
     _defaults = (
         StepCode._defaults
@@ -525,6 +527,16 @@ class TraceData(Frozen):
     #: Whether `--counterexamples` added the run. Its `needs` are then those of its kind of violation.
     is_further_kind: bool = False
     shown: tuple[ShownExpression, ...] = ()
+    #: Where an undelivered broadcast of the headline is at the end: in these messages, or variables.
+    carriers: tuple[int, ...] = ()
+    buffers: tuple[Change, ...] = ()
+    #: The lanes of the nodes without which a replay of the run still fails.
+    bystanders: tuple[int, ...] = ()
+
+    @property
+    def outstanding(self) -> tuple[int, ...]:
+        """The undelivered messages that a picture follows to the end."""
+        return tuple(dict.fromkeys((*self.missed, *self.awaited, *self.carriers)))
 
     @property
     def property_name(self) -> str:

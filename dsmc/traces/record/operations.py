@@ -10,6 +10,7 @@ from dsmc.backends.observing import build_event, plain
 from dsmc.backends.python.events import Recorded
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
+from dsmc.histories.clients import NamedThread
 from dsmc.histories.model import PENDING, Name, Operation, Status, Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.transacting import Tx, list_decidable
@@ -25,7 +26,7 @@ Client: TypeAlias = tuple[int, int]
 
 
 class Recording:
-    """The operations on one history of a run. `bars` has one entry for each."""
+    """The operations on one history of a run. `clients` and `bars` have one entry for each."""
 
     def __init__(self, history: History, story: Story, *, spans_restarts: bool = False) -> None:
         self._spans_restarts = spans_restarts
@@ -37,6 +38,7 @@ class Recording:
         self._calls: list[Term] = []
         self._outcomes: dict[int, str] = {}
         self.operations: list[Operation] = []
+        self.clients: list[Client] = []
         self.bars: list[Bar] = []
         self.methods: list[str] = []  # as the spec calls them
         for number, events in enumerate(story):
@@ -64,6 +66,7 @@ class Recording:
             )  # fmt: skip
             self._open[client] = one.id
             self.operations.append(one)
+            self.clients.append((node, int(thread)))
             self.methods.append(method)
             self._calls.append(Term(Form.CASE, method, tuple(map(Item, args))))
             self.bars.append(Bar(lane, _describe(one), number, None))
@@ -103,7 +106,9 @@ class Recording:
 
 
 def name_client(node: object, thread: int) -> Name:
-    """A node's name, with the number of any thread but its first."""
+    """A node's name, with the name of its thread, or else the number of any thread but its first."""
+    if isinstance(thread, NamedThread):
+        return Name(f"{node} ({thread.name})")
     return Name(f"{node} (thread {thread})" if thread else node)
 
 

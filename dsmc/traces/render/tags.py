@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from dsmc.traces.record.data import CITED, CULPRIT, STATE, WITNESS, Tag
+from dsmc.traces.record.phrases import Equation, list_parts
+from dsmc.traces.record.terms import Term
 from dsmc.traces.render.routing import Area, Router
 from dsmc.traces.render.shapes import Box, Group, Point, Text
 from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, TIMER_LOOKS
@@ -71,7 +73,20 @@ def wrap_tag(tag: Tag, columns: int) -> Label:
         columns = 2 * LONGEST
     wrapper = textwrap.TextWrapper(columns, break_long_words=False)
     lines = wrapper.wrap(text)
+    if len(lines) > 1:
+        lines = _break_before_value(text, columns) or lines
     return Label(tag, lines if len(lines) <= _MOST_LINES else wrapper.wrap(elide(text)))
+
+
+def _break_before_value(text: str, columns: int) -> list[str]:
+    """Return two lines that keep the collection or record at the end of a text in one piece, if they fit."""
+    last = list_parts(text)[-1]
+    value = last.value if isinstance(last, Equation) else last
+    if not isinstance(value, Term) or not value.items:
+        return []
+    ending = str(value)
+    lines = [*textwrap.wrap(text[: -len(ending)], columns), ending]
+    return lines if len(lines) == 2 and len(ending) <= columns else []
 
 
 class Stack:

@@ -28,6 +28,7 @@ from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import find_written, is_quotable
 from dsmc.traces.record.data import CULPRIT, Step, TraceData
 from dsmc.traces.record.graph import NEAR, UNRELATED
+from dsmc.traces.record.locations import locate
 
 #: The expressions that only pass a value on.
 COPIES = ast.Name | ast.Member | ast.Opened | ast.Index
@@ -64,7 +65,6 @@ class Evaluations(NamedTuple):
 
 def select_evaluations(trace: TraceData) -> Evaluations:
     """Return what the steps of a run evaluate for its slice."""
-    assert trace.execution is not None
     outcomes = branches.Outcomes(trace)
     conditions: dict[int, list[Condition]] = {}
     sources: dict[int, list[SourceValue]] = {}
@@ -77,7 +77,7 @@ def select_evaluations(trace: TraceData) -> Evaluations:
             conditions[number].append(Condition(outcome, receiver, distance))
 
         computed = outcomes.computed[number] if trace.verdict == "violated" else []
-        sources[number] = list(_list_sources(trace.execution.system, computed))
+        sources[number] = list(_list_sources(trace, computed))
         essential = [
             *_list_syncs(trace, number, computed),
             *_list_answer_code(trace, number, computed),
@@ -144,9 +144,12 @@ def _begins_violating_iteration(trace: TraceData, test: Step) -> bool:
 
 
 def _list_sources(
-    system: System, computed: Iterable[tuple[Access, Computation]]
+    trace: TraceData, computed: Iterable[tuple[Access, Computation]]
 ) -> Iterator[SourceValue]:
     """Yield the values of a step that lead to the violation."""
+    assert trace.execution is not None
+    system = trace.execution.system
+    buffers = {locate(buffer.place) for buffer in trace.buffers if buffer.place}
     for access, whole in computed:
         name = _name_target(access)
         if access.distance >= UNRELATED or whole.receiver or not name:
@@ -160,6 +163,8 @@ def _list_sources(
             is_evident = is_copy and split_qualified(part.span.text)[1] == name
             if is_evident:
                 continue
+            if is_copy and access.target in buffers:
+                continue  # a label shows what the buffer holds
             if access.distance > 0 and part.expr.type == t.BOOL:
                 continue  # a flag counts only if it reaches the property itself
             if access.distance > 0 and is_copy:

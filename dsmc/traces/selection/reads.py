@@ -82,10 +82,13 @@ class Reads:
         return read
 
     def _may_be_outdated(self, variable: y.Variable, location: Location, step: Step) -> bool:
-        """Could a read be half of a race? The bars of transactions show their reads anyway."""
-        if self._criterion.has_transactions:
-            return False
+        """Could a read be half of a race?"""
         is_shared = variable.storage is y.Storage.SHARED
+        if self._criterion.has_transactions:
+            # The bars show the reads of rows, but not when a timestamp is taken or a flag is checked.
+            is_row = variable.name in self._criterion.value_sources
+            is_control = is_shared and not is_row and not has_effects(step)
+            return is_control and bool(self._list_origins(location))
         return is_shared or self._is_contended(location, step) or self._is_stale(location, step)
 
     def _is_erased(self, variable: y.Variable, location: Location, step: Step) -> bool:

@@ -18,6 +18,7 @@ from dsmc.traces.record.data import AnyTrace, Change, Execution, Step, TraceData
 from dsmc.traces.record.graph import UNRELATED
 from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.timers import counts_down, is_tick
+from dsmc.traces.selection.deciding import DecidingWrites
 from dsmc.traces.selection.labels import list_arrivals
 from dsmc.traces.selection.reads import Reads, locate_change
 
@@ -27,7 +28,7 @@ _DURABLE = (y.Storage.STABLE, y.Storage.BUFFERED)
 def select_state(trace: AnyTrace, criterion: Criterion) -> AnyTrace:
     """Return the trace with the fields of each step that say how it bears on the property.
 
-    These are `incidental`, `reads`, `recovered`, `cited`, `silent`, `is_merged` and `distance`.
+    These are `incidental`, `reads`, `recovered`, `cited`, `deciding`, `silent`, `is_merged` and `distance`.
     """
     run = trace.execution
     assert run is not None
@@ -59,7 +60,8 @@ def _list_unrelated_messages(trace: TraceData, criterion: Criterion) -> Iterator
     liars = {lane for step in trace.steps if step.fault == BYZANTINE for lane in step.crashed}
     for message in trace.messages:
         is_ignored = message.fate == "dropped" and message.receiver in liars
-        if is_ignored or (message.ended is None and not shows_flight):
+        is_shown = shows_flight or message.number in trace.carriers
+        if is_ignored or (message.ended is None and not is_shown):
             yield message.number
 
 
@@ -110,6 +112,7 @@ class _Changes:
         self._system = trace.execution.system
         self._graph = trace.execution.get_graph()
         self._overwrites = Overwrites(trace, trace.execution.accesses)
+        self._deciding = DecidingWrites(trace, criterion)
         self._reads = Reads(trace, criterion)
         self._locals = {v.name for v in self._system.variables if v.storage is y.Storage.LOCAL}
 
@@ -124,7 +127,8 @@ class _Changes:
         """Return a step with its changes classified, and with the reads that it shows."""
         changes = [change for change in step.changes if not self._overwrites.is_own(step, change)]
         changes += self._overwrites.list_unchanged(step, self._criterion.watched)
-        step = replace(step, changes=tuple(changes))
+        deciding = [change for change in changes if self._is_deciding(step, change)]
+        step = replace(step, changes=tuple(changes), deciding=tuple(deciding))
         step = replace(
             step,
             recovered=tuple(self._list_recovered(step)),
@@ -132,6 +136,12 @@ class _Changes:
             incidental=() if step.fault else tuple(self._list_incidental(step)),
         )
         return replace(step, reads=tuple(self._reads.select(step)))
+
+    def _is_deciding(self, step: Step, change: Change) -> bool:
+        location = locate_change(self._system, change)
+        if location is None or change.was == change.now:
+            return False
+        return self._deciding.includes(step, location)
 
     def _list_incidental(self, step: Step) -> Iterator[Change]:
         """Yield the changes outside the slice."""
@@ -150,7 +160,7 @@ class _Changes:
         self, step: Step, change: Change, location: Location, written: list[Location]
     ) -> bool:
         criterion = self._criterion
-        if location.variable in criterion.value_sources:
+        if location.variable in criterion.value_sources or change in step.deciding:
             return True
         is_durable = self._system.variable(location.variable).storage in _DURABLE
         if criterion.has_transactions and not is_durable:

@@ -37,7 +37,7 @@ def list_arrows(
             hidden.update(call.number for call in calls[1:])
 
     drawn = [m for m in messages if m.number not in hidden]
-    waiting = {*trace.missed, *trace.awaited, *texts.held}
+    waiting = {*trace.outstanding, *texts.held}
     forms = list_labels(m for m in drawn if m.ended is not None or m.number in waiting)
     return tuple(
         Arrow(

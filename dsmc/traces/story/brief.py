@@ -10,6 +10,7 @@ from collections.abc import Container, Iterable, Iterator
 from itertools import takewhile
 
 from dsmc.base.frozen import replace
+from dsmc.traces.explanation.steps import is_control_flow, is_recovery
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import CULPRIT, STATE, WITNESS, Change, Step, Tag, TraceData
@@ -20,9 +21,10 @@ from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, Arrow, Caption, Row, 
 from dsmc.traces.story.state_tags import LONGEST, find_tagged
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
+from dsmc.traces.wording.labels import name_briefly
 from dsmc.traces.wording.values import abbreviate
 
-#: A step gets labels for this many changes, or for all that the property reads.
+#: A step gets labels for this many changes, or for all that the property or a deciding condition reads.
 _MOST_CHANGES = 2
 
 
@@ -43,6 +45,8 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
             changes += [c for c in _list_updates(trace, texts, step, labelled) if c not in changes]
             labelled.update((change.owner, change.name) for change in changes)
             labels = list(_label_state(trace, step, marker.lane, changes))
+            if step.is_interrupted and is_recovery(trace, step):
+                names.append(Tag(step.number, marker.lane, step.interrupted_in, ACTION))
             if name := _name_step(trace, texts, step, has_values=bool(labels)):
                 tag = Tag(step.number, marker.lane, name, FAULT if marker.is_faulty else ACTION)
                 (labels if step.is_interrupted else names).append(tag)
@@ -54,7 +58,7 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
         story,
         detail=Detail.BRIEF,
         tags=(*names, *story.tags, *values),
-        arrows=tuple(_label_stubs(story)),
+        arrows=tuple(_label_stubs(texts, story)),
         late=tuple(map(_erase, story.late)),
         reasons=() if words.has_own_title(trace) else story.reasons,
     )
@@ -64,7 +68,7 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
     return replace(story, rows=tuple(erased))
 
 
-def _label_stubs(story: Story) -> Iterator[Arrow]:
+def _label_stubs(texts: Texts, story: Story) -> Iterator[Arrow]:
     """Yield the arrows, with a label for each broadcast that arrives nowhere."""
     labelled = {(arrow.sent, arrow.label) for arrow in story.arrows if arrow.forms}
     for arrow in story.arrows:
@@ -72,7 +76,7 @@ def _label_stubs(story: Story) -> Iterator[Arrow]:
             yield arrow
         else:
             labelled.add((arrow.sent, arrow.label))
-            yield replace(arrow, forms=(arrow.kind,))
+            yield replace(arrow, forms=(name_briefly(texts.messages[arrow.number]),))
 
 
 def _erase(caption: Caption) -> Caption:
@@ -95,7 +99,11 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
 
     if not step.number or step.received or step.sent or captions.has_event_label(trace, step):
         return ""
+    if step.operations and all(operation.is_bookkeeping for operation in step.operations):
+        return ""  # deferred code gets its labels where it runs
     if captions.is_statement(step):
+        if is_control_flow(trace, step):
+            return ""
         is_in_cycle = trace.loop is not None and step.number > trace.loop
         is_needed = is_in_cycle or step.number == trace.decisive
         if has_values or find_tagged(trace, texts, step) or not is_needed:
@@ -131,6 +139,8 @@ def _select_changes(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
     tagged = find_tagged(trace, texts, step)
     distances = {}
     for change in captions.list_changes(texts, step):
+        if step.number == trace.length and replace(change, was="") in trace.buffers:
+            continue  # the same label follows directly
         may_lose_update = change in step.cited or step.thread is not None
         is_news = change.was != change.now or may_lose_update
         if change.place and is_news and change not in tagged:
@@ -140,7 +150,8 @@ def _select_changes(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
     related = [change for change in distances if distances[change] < horizon]
     room = max(0, _MOST_CHANGES - len(tagged))
     nearest = sorted(related, key=distances.__getitem__)[:room]
-    return [change for change in related if change in nearest or words.is_relevant(trace, change)]
+    needed = [*nearest, *step.deciding]
+    return [change for change in related if change in needed or words.is_relevant(trace, change)]
 
 
 def _list_updates(

@@ -26,6 +26,7 @@ from dsmc.traces.story.folding import (
     spell_caption,
 )
 from dsmc.traces.story.footer import list_notes, list_reasons
+from dsmc.traces.story.lane_order import order_nodes
 from dsmc.traces.story.message_captions import describe_late
 from dsmc.traces.story.model import (
     RACE,
@@ -166,7 +167,7 @@ def _assemble(
         context=trace.witness.context if trace.witness else "",
         outcome=words.outcome(trace),
         lanes=lanes.tracks,
-        order=order_lanes(lanes.tracks, used, partitions, arrows),
+        order=order_lanes(lanes.tracks, order_nodes(trace), used, partitions, arrows),
         steps=markers,
         rows=tuple(story_rows),
         arrows=arrows,
@@ -304,8 +305,13 @@ def _list_timers(texts: Texts, rows: _Rows) -> Iterator[Timer]:
 
 
 def _list_outages(trace: TraceData, lanes: ThreadLanes) -> Iterator[Outage]:
+    down: set[int] = set()
     for step in trace.steps:
+        down.difference_update(step.restarted)
         for node in step.crashed:
+            if node in down and step.is_interrupted:
+                continue  # it crashes during its recovery, so its outage goes on
+            down.add(node)
             later = trace.steps[step.number :]
             ended = next((other.number for other in later if node in other.restarted), None)
             kind = "byzantine" if step.fault == BYZANTINE else "down"

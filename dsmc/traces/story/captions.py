@@ -267,7 +267,7 @@ def _describe_changes(
 
 def rank_change(trace: TraceData, step: Step, change: Change) -> float:
     """Return the distance of a change. One that nothing reads is shown only for want of other effects."""
-    if is_relevant(trace, change) or change in step.picks:
+    if is_relevant(trace, change) or change in step.picks or change in step.deciding:
         return 0
     distance = measure_change(trace, step, change)
     has_other_effect = step.fault or step.sent or has_event_label(trace, step)

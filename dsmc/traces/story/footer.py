@@ -67,7 +67,10 @@ def _describe_omitted_lanes(trace: TraceData, story: Story) -> Iterator[str]:
     drawn = {story.lanes[lane].node for lane in story.order}
     omitted = [node for node in range(len(trace.lanes)) if node not in drawn]
     busy = {step.lane for step in trace.steps}
+    confirmed = set(trace.bystanders)
     if idle := [story.name_lane(node) for node in omitted if node not in busy]:
         yield Phrase("not drawn (idle): ", join(", ", idle))
-    if bystanders := [story.name_lane(node) for node in omitted if node in busy]:
+    if bystanders := [story.name_lane(node) for node in omitted if node in busy & confirmed]:
         yield Phrase("not drawn (bystanders): ", join(", ", bystanders))
+    if others := [story.name_lane(node) for node in omitted if node in busy - confirmed]:
+        yield Phrase("not drawn: ", join(", ", others))

@@ -71,7 +71,7 @@ def _describe_sending(
         is_repeat = len(abbreviate(first.label)) <= LONGEST
     else:
         arrows = ()
-        late = {*trace.missed, *trace.awaited}
+        late = trace.outstanding
         is_repeat = any(copy.ended is not None or copy.number in late for copy in copies)
 
     receivers = [words.who(trace, copy.receiver) for copy in copies]
@@ -101,10 +101,10 @@ def _name_fate(trace: TraceData, message: Message) -> str:
 
 
 def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Caption]:
-    """Yield the messages in flight that could have avoided the violation."""
+    """Yield the messages in flight that could have avoided the violation, or that the headline names."""
     cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
     blocked = omit_kept_links(cut, trace.states[-1] if trace.states else {})
-    for number in dict.fromkeys((*trace.missed, *trace.awaited)):
+    for number in trace.outstanding:
         message = texts.messages[number]
         if message.ended is not None:
             continue

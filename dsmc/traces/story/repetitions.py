@@ -163,7 +163,7 @@ def list_referenced(trace: TraceData) -> Iterator[int]:
         for edge in trace.anomaly.dependencies:
             yield from edge.steps
 
-    highlighted = {*trace.missed, *trace.awaited, *trace.chain}
+    highlighted = {*trace.outstanding, *trace.chain}
     for message in trace.messages:
         if message.copy_of is not None:
             yield trace.message(message.copy_of).sent

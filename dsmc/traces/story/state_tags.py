@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from dsmc.traces.record.data import STATE, WITNESS, Change, Step, Tag, TraceData
+from dsmc.traces.record.data import CITED, STATE, WITNESS, Change, Step, Tag, TraceData
 from dsmc.traces.record.phrases import equate, join
 from dsmc.traces.story import captions
 from dsmc.traces.story.texts import Texts
@@ -29,7 +29,7 @@ def find_tagged(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
 
 
 def list_state_tags(trace: TraceData, texts: Texts, steps: Sequence[Step]) -> Iterator[Tag]:
-    """Yield the labels of some steps. The changes of a lane share a label while they fit."""
+    """Yield the labels of some steps, then of the final buffers. A lane's changes share one if they fit."""
     for step in steps:
         labels: dict[tuple[int | None, str], list[str]] = {}
         for change in find_tagged(trace, texts, step):
@@ -42,6 +42,8 @@ def list_state_tags(trace: TraceData, texts: Texts, steps: Sequence[Step]) -> It
                 lines.append(text)
         for (lane, emphasis), lines in labels.items():
             yield from (Tag(step.number, lane, line, emphasis) for line in lines)
+    for buffer in trace.buffers:
+        yield Tag(None, buffer.owner, _describe(buffer), CITED)
 
 
 def _find_lane(step: Step, change: Change) -> int | None:

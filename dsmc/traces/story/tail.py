@@ -56,6 +56,7 @@ def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
         decisive=trace.decisive and max(trace.decisive - skipped, 0),
         chain=renumber_messages(trace.chain),
         missed=renumber_messages(trace.missed),
+        carriers=renumber_messages(trace.carriers),
         unrelated=renumber_messages(trace.unrelated),
         execution=Execution(run.system, first, run.steps[skipped:]),
         awaited=(),

@@ -83,7 +83,7 @@ class DiagramTexts(Texts):
         self.messages = simplify_messages(trace)
         self.excerpts = choose_excerpts(trace, marked)
         self.countdowns = self.axis.choose_countdowns(self.decisions)
-        self.held = dict(self.axis.list_held((*trace.missed, *trace.awaited)))
+        self.held = dict(self.axis.list_held(trace.outstanding))
         self._titles = {step.number: describe_test(trace, step) for step in trace.steps}
         self._use_sources_as_titles()
         self._shorten_replies()

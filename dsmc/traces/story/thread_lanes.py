@@ -110,6 +110,7 @@ class ThreadLanes:
 
 def order_lanes(
     tracks: Sequence[Track],
+    node_order: Sequence[int],
     used: Collection[int | None],
     partitions: Sequence[Partition],
     arrows: Sequence[Arrow],
@@ -137,7 +138,7 @@ def order_lanes(
         last_side = len(groups) - 1
         return last_side + 1 if contacted_sides == {last_side} else -1
 
-    return tuple(sorted(shown, key=lambda lane: (rank(nodes[lane]), nodes[lane])))
+    return tuple(sorted(shown, key=lambda lane: (rank(nodes[lane]), node_order.index(nodes[lane]))))
 
 
 def _is_deadlock(trace: TraceData) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
+from dsmc.ir.names import split_qualified
 from dsmc.traces.record.data import Message
 from dsmc.traces.record.phrases import find_value
 from dsmc.traces.record.terms import Form, Item, Term, expand
@@ -38,10 +39,29 @@ def _shorten(message: Term, others: Sequence[Term]) -> list[str]:
         terms.append(_narrow(message, others))
     labels = [str(abbreviate_term(term)) for term in terms]
     labels = [label for label in labels if len(label) <= LONGEST]
-    # `Call(…)` could be any of the others, so no label is better where these do not fit.
+    # `Put(…)` could be any of the others, so no label is better where these do not fit.
     if not (others and labels):
-        labels.append(f"{message.head}(…)")
+        labels.append(_name_content(message) or f"{message.head}(…)")
     return list(dict.fromkeys(labels))
+
+
+def name_briefly(message: Message) -> str:
+    """Return the least that says what a message is: its kind, and for a call also its request."""
+    value = find_value(message.text)
+    if value is None:
+        return message.kind
+    return _name_content(expand(value)) or message.kind
+
+
+def _name_content(message: Term) -> str:
+    """Return `Call(charge(…))` if a component's message only wraps a value; otherwise nothing."""
+    instance, _ = split_qualified(expand(message.source or message).head)
+    if not instance or len(message.items) != 1:
+        return ""
+    content = abbreviate_term(message.items[0].term)
+    if content.items:
+        content = _keep(content, [] if content.form is Form.CASE else [0])
+    return f"{message.head}({content})"
 
 
 def _list_differing(term: Term, others: Sequence[Term]) -> list[int]:

@@ -9,6 +9,7 @@ from dsmc.ir.system import Purpose
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import STATE, WITNESS
 from dsmc.traces.story.build import build_story
+from tests.support.pictures.bystanders import fails_without
 from tests.support.pictures.clutter import find_clutter
 from tests.support.pictures.conditions import list_claims
 from tests.support.pictures.reading import Picture
@@ -46,6 +47,8 @@ class Comparison:
         varying = {v.subject for v in Purpose.SETTING.select(self.run.system.variables).values()}
         self._constants = {name: text for name, text in trace.constants if name not in varying}
         self.falsehoods, self.counts = [], Counter()
+        ending = (tag.text for tag in build_story(trace).tags if tag.step is None)
+        self._final_labels = {text for text in ending if " = " in text}
         self._steps = self._assign_steps()
         for line in self.picture.lines:
             if repeated := list_repeated(line):
@@ -65,6 +68,7 @@ class Comparison:
         self._check_arrows()
         self._check_ending()
         self._check_brief(trace)
+        self._check_bystanders(trace)
         self.falsehoods += [f"clutter: {complaint}" for complaint in find_clutter(svg)]
 
     def _expect(self, kind, is_true, statement):
@@ -204,7 +208,8 @@ class Comparison:
             for name in names.split(", "):
                 up, steps = self.run.find_history("up", name), self._steps[line.number]
                 is_true = any(
-                    up[n] != up[n - 1] and up[n].head == str(status != "down").lower()
+                    (up[n] != up[n - 1] or self.run.interrupts_recovery(n, name))
+                    and up[n].head == str(status != "down").lower()
                     for n in steps
                 )
                 self._expect("status", is_true, f"step {line.number}: {text.text}")
@@ -406,7 +411,9 @@ class Comparison:
 
     def _check_label(self, label):
         """The labels of a line are stacked, from a little above it."""
-        if " = " in label.text:
+        if label.text in self._final_labels:
+            self._check_state(label.text, _get_node(label.lane), self.run.length)
+        elif " = " in label.text:
             line = self.picture.find_line(label.y + 12, label.lane)
             steps = self._steps[line.number if line else self.picture.lines[-1].number]
             self._check_state(label.text, _get_node(label.lane), steps[-1])
@@ -429,6 +436,12 @@ class Comparison:
                     self._check_changes(tag.text, node, tag.step - 1, tag.step, tag.text)
                 else:
                     self._check_state(tag.text, node, tag.step)
+
+    def _check_bystanders(self, trace):
+        notes = "; ".join([self.picture.legend, *build_story(trace, Detail.BRIEF).notes])
+        for names in re.findall(rf"\(bystanders\): ({_NODE}(?:, {_NODE})*)", notes):
+            for node in names.split(", "):
+                self._expect("bystander", fails_without(trace, self.run, node), node)
 
     def _check_arrows(self):
         for arrow in self.picture.arrows:

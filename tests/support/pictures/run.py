@@ -9,7 +9,7 @@ from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.names import UP, written
 from dsmc.ir.show import node_name, show, show_message
 from dsmc.ir.stmt import Assign, For, While, all_exprs, assigned, walk
-from dsmc.ir.system import Purpose, Storage
+from dsmc.ir.system import Construct, Purpose, Storage
 from tests.support.pictures.values import ABSENT, Tree, follow, parse
 
 
@@ -64,7 +64,15 @@ class Run:
     def stops_a_node(self, number):
         flags = [v.name for v in self.system.variables if v.name.endswith(f".{UP}")]
         before, after = self.states[number - 1], self.states[number]
-        return any(sum(before[name]) > sum(after[name]) for name in flags)
+        if any(sum(before[name]) > sum(after[name]) for name in flags):
+            return True
+        return self.interrupts_recovery(number, self.find_actor(number))
+
+    def interrupts_recovery(self, number, node):
+        """Does a node crash while it restarts? It is then down both before and after the step."""
+        origin = self.steps[number].action.origin
+        is_restart = origin.construct is Construct.RESTART and self.find_actor(number) == node
+        return is_restart and origin.is_interrupted
 
     def find_time(self, number):
         """Return the number of steps so far in which time passes for all nodes."""

@@ -15,6 +15,7 @@ from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated, Saga
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir.system import Observer
+from dsmc.traces.explanation.whereabouts import find_whereabouts
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.causality import find_chain, find_future
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
@@ -54,6 +55,8 @@ def diagnose_events(
         for entry in entries:
             if entry.method == "send" and entry.value in breach.awaited:
                 missed += _find_carriers(trace, entry, None if workers else lane)
+                whereabouts = find_whereabouts(trace, entry, None if workers else lane)
+                trace = replace(trace, carriers=whereabouts.in_flight, buffers=whereabouts.buffers)
         details += [_describe_fate(trace, message) for message in missed]
         if is_at_rest and culprit is None:
             details += _explain_rest(trace, str(node))

@@ -8,24 +8,22 @@ from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.histories import words
-from dsmc.histories.model import Name, Operation, Status
+from dsmc.histories.model import Operation, Status
 from dsmc.histories.naming import Breach
 from dsmc.ir import expr as x
 from dsmc.ir.ops import Op
-from dsmc.ir.show import show
 from dsmc.ir.temporal import Now
 from dsmc.traces.explanation.lasso import Claim, Truth
 from dsmc.traces.record.causality import find_future
 from dsmc.traces.record.data import CULPRIT, AnyTrace, Diagnosis, Tag, TraceData
 from dsmc.traces.record.events import Entry
-from dsmc.traces.record.operations import Recording, name_client
+from dsmc.traces.record.operations import Recording
 from dsmc.traces.record.phrases import StepRef, fill
 
 
 class Request(NamedTuple):
     """A client that has been waiting for a response `since` a step."""
 
-    client: Name
     since: int
     node: int
     thread: int
@@ -43,8 +41,7 @@ def find_request(subject: str, claims: Sequence[Claim]) -> Request | None:
                     case x.Apply(
                         Op.GET, (x.Apply(Op.GET, (x.Global(name), x.Lit() as node)), x.Lit(thread))
                     ) if name == f"{subject}.open":
-                        client = name_client(show(node.type, node.value), thread)
-                        return Request(client, claim.time, node.value, thread)
+                        return Request(claim.time, node.value, thread)
     return None
 
 
@@ -95,9 +92,8 @@ def _find_unanswered(
     if request is None:
         return None
     for operation, bar in zip(recording.operations, recording.bars, strict=True):
-        is_unanswered = (
-            operation.session in (request.client, "") and operation.status is not Status.OK
-        )
+        is_own = recording.clients[operation.id] == (request.node, request.thread)
+        is_unanswered = is_own and operation.status is not Status.OK
         if is_unanswered and (bar.ended is None or bar.ended >= request.since):
             outcome = "is refused" if operation.status is Status.FAIL else "is never answered"
             last = trace.length if bar.ended is None else bar.ended

@@ -32,7 +32,9 @@ def _list_statements(action, code, place):
 
 def _goes_down(scene, node):
     up = scene.run.find_history("up", node)
-    return up and up[scene.number - 1].head == "true" and up[scene.number].head == "false"
+    if not up or up[scene.number].head != "false":
+        return False
+    return up[scene.number - 1].head == "true" or scene.run.interrupts_recovery(scene.number, node)
 
 
 def _is_tested(scene):

@@ -6,6 +6,7 @@ from collections import Counter
 from typing import NamedTuple
 
 from dsmc.backends.observing import build_database_event
+from tests.support.laws.sentences.clients import number_thread
 from tests.support.laws.sentences.transactions import DEPENDENCY
 
 _WRITE = "<insert|update|delete>"
@@ -59,7 +60,7 @@ def _find_transactions(history, *names):
         running.get(connection, {})[time] = event
         if method in _ENDS:
             running.pop(connection, None)
-    return [_Transaction(found.get(name, {})) for name in names]
+    return [_Transaction(found.get(number_thread(history.run, name, "/{}"), {})) for name in names]
 
 
 @DEPENDENCY("{client}'s read of {value} missed {client}'s " + _WRITE)

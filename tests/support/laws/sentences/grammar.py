@@ -53,7 +53,7 @@ TOKENS = {
     "node": _match(_NAME),
     "thread": _match(rf"{_NAME}(?: \([^()]*\))?"),
     "client": _match(
-        rf"the client|the system|the initial state|its own|(?:0|{_NAME})(?: \([a-z ]+\d+\))*(?:[/#]\d+)*"
+        rf"the client|the system|the initial state|its own|(?:0|{_NAME})(?: \([\w. ]+\))*(?:[/#]\d+)*"
     ),
     "place": _match(r"line \d+|[\w./-]+:\d+"),
     "code": _match(r"`[^`]*`", lambda text: text[1:-1]),

@@ -10,6 +10,7 @@ from dsmc.backends.observing import build_event, specification
 from dsmc.base.frozen import replace
 from dsmc.histories.model import PENDING, Operation, Status
 from dsmc.ir.history import History as Declaration
+from tests.support.laws.sentences.clients import number_thread
 from tests.support.laws.sentences.counterfactuals import TURNING_POINT
 from tests.support.laws.sentences.events import ANOMALY, History, write
 from tests.support.laws.sentences.grammar import Category
@@ -48,6 +49,7 @@ def list_operations(history):
 def select(history, client, *methods):
     """Return the operations of a client, or of all."""
     name = re.sub(r" \(after restart \d+\)", "", client or "the client")
+    name = number_thread(history.run, name, " (thread {})")
     own = (one for one in list_operations(history) if name in ("the client", one.session))
     return [one for one in own if not methods or one.f in methods]
 

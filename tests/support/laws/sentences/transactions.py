@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.backends.observing import plain
+from tests.support.laws.sentences.clients import number_thread
 from tests.support.laws.sentences.events import ANOMALY, History, is_before, write
 from tests.support.laws.sentences.grammar import Category
 from tests.support.laws.sentences.scene import REASON
@@ -12,8 +13,9 @@ DEPENDENCY = Category("dependency")
 
 
 def list_events(history, name, method=None, *texts):
-    """Return some events of a transaction, such as `Client#2`, `Client/1` or `T2`. A scan is a read."""
+    """Return some events of a transaction, such as `Client#2`, `Client (audit)` or `T2`. A scan is a read."""
     found, counts, running = [], {}, {}
+    name = name and number_thread(history.run, name, "/{}")
     for one in history.events:
         session = f"{one.node}/{one.thread}".removesuffix("/0")
         if one.method in ("commit", "abort") and not history.declaration.delegated:
