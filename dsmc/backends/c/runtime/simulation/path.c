@@ -173,6 +173,8 @@ int state_see(walk *w, u64 hash)
 {
 	if (2 * w->seen_count >= w->seen_room)
 		grow_seen(w);
+	if (w->no_memory)
+		return 0; /* probing a full table would never end */
 	int is_new = put_seen(w->seen, w->seen_room, hash);
 	w->seen_count += (u64)is_new;
 	return is_new;
