@@ -166,10 +166,11 @@ FAULTS = {
     "memo: the condition is not part of a question": (
         "one test under two conditions",
         "search/observe.c",
-        "u64 found = m->room ? m->slot[slot_of(m, head, words, count)] : 0;",
-        "u64 found = 0; for (u64 at = 0; count == 4 && at < m->used; at += length_of(m->kept[at]) + 2)"
-        " if (m->kept[at] == head && m->kept[at + 1] == words[0] && m->kept[at + 3] == words[2]"
-        " && m->kept[at + 4] == words[3] && event == 6) found = at + 1;",
+        "if (cache->slot_count) {",
+        "for (u64 at = 0; query->event == 6 && query->word_count == 4 && at < cache->used_words;) {"
+        " cached_answer *old = ANSWER_AT(cache, at); at += ANSWER_HEADER_WORDS + old->word_count;"
+        " if (old->event == 6 && old->words[0] == query->words[0]"
+        " && same(old->words + 2, query->words + 2, 2)) return old->answer; } if (cache->slot_count) {",
     ),
 }
 

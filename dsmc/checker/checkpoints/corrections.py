@@ -658,6 +658,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         " needs several",
         _splits_servers,
     ),
+    Correction(
+        "long-observer-query",
+        "C could confuse events of a history whose arguments have half a megabyte or more",
+        overflows.has_long_observer_query,
+        is_in_system=False,
+    ),
 )
 
 

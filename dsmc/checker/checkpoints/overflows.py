@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.backends.c.codegen.layout import words
 from dsmc.backends.c.codegen.support import find_large_integer, list_expressions
 from dsmc.backends.ranges import has_overflowing_bound
 from dsmc.frontend.project import Job
@@ -54,3 +55,9 @@ def has_large_sum(_: Job, system: System) -> bool:
         isinstance(e, x.Fold) and isinstance(e.type, t.Int) and not is_within_limit(e.type)
         for e in parts
     )
+
+
+def has_long_observer_query(_: Job, system: System) -> bool:
+    """C kept the length of a query in 16 bits. It has a word for the state, and then the arguments."""
+    events = (event for observer in system.observers for event in observer.occasions)
+    return any(1 + sum(map(words, event.types)) >= 1 << 16 for event in events)

@@ -1,119 +1,176 @@
-/* What observers of histories answer: each is asked once, and the answer is remembered.
+/* Caches the answers of history observers, which run in Python and are slow to call.
  *
- * An answer depends on what was asked only, so what is remembered is never wrong; where there is no
- * memory for it, the observer is asked again. Threads share one memory under a lock, and each keeps its
- * latest answers in another.
+ * An *observer* is an automaton that reads the events of a history. A *query* names an observer and an event,
+ * and its words hold the observer's state and the event's arguments. The answer is the next state, or ~0 if
+ * the event is a range error. The symbolic engine puts its questions to Python in the same way.
+ *
+ * Correctness: an answer depends only on its query, and queries are compared in full. If an answer is evicted,
+ * or cannot be stored for lack of memory, it is asked for again. NO_ANSWER is never stored.
+ *
+ * Threads: each worker has a cache of its own. If there are several, their misses go to a shared cache, under
+ * its lock. That lock is held while Python answers, so the observers never run concurrently.
  */
 #include "search/observe.h"
+#include "model/values.h"
 
-static u64 hash_of(u64 head, const u64 *words, u32 count)
-{
-	u64 h = head * 0x9e3779b97f4a7c15ull;
-	for (u32 i = 0; i < count; i++) {
-		h = (h ^ words[i]) * 0xff51afd7ed558ccdull;
-		h ^= h >> 32;
-	}
-	return h;
-}
+typedef struct observer_query {
+	u32 observer;
+	u32 event;
+	u32 word_count;
+	const u64 *words;
+} observer_query;
 
-/* A question as it is kept: its head, its words, the answer. */
-static int is_same(const u64 *kept, u64 head, const u64 *words, u32 count)
-{
-	if (kept[0] != head)
-		return 0;
-	for (u32 i = 0; i < count; i++)
-		if (kept[i + 1] != words[i])
-			return 0;
-	return 1;
-}
-
-/* Where a question is among the slots, or the free one where it belongs. */
-static u64 slot_of(const memory *m, u64 head, const u64 *words, u32 count)
-{
-	u64 at = hash_of(head, words, count) & (m->room - 1);
-	while (m->slot[at] && !is_same(m->kept + m->slot[at] - 1, head, words, count))
-		at = (at + 1) & (m->room - 1);
-	return at;
-}
-
-static u32 length_of(u64 head)
-{
-	return (u32)(head & 0xffff);
-}
-
-static int more_slots(memory *m)
-{
-	u64 room = m->room ? m->room * 2 : FIRST_ROOM;
-	u64 *slot = allocate_zeroed(room, sizeof(u64));
-	if (!slot)
-		return 0;
-	deallocate(m->slot);
-	m->slot = slot;
-	m->room = room;
-	for (u64 at = 0; at < m->used; at += length_of(m->kept[at]) + 2)
-		slot[slot_of(m, m->kept[at], m->kept + at + 1, length_of(m->kept[at]))] = at + 1;
-	return 1;
-}
-
-static int has_room(memory *m, u32 words)
-{
-	if (m->used + words > m->kept_room) {
-		u64 room = m->kept_room ? 2 * m->kept_room : 16 * FIRST_ROOM;
-		room = room < m->used + words ? m->used + words : room;
-		u64 *kept = reallocate(m->kept, room * sizeof(u64));
-		if (!kept)
-			return 0;
-		m->kept = kept;
-		m->kept_room = room;
-	}
-	return 2 * m->count < m->room || more_slots(m);
-}
-
-static void store_answer(memory *m, u64 head, const u64 *words, u32 count, u32 answer)
-{
-	if (m->shared && m->count == MOST_OWN) {
-		memset(m->slot, 0, m->room * sizeof(u64));
-		m->count = m->used = 0;
-	}
-	if (!has_room(m, count + 2))
-		return;
-	m->slot[slot_of(m, head, words, count)] = m->used + 1;
-	m->kept[m->used] = head;
-	for (u32 i = 0; i < count; i++)
-		m->kept[m->used + 1 + i] = words[i];
-	m->kept[m->used + 1 + count] = answer;
-	m->used += count + 2;
-	m->count++;
-}
-
-static u32 find_answer(memory *m, asked ask, u32 which, u32 event, const u64 *words, u32 count)
-{
-	u64 head = (u64)which << 40 | (u64)event << 16 | count;
-	u64 found = m->room ? m->slot[slot_of(m, head, words, count)] : 0;
-	if (found)
-		return (u32)m->kept[found + count];
+/* An entry of a cache: a query with its answer. */
+typedef struct cached_answer {
+	u32 observer;
+	u32 event;
+	u32 word_count;
 	u32 answer;
-	if (m->shared) {
-		lock_mutex(m->lock);
-		answer = find_answer(m->shared, ask, which, event, words, count);
-		unlock_mutex(m->lock);
-	} else
-		answer = ask(which, event, words, count);
+	u64 words[];
+} cached_answer;
+
+#define ANSWER_HEADER_WORDS (sizeof(cached_answer) / sizeof(u64))
+#define ANSWER_AT(cache, offset) ((cached_answer *)((cache)->entries + (offset)))
+
+/* Return a hash of all parts of a query. */
+static inline u64 hash_query(const observer_query *query)
+{
+	u64 hash = ((u64)query->observer << 32 | query->event) * 0x9e3779b97f4a7c15ull;
+	const u64 *words = query->words;
+	for (u32 i = 0; i < query->word_count; i++) {
+		hash = (hash ^ words[i]) * 0xff51afd7ed558ccdull;
+		hash ^= hash >> 32;
+	}
+	return hash;
+}
+
+/* Return whether an entry has exactly this query. */
+static inline int is_answer_to(const cached_answer *entry, const observer_query *query)
+{
+	u32 word_count = query->word_count;
+	if (entry->observer != query->observer || entry->event != query->event || entry->word_count != word_count)
+		return 0;
+	for (u32 i = 0; i < word_count; i++)
+		if (entry->words[i] != query->words[i])
+			return 0;
+	return 1;
+}
+
+/* Return the slot of a query, or else the empty slot in which it belongs. The cache must have slots. */
+static inline u64 *find_answer_slot(const memory *cache, const observer_query *query)
+{
+	u64 mask = cache->slot_count - 1;
+	u64 slot = hash_query(query) & mask;
+	for (; cache->slots[slot]; slot = (slot + 1) & mask) {
+		const cached_answer *entry = ANSWER_AT(cache, cache->slots[slot] - 1);
+		if (is_answer_to(entry, query))
+			break;
+	}
+	return &cache->slots[slot];
+}
+
+/* Double the hash table of a cache. Return false if memory runs out; the cache is then unchanged. */
+static int grow_answer_slots(memory *cache)
+{
+	u64 slot_count = cache->slot_count ? 2 * cache->slot_count : FIRST_ROOM;
+	u64 *slots = allocate_zeroed(slot_count, sizeof(u64));
+	if (!slots)
+		return 0;
+	deallocate(cache->slots);
+	cache->slots = slots;
+	cache->slot_count = slot_count;
+
+	u64 offset = 0;
+	while (offset < cache->used_words) {
+		const cached_answer *entry = ANSWER_AT(cache, offset);
+		observer_query query = {entry->observer, entry->event, entry->word_count, entry->words};
+		*find_answer_slot(cache, &query) = offset + 1;
+		offset += ANSWER_HEADER_WORDS + entry->word_count;
+	}
+	return 1;
+}
+
+/* Make room for one more entry, and keep the hash table at most half full. Return false if memory runs out. */
+static int reserve_answer(memory *cache, u64 entry_words)
+{
+	u64 needed_words = cache->used_words + entry_words;
+	if (needed_words > cache->capacity_words) {
+		u64 capacity = 2 * needed_words;
+		u64 *entries = reallocate(cache->entries, capacity * sizeof(u64));
+		if (!entries)
+			return 0;
+		cache->entries = entries;
+		cache->capacity_words = capacity;
+	}
+	return 2 * cache->count < cache->slot_count || grow_answer_slots(cache);
+}
+
+/* Add the answer to a query that a cache lacks, unless memory runs out. */
+static void store_answer(memory *cache, const observer_query *query, u32 answer)
+{
+	if (cache->shared && cache->count == MOST_OWN) {
+		/* Evict all entries. The shared cache still has them. */
+		memset(cache->slots, 0, cache->slot_count * sizeof(u64));
+		cache->count = 0;
+		cache->used_words = 0;
+	}
+	u64 entry_words = ANSWER_HEADER_WORDS + query->word_count;
+	if (!reserve_answer(cache, entry_words))
+		return;
+
+	u64 offset = cache->used_words;
+	cached_answer *entry = ANSWER_AT(cache, offset);
+	entry->observer = query->observer;
+	entry->event = query->event;
+	entry->word_count = query->word_count;
+	entry->answer = answer;
+	copy(entry->words, query->words, query->word_count);
+
+	*find_answer_slot(cache, query) = offset + 1;
+	cache->used_words += entry_words;
+	cache->count++;
+}
+
+/* Return the answer to a query from a cache, or else from the shared cache or from Python. */
+static u32 find_answer(const ctx *c, memory *cache, const observer_query *query)
+{
+	if (cache->slot_count) {
+		u64 offset_plus_one = *find_answer_slot(cache, query);
+		if (offset_plus_one)
+			return ANSWER_AT(cache, offset_plus_one - 1)->answer;
+	}
+
+	u32 answer;
+	if (cache->shared) {
+		lock_mutex(cache->lock);
+		answer = find_answer(c, cache->shared, query);
+		unlock_mutex(cache->lock);
+	} else {
+		answer = c->settings->ask_observer(query->observer, query->event, query->words, query->word_count);
+	}
 	if (answer != NO_ANSWER)
-		store_answer(m, head, words, count, answer);
+		store_answer(cache, query, answer);
 	return answer;
 }
 
-u32 observe(ctx *c, u32 which, u32 event, const u64 *words, u32 count)
+/* Return an observer's answer to generated code. If there is none, abandon the step, with no lock held. */
+u32 observe(ctx *c, u32 observer, u32 event, const u64 *words, u32 word_count)
 {
-	u32 answer = find_answer(c->memory, c->settings->ask_observer, which, event, words, count);
+	observer_query query; /* for an initialiser, TinyCC would call `memset` */
+	query.observer = observer;
+	query.event = event;
+	query.word_count = word_count;
+	query.words = words;
+
+	u32 answer = find_answer(c, c->memory, &query);
 	if (answer == NO_ANSWER)
 		c->abandon(c);
 	return answer;
 }
 
-void forget_answers(memory *m)
+/* Free the arrays of a cache. It must be zeroed before it is used again. */
+void forget_answers(memory *cache)
 {
-	deallocate(m->slot);
-	deallocate(m->kept);
+	deallocate(cache->slots);
+	deallocate(cache->entries);
 }
