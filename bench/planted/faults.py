@@ -10,7 +10,7 @@ from bench.planted.edits import Edit, Fault, Skip
 HISTORICAL = {
     "a client that gets unsolicited messages reaches both sides": Fault(
         "frontend/test_kept_links.py::test_availability[bad_write_all_on_hello]",
-        Edit("frontend.lower.topology", "self._gets_unsolicited(client, servers)", "False"),
+        Edit("frontend.lower.topology", "self._list_unsolicited(client, servers)", "[]"),
     ),
     "a nested operation may choose another server": Fault(
         "frontend/test_kept_links.py::test_availability[bad_nested_operations]",

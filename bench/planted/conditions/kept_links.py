@@ -21,6 +21,14 @@ FAULTS = {
         f"{_TESTS}::test_availability[bad_nested_operations]",
         Edit(_LINKS, "conj(is_idle, ", "conj("),
     ),
+    "greetings: only as the first contact": Fault(
+        f"{_TESTS}::test_availability[bad_two_greetings]",
+        Edit(
+            "frontend.lower.contacts",
+            "if known.server is not None:\n            self._has_failed = True",
+            "pass",
+        ),
+    ),
     "kept links: only between servers": Fault(
         f"{_TESTS}::test_a_partition_with_named_sides_keeps_no_link",
         Edit("frontend.lower.faults.partition", "all(map(program.get_split, possible))", "True"),

@@ -6,6 +6,9 @@ sides, and a store that waits for every replica would seem available.
 Example: after `target := r; begin h.read; send Get to r`, both `r` and `target` name the server of this
 operation. A timeout may resend to `target`, unless some code has changed that variable in the meantime.
 
+A message that a server sends unasked, such as a greeting, may come from either side. So it must be the
+operation's first contact, and its sender is then the server of that operation.
+
 The proof follows every path through the client's code, and ignores conditions. A handler or timeout may
 run wherever another routine waits or ends, and between any two steps of a thread. So it starts with what
 is known at all of those places.
@@ -72,7 +75,10 @@ def _join(paths: Iterable[_Knowledge | None]) -> _Knowledge | None:
 
 
 class ContactProof:
-    """The proof for the `routines` of one client, whose `requests` are the sends that may be answered."""
+    """The proof for the `routines` of one client, whose `requests` are the sends that may be answered.
+
+    `unsolicited` are the kinds of message that it may get without having asked.
+    """
 
     def __init__(
         self,
@@ -81,8 +87,10 @@ class ContactProof:
         requests: Collection[Sending],
         histories: Collection[str],
         *,
+        unsolicited: Collection[str] = (),
         sees_nesting: bool = True,
     ) -> None:
+        self._unsolicited = unsolicited
         self._sees_nesting = sees_nesting
         self._code = code
         self._routines = routines
@@ -104,6 +112,8 @@ class ContactProof:
         """Return whether the proof succeeds."""
         events = (event for routine in self._routines for event in routine.events)
         records_operations = any(map(self._begins_operation, events))
+        if self._unsolicited and not records_operations:
+            return False  # nothing shows which operation waits for such a message
 
         previous = None
         while previous != self._between_steps:
@@ -122,7 +132,7 @@ class ContactProof:
         self._only_cleared = self._find_only_cleared(rivals)
         self._jumps = {}
         self._is_atomic = routine.is_atomic
-        at_end = self._follow(routine.body, _note_sender(routine.trigger, known))
+        at_end = self._follow(routine.body, self._receive(routine.trigger, known))
         self._let_others_run(at_end, *self._jumps.values())
 
     def _find_only_cleared(self, rivals: Iterable[Routine]) -> set[x.Expr]:
@@ -198,7 +208,7 @@ class ContactProof:
             case s.Loop() | s.While() | s.For():
                 return self._repeat(statement, known)
             case s.Receive(arms):
-                return _join(self._follow(a.body, _note_sender(a.pattern, known)) for a in arms)
+                return _join(self._follow(a.body, self._receive(a.pattern, known)) for a in arms)
             case s.If(_, then, orelse):
                 return _join((self._follow(then, known), self._follow(orelse, known)))
             case s.Choose(branches):
@@ -229,6 +239,15 @@ class ContactProof:
         if known.server.isdisjoint(aliases):
             self._has_failed = True
         return known
+
+    def _receive(self, pattern: s.Pattern | None, known: _Knowledge) -> _Knowledge:
+        """Let an unsolicited message choose the server, provided that the operation has none yet."""
+        if pattern is None or pattern.kind not in self._unsolicited:
+            return _note_sender(pattern, known)
+        if known.server is not None:
+            self._has_failed = True
+        sender = _normalise(x.Local(pattern.sender, pattern.sender_type))
+        return replace(known, server=frozenset({sender}))
 
     def _assign(self, assignment: s.Assign, known: _Knowledge) -> _Knowledge:
         place = assignment.place
@@ -293,10 +312,7 @@ def _forget_locals(statement: s.Statement, known: _Knowledge) -> _Knowledge:
 
 
 def _note_sender(pattern: s.Pattern | None, known: _Knowledge) -> _Knowledge:
-    """An answer comes from the server that was asked, or from one that this server could reach.
-
-    The proof is not used for a client that gets other messages than answers.
-    """
+    """An answer comes from the server that was asked, or from one that this server could reach."""
     if pattern is None or known.server is None:
         return known
     sender = _normalise(x.Local(pattern.sender, pattern.sender_type))

@@ -186,12 +186,17 @@ class _Roles:
         """Return the roles that a client asks, unless it provably needs one node for each operation."""
         own = self.list_routines(client)
         requests = self._map_requests(client, servers)
-        gets_unsolicited = not as_in_0_9 and self._gets_unsolicited(client, servers)
-        may_hear_several = gets_unsolicited or any(routine.awaits_quorum for routine in own)
+        unsolicited = [] if as_in_0_9 else self._list_unsolicited(client, servers)
         proof = ContactProof(
-            self._routines, own, requests, self._histories, sees_nesting=not as_in_0_9
+            self._routines,
+            own,
+            requests,
+            self._histories,
+            unsolicited=unsolicited,
+            sees_nesting=not as_in_0_9,
         )
-        if not may_hear_several and proof.uses_one_server():
+        awaits_quorum = any(routine.awaits_quorum for routine in own)
+        if not awaits_quorum and proof.uses_one_server():
             return []
         asked = {role for roles in requests.values() for role in roles}
         return [role for role in servers if role in asked] or list(servers)
@@ -223,19 +228,20 @@ class _Roles:
                 requests[send] = roles
         return requests
 
-    def _gets_unsolicited(self, client: t.Role, servers: Collection[t.Role]) -> bool:
-        """Return whether a client may receive a server's message that none of its own has caused."""
+    def _list_unsolicited(self, client: t.Role, servers: Collection[t.Role]) -> list[str]:
+        """Return the kinds of message that a server may send to a client that has not caused them."""
+        kinds = []
         own = self.list_routines(client)
         others = [routine for routine in self._relevant if routine.role != client]
         unsolicited = [(routine, send) for routine in others for send in _list_initiatives(routine)]
         for sender, send in unsolicited:  # the list grows meanwhile
             is_pushed = sender.role in servers and not sender.is_reply(send)
             if is_pushed and any(routine.accepts(send) for routine in own):
-                return True
+                kinds += list_kinds(send.message)
             for receiver in [routine for routine in others if routine.accepts(send)]:
                 others.remove(receiver)
                 unsolicited += [(receiver, caused) for caused in receiver.sends]
-        return False
+        return kinds
 
     def _list_events(self, role: t.Role) -> list[s.Event]:
         events = [event for routine in self.list_routines(role) for event in routine.events]
