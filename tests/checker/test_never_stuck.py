@@ -169,3 +169,4 @@ def test_a_malformed_declaration_shows_both_forms(decide, line, is_about_form):
         decide(line + "\n")
     (error,) = caught.value.diagnostics
     assert ("`never stuck name { condition }`" in error.help) == is_about_form
+    assert ("needs a name" in error.message) == line.startswith("never stuck {")

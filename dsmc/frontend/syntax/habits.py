@@ -21,6 +21,7 @@ _CONSTANT = "write `const N = 3`"
 _FUNCTION = "write `fun f(a: T): R = e`, or `proc p(a: T) { … }` for statements"
 _VARIABLE = "write `var x: 0..9 = 0`, or `let x = e` in a block"
 _IMPORT = 'write `import "other.dsm"`; sets, sequences and numbers need no import'
+_UNNAMED_GOAL = "write `never stuck name { condition }`, with a name of your choice"
 _NEVER_STUCK = "write `never stuck name { condition }`, or `guarantee g(h) never stuck`"
 #: The argument of a method, from an anonymous function to the end of the line.
 _LAMBDA = r" *[({] *(?:\(?[\w, ]+\)? *(?:=>|->)|\|\w+\||lambda\b).*"
@@ -206,6 +207,7 @@ _HABITS = (
     (r"\b(0[xX]\w*[g-zG-Z]\w*|0[xX])\b", "the digits after `0x` are 0 to 9 and a to f"),
     (r"^[^{]*(?:\{[^{]*)?[\w)] *(\|) *[\w(](?!.*(?: in |=>))", INSTEAD_OF_BAR),
     # dsmc's own forms, incomplete
+    (rf"{_START}(never +stuck) *\{{.*", _UNNAMED_GOAL),
     (rf"{_START}(never +stuck(?: +\w+)?)\b(?! *\w)(?:(?<= stuck)|(?! *\{{)).*", _NEVER_STUCK),
     (
         rf"{_START}(never_?stuck(?= +\w)|(?:no|not) +stuck|never +(?!stuck\b)\w+)[\w ]*\{{",
@@ -351,7 +353,8 @@ def _find_habit(error: Diagnostic, line: str) -> Diagnostic | None:
         for match in re.finditer(pattern, without_strings):
             if _is_at(match, index):
                 span = Span(source, line_start + match.start(1), line_start + match.end(1))
-                return Diagnostic("D102", f"`{span.text}` is not valid syntax", span, help=help)
+                problem = "needs a name" if help == _UNNAMED_GOAL else "is not valid syntax"
+                return Diagnostic("D102", f"`{span.text}` {problem}", span, help=help)
     return None
 
 
