@@ -118,7 +118,9 @@ def _describe_run(found: Counterexample, violation: Result) -> str:
 
     explorer = get_work_explorer(found.subject.machine, violation.prop)
     origins = (step.action.origin for step in explorer.list_helpful_requests(found.run))
-    if helpful := _list_briefly(f"`{written(origin.starts or origin.text)}`" for origin in origins):
+    names = [written(origin.starts or origin.text) for origin in origins]
+    if names:
+        helpful = _list_briefly(f"`{name}`" for name in names)
         text += f" (the plain action {helpful} could help, but never has to run)"
     return text
 

@@ -246,9 +246,10 @@ class _Search:
         shown = found.answers[name]
         earlier = self.answers[name]
         failing = _list_titles(found, shown.failing_loop or shown.unsettled_loop)
+        doubt = "" if counterexample else _find_doubt(name, found, self._abstraction)
         self.answers[name] = StuckAnswer(
             counterexample,
-            doubt="" if counterexample else _find_doubt(name, found, self._abstraction),
+            doubt=doubt,
             is_endless=self._has_seen_loop or shown.can_fail_forever,
             failing_loop=failing or earlier.failing_loop,
             unsettled_loop=_list_titles(found, shown.unsettled_loop),

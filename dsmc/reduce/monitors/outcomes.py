@@ -60,13 +60,14 @@ def install_monitor(system: System, observer: Observer, words: tuple[str, ...]) 
     actions = [
         replace(action, body=rewrite_block(action.body, redirect)) for action in system.actions
     ]
+    observers = [monitor if other == observer else other for other in system.observers]
     return replace(
         system,
         variables=tuple(variables),
         init=rewrite_block(system.init, redirect),
         actions=tuple(actions),
         properties=tuple(map_property(prop, rename) for prop in system.properties),
-        observers=tuple(monitor if other == observer else other for other in system.observers),
+        observers=tuple(observers),
     )
 
 
