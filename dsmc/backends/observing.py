@@ -56,7 +56,7 @@ from dsmc.histories.observing.recorded import SessionObserver
 from dsmc.histories.observing.recovery import Atomicity, Durability, Rows, WellFormedness
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.saga_repeats import SagaOnce
-from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
+from dsmc.histories.observing.sagas import AllOrCompensated, EndRules, SagaEffects
 from dsmc.histories.observing.transacting import TransactionObserver, TransactionRecorder
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir import types as t
@@ -70,6 +70,7 @@ from dsmc.ir.history import (
     INITIAL,
     LATEST,
     MOST,
+    MUST_END,
     PER_KEY,
     PROMPT,
     READY,
@@ -83,6 +84,8 @@ from dsmc.ir.history import (
     WHOLE,
     History,
     Occasion,
+    Promise,
+    SagaWithSteps,
     list_required_steps,
 )
 from dsmc.ir.ops import RangeError
@@ -329,18 +332,7 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
         case "saga", "exactly_once":
             return SagaOnce(is_delegated=observer.history.delegated)
         case "saga", "all_or_compensated":
-            (of,) = observer.history.methods[0].asks
-            steps = [
-                plain(of, step) for step in list_required_steps(observer.history, observer.promise)
-            ]
-            clauses = select_saga_clauses(observer.promise.words)
-            states_outcomes = observer.history.states_outcomes
-            if not observer.history.delegated:
-                return AllOrCompensated(steps, clauses, states_outcomes=states_outcomes)
-            is_ordered = ANY_ORDER not in observer.promise.words
-            return SagaEffects(
-                steps, clauses, is_ordered=is_ordered, states_outcomes=states_outcomes
-            )
+            return _observe_saga(observer.history, observer.promise)
         case "replicas", "convergent":
             (of,) = next(m.asks for m in observer.history.methods if m.name == "show")
             return Converged(
@@ -365,6 +357,20 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
                 survives_crashes=RECOVERED in observer.promise.words,
                 is_timed=REAL_TIME in observer.promise.words,
             )
+
+
+def _observe_saga(history: History, promise: Promise) -> Remembers:
+    (step_type,) = history.methods[0].asks
+    steps = [plain(step_type, step) for step in list_required_steps(history, promise)]
+    clauses = select_saga_clauses(promise.words)
+    ending = EndRules(
+        states_outcomes=history.states_outcomes,
+        needs_all_steps=isinstance(promise, SagaWithSteps),
+        must_end=MUST_END in promise.words,
+    )
+    if not history.delegated:
+        return AllOrCompensated(steps, clauses, ending=ending)
+    return SagaEffects(steps, clauses, is_ordered=ANY_ORDER not in promise.words, ending=ending)
 
 
 def _observe_transactions(observer: Observer) -> Remembers:

@@ -222,6 +222,12 @@ def has_requests(program: Program, history: str) -> bool:
     return any(map(is_update_request, list_events(program, history)))
 
 
+def has_bare_success(program: Program, history: str) -> bool:
+    """Return whether a saga may state its success without naming the steps that this needs."""
+    ends = [event for event in list_events(program, history) if event.method == "end"]
+    return any(len(end.args) == 1 and end.args[0] != x.FALSE for end in ends)
+
+
 def list_events(program: Program, history: str) -> list[Event]:
     """Return the statements that record an event in a history."""
     statements = (statement for block in code_of(program) for statement in walk(block))

@@ -11,6 +11,7 @@ from dsmc.frontend.guarantees import (
     find_history,
     find_parts,
     find_subject,
+    has_bare_success,
     has_destinations,
     has_requests,
     list_events,
@@ -21,7 +22,17 @@ from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.typecheck.objects import anomalies, guarantees
 from dsmc.histories.declarations import list_implied, list_parts, list_readings
 from dsmc.histories.declarations.model import Premise, Reading, Subject
-from dsmc.ir.history import ANY_ORDER, PER_KEY, READY, RECOVER, History, Promise, RowsPromise
+from dsmc.ir.history import (
+    ANY_ORDER,
+    MUST_END,
+    PER_KEY,
+    READY,
+    RECOVER,
+    History,
+    ProgressForm,
+    Promise,
+    RowsPromise,
+)
 from dsmc.ir.protocol import Program
 
 #: The name of a reading's property. No spec can declare it.
@@ -56,6 +67,13 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
             yield from find_readings(program, stricter)
 
 
+def require_end(saga: Promise, program: Program) -> Program:
+    """A `Rewrite`, once it has its `all_or_compensated`, in which even a saga without effects must end."""
+    stricter = replace(saga, words=(*saga.words, MUST_END), progress=ProgressForm.QUIESCENT)
+    promises = tuple(stricter if promise == saga else promise for promise in program.promises)
+    return replace(program, promises=promises)
+
+
 def _is_met(premise: Premise, program: Program, history: History) -> bool:
     """Does a spec have what a stricter reading of a history's guarantee presupposes?"""
     promises = [promise for promise in program.promises if promise.history == history.name]
@@ -66,7 +84,8 @@ def _is_met(premise: Premise, program: Program, history: History) -> bool:
         case Premise.REQUESTS:
             return has_requests(program, history.name)
         case Premise.UNDECLARED_STEPS:
-            return "all_or_compensated" in stated and not history.list_steps()
+            may_skip = not history.list_steps() or has_bare_success(program, history.name)
+            return "all_or_compensated" in stated and may_skip
         case Premise.NO_SAGA_OUTCOME:
             return "all_or_compensated" not in stated
         case Premise.RESTART:

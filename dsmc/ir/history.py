@@ -26,6 +26,8 @@ RECOVERED = "recovered"
 FAULT = "fault"
 #: The word of `all_or_compensated` that allows compensations in any order.
 ANY_ORDER = "any_order"
+#: The word with which it requires the end of a saga that has undone all its steps. No spec can write it.
+MUST_END = "must end"
 #: The words that restrict an order to the messages of each key, and extend a total order to all nodes.
 PER_KEY, GLOBAL = "per_key", "global"
 #: The word of a session guarantee by which a write is newer than those that had ended or been read.
@@ -217,9 +219,9 @@ class RowsPromise(Promise):
 
 
 class SagaWithSteps(Promise):
-    """A guarantee of a saga that declares no steps, to be checked as if it declared these."""
+    """A guarantee of a saga for which each success needs these steps, unless its `end` names others."""
 
-    steps: tuple[int, ...] = ()
+    steps: tuple[Value, ...] = ()
 
 
 def list_required_steps(history: History, promise: Promise) -> tuple[Value, ...]:

@@ -27,9 +27,11 @@ REMEDIES = {
     "crdt_counter": Remedy(
         "on restart { c.show(", {"on restart {": "on restart { c.show(total());"}
     ),
-    "saga_optional": Remedy("`end(true)`", {"s.end": "s.end(payment in live)"}),
+    "saga_optional": Remedy(
+        "`end(true, required_steps)`", {"s.end": "s.end(payment in live, {flight, payment})"}
+    ),
     "saga_savepoint": Remedy(
-        "`end(true)`",
+        "`end(true, required_steps)`",
         {
             "s.end;": "s.end(true);",
             "s.end\n": "s.end(false)\n",

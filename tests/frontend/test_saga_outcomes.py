@@ -2,8 +2,11 @@
 
 import pytest
 
+from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
+from dsmc.frontend.variants import derive
+from dsmc.ir.history import SagaWithSteps
 from dsmc.reduce.monitors.rewrite import add_monitors
 from tests.support.common import system_of
 from tests.support.monitors import violated
@@ -56,7 +59,7 @@ def test_observers_and_monitors_follow_the_definition(saga):
     [
         (".step(a); .end(true)", None, ""),
         (".step(a); .compensate(a); .step(b); .end(true, {b})", None, ""),
-        (".step(a); .end", "missing compensation", "end(true, steps)"),
+        (".step(a); .end", "missing compensation", "end(true, required_steps)"),
         (".step(a); .step(b); .end(false)", "missing compensation", ""),
         (".step(a); .compensate(a); .step(b); .end(true)", "false success", "end(true, steps)"),
         (".step(a); .end(true, Step)", "false success", ""),
@@ -66,6 +69,58 @@ def test_the_outcome_decides(checked, events, anomaly, advice):
     trace = checked(write_run(events)).result("all_or_compensated").trace
     assert (trace and trace.diagnosis.name) == anomaly
     assert not advice or advice in trace.diagnosis.details[0]
+
+
+@pytest.mark.parametrize("saga", ["s", "s[self]"])
+@pytest.mark.parametrize(
+    ("steps", "end", "excuses"),
+    [
+        ("1..2", "true", ["skipped_steps"]),
+        ("1..2", "true, {1}", []),
+        ("1..1", "true", []),
+    ],
+)
+def test_a_bare_success_does_not_hide_a_skipped_step(spec, saga, steps, end, excuses):
+    path = spec(f"""history s: saga<{steps}>
+        role Shop {{ process {{ {saga}.step(1); {saga}.end({end}) }} }}
+        guarantee all_or_compensated(s)""")
+    result = check(*load(path), Options(hunt=False)).result("all_or_compensated")
+    assert result.word == "holds"
+    assert [excuse.name for excuse in result.excuses] == excuses
+    assert all(excuse.statement == f"{saga}.end(true, required_steps)" for excuse in result.excuses)
+
+
+def test_the_monitor_of_that_reading_needs_all_steps(spec):
+    (job,) = load(spec("history s: saga<1..2>\nrole A { action a { s.step(1); s.end(true) } }"))
+    reading = SagaWithSteps("reading", "all_or_compensated", "s", steps=(1, 2))
+    system = derive(job, properties=(), guarantees=[reading]).system
+    machine = PythonMachine(add_monitors(system, range(len(system.properties))).system)
+    (step,) = machine.steps_from(machine.initial()[0][0], machine.system.actions)
+    assert violated(machine, step.target)
+
+
+@pytest.mark.parametrize(
+    ("giving_up", "modifier", "excuses"),
+    [
+        ("done := true; s.end", "", []),
+        ("done := true", "", []),
+        ("skip", "", ["stuck"]),
+        ("skip", "never stuck", ["stuck"]),
+    ],
+)
+def test_a_compensated_saga_must_not_retry_forever(spec, giving_up, modifier, excuses):
+    path = spec(f"""history s: saga<1..1>
+        role Shop {{
+          var done: bool
+          var turn: bool
+          on start {{ s.step(1); s.compensate(1) }}
+          timeout retry when not done {{ either {{ turn := not turn }} or {{ {giving_up} }} }}
+        }}
+        guarantee all_or_compensated(s) {modifier}""")
+    result = check(*load(path), Options(hunt=False)).result("all_or_compensated_at_rest")
+    assert result.word == "holds"
+    assert [excuse.name for excuse in result.excuses] == excuses
+    assert not result.excuse_doubt
 
 
 @pytest.mark.parametrize("arguments", ["a", "true, a", "true, {a}, {b}", "success: true"])

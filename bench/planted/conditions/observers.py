@@ -341,6 +341,14 @@ FAULTS |= {
         f"{_MIRRORS}::test_a_mirror_must_catch_up[bounded]",
         Edit("frontend.mirrors", "program.within != x.TRUE", "False"),
     ),
+    "observers, sagas: a bare success may skip a step": Fault(
+        "frontend/test_saga_outcomes.py::test_a_bare_success_does_not_hide_a_skipped_step",
+        Edit(_SAGAS, "self._ending.needs_all_steps", "False"),
+    ),
+    "observers, sagas: a compensated saga may retry forever": Fault(
+        "frontend/test_saga_outcomes.py::test_a_compensated_saga_must_not_retry_forever",
+        Edit(_SAGAS, "self._ending.must_end", "False"),
+    ),
     "observers, mirrors: the owner decides": Fault(
         _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")
     ),

@@ -13,7 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.excuses.half_transactions import find_half_transaction
-from dsmc.checker.excuses.saga_steps import require_all_steps, write_declaration
+from dsmc.checker.excuses.saga_steps import require_all_steps, write_requirement
 from dsmc.checker.excuses.search import Answer, ReadingSearch
 from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.limited import enforce_limits
@@ -46,7 +46,7 @@ from dsmc.frontend.guarantees import (
     write_guarantee,
 )
 from dsmc.frontend.lower.topology import find_topology
-from dsmc.frontend.readings import StatedReading, find_readings
+from dsmc.frontend.readings import StatedReading, find_readings, require_end
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import JobVariant, derive, restate_progress
 from dsmc.histories.declarations.model import Premise, Reading
@@ -87,7 +87,7 @@ def add_excuses(
     report = replace(
         report,
         warnings=tuple(sorted(review.warnings, key=lambda warning: warning.order)),
-        notes=(*report.notes, *review.notes),
+        notes=(*report.notes, *review.list_notes()),
         interrupted=check.runner.interrupted,
     )
     return check.runner.add_log(report)
@@ -102,13 +102,15 @@ class _Review:
         self.results = report.results
         self._report = report
         self.warnings = list(report.warnings)
-        self.notes: list[Caveat] = []
 
         work = sum(entry.work for entry in report.attempts)
         self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, work))
         self._stuck_work = max(schedule.LEAST_STUCK_WORK, schedule.STUCK_SHARE * work)
         #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
         self._answers: dict[tuple[Promise, str, bool], Answer] = {}
+        #: The properties for which work is known to come to rest, and those for which it can always succeed.
+        self._resting: set[str] = set()
+        self._recovering: list[str] = []
         #: By the name of the property.
         self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
         #: By the name of the property, and then of the reading.
@@ -127,7 +129,6 @@ class _Review:
         is_full = any(self._needs_full_search(result, _STUCK) for result in holding)
         readings = self._read_stuck(variant, is_full=is_full)
 
-        recovering = []
         for result in holding:
             reading = readings[result.name]
             statement = write_never_stuck(self._program, result.name)
@@ -141,14 +142,22 @@ class _Review:
                 doubt = f"the search for stuck states was cut short: {reading.doubt}"
                 self._doubts[result.name][_STUCK] = doubt
             elif reading.is_endless or _never_rests(result):
-                recovering.append(result.name)
+                self._recovering.append(result.name)
+            else:
+                self._resting.add(result.name)
             if _never_rests(result) and not reading.doubt:
                 self._run_limited(result, _STUCK, partial(self._revise_vacuity, result))
-        if recovering:
-            note = (
-                f"{', '.join(recovering)}: never stuck; retries are assumed to succeed in the end"
-            )
-            self.notes.append(Caveat(CaveatKind.ASSUMPTION, note))
+
+    def list_notes(self) -> list[Caveat]:
+        """Return the assumption behind the properties whose work may go on forever, but is never stuck."""
+        names = [name for name in self._recovering if not self._has_stuck_run(name)]
+        if not names:
+            return []
+        note = f"{', '.join(names)}: never stuck; retries are assumed to succeed in the end"
+        return [Caveat(CaveatKind.ASSUMPTION, note)]
+
+    def _has_stuck_run(self, name: str) -> bool:
+        return any(excuse.name == _STUCK for excuse in self._excuses.get(name, ()))
 
     def _read_stuck(self, variant: JobVariant, *, is_full: bool) -> dict[str, StuckReading]:
         """Return the readings of a variant's selected properties, within the time that is left."""
@@ -164,13 +173,11 @@ class _Review:
             # Lowering the variant is worth its cost only if that changes what the states record.
             system = variant.system if self._program.promises else report.system
             at_rest = [prop.name for prop in system.properties if isinstance(prop, Quiescent)]
+            judged = tuple(name for name in names if name in at_rest)
+            growing = report.shortcut.unbounded if report.shortcut else frozenset()
+            work = math.inf if is_full else self._stuck_work - spent
             question = StuckQuestion(
-                variant.program,
-                system,
-                tuple(name for name in names if name in at_rest),
-                report.statistics,
-                growing=report.shortcut.unbounded if report.shortcut else frozenset(),
-                work=math.inf if is_full else self._stuck_work - spent,
+                variant.program, system, judged, report.statistics, growing=growing, work=work
             )
             return check_stuck_readings(self._check, question)
         return dict.fromkeys(names, StuckReading(doubt=caught.reason))
@@ -202,9 +209,39 @@ class _Review:
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
                 self._check_guarantee(promise, parts[0], find_readings(self._program, promise))
+                if promise.guarantee == "all_or_compensated":
+                    self._check_saga_ends(promise, parts[-1])
             elif self._relies_only_on_safety(parts):
                 readings = filter(self._is_safety_reading, find_readings(self._program, promise))
                 self._check_guarantee(promise, parts[0], readings)
+
+    def _check_saga_ends(self, promise: Promise, result: Result) -> None:
+        """Excuse a saga that has undone its steps but retries forever. `result` is the part at rest."""
+        is_reported = self._excuses[result.name] or self._doubts[result.name]
+        if is_reported or result.name in self._resting or not isinstance(result.prop, Quiescent):
+            return
+        find_excuse = partial(self._find_endless_saga, promise, result)
+        if excuse := self._run_limited(result, _STUCK, find_excuse):
+            self._excuses[result.name].append(excuse)
+
+    def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
+        variant = derive(self._job, properties=[result.name], rewrite=partial(require_end, promise))
+        is_full = self._needs_full_search(result, _STUCK)
+
+        at_rest = self._search.decide(variant, is_full=is_full)
+        if at_rest.is_violated:
+            return None  # the design lets a failed saga rest without an end, as it may
+        reason = at_rest.doubt
+        if not reason:
+            stuck = self._read_stuck(variant, is_full=is_full)[result.name]
+            if stuck.run:
+                stuck = stuck._replace(run=f"a failed saga that never ends, in {stuck.run}")
+                return self._excuse_stuck(result, stuck, "never stuck saga_ends { … }", _STUCK)
+            reason = stuck.doubt
+        if reason:
+            doubt = f"the search for a saga that never ends was cut short: {reason}"
+            self._doubts[result.name][_STUCK] = doubt
+        return None
 
     def _relies_only_on_safety(self, parts: list[Result]) -> bool:
         """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""
@@ -323,8 +360,7 @@ class _Review:
         """Is a reading judged at rest, and has no stuck run of the guarantee itself been reported?"""
         if stated.reading.premise in _CHANGED_MODELS:
             return False
-        excuses = self._excuses.get(list_properties(self._program, promise)[-1], [])
-        is_reported = any(excuse.name == _STUCK for excuse in excuses)
+        is_reported = self._has_stuck_run(list_properties(self._program, promise)[-1])
         return has_quiescent_part(self._program, stated.promise) and not is_reported
 
     def _derive_variant(self, stated: StatedReading) -> tuple[JobVariant, str]:
@@ -335,7 +371,7 @@ class _Review:
             complete = require_all_steps(self._job, self._program, promise)
             # The steps matter only for the safety part.
             variant = derive(self._job, properties=[promise.property], guarantees=[complete])
-            return variant, write_declaration(complete)
+            return variant, write_requirement(self._program, complete)
         if stated.reading.premise is not Premise.HEALING:
             variant = derive(self._job, properties=names, guarantees=[promise])
             return variant, stated.reading.edit or write_guarantee(promise)

@@ -1,7 +1,8 @@
-"""Finds the steps of a saga that does not declare them.
+"""Finds the steps of a saga that does not say which of them success needs.
 
 With `history s: saga`, an `s.end` after step 1 counts as a success even if other runs also have a step 2.
-The stricter reading requires every step that is written as a number, or that a random run performs.
+So does `s.end(true)` in any saga. The stricter reading requires every declared step. If there are none, it
+requires every step that is written as a number, or that a random run performs.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine, numbered
 from dsmc.checker.review.walks import walk_by_action
+from dsmc.frontend.guarantees import find_history, has_bare_success
 from dsmc.frontend.lower.routines import Routines
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import derive
@@ -22,19 +24,22 @@ _SAMPLED_STATES = 2000
 
 def require_all_steps(job: Job, program: Program, promise: Promise) -> SagaWithSteps:
     """Return a guarantee like `promise` for which a saga succeeds only with all known steps."""
-    events = [event for routine in Routines(program).all for event in routine.events]
-    written = [e.args[0] for e in events if e.history == promise.history and e.method == "step"]
-    steps = {step.value for step in written if isinstance(step, x.Lit)}
-    if not all(isinstance(step, x.Lit) for step in written):
-        steps |= _sample_steps(job, promise)
-
+    steps = find_history(program, promise).list_steps() or _find_steps(job, program, promise)
     return SagaWithSteps(
         promise.property,
         promise.guarantee,
         promise.history,
         promise.words,
-        steps=tuple(sorted(steps)),
+        steps=steps,
     ).at(promise.span)
+
+
+def write_requirement(program: Program, promise: SagaWithSteps) -> str:
+    """Return the code with which a spec says which steps success needs."""
+    if not has_bare_success(program, promise.history):
+        return write_declaration(promise)
+    saga = "[self]" if find_history(program, promise).delegated else ""
+    return f"{promise.history}{saga}.end(true, required_steps)"
 
 
 def write_declaration(promise: SagaWithSteps) -> str:
@@ -43,6 +48,15 @@ def write_declaration(promise: SagaWithSteps) -> str:
     if steps and len(steps) == steps[-1] - steps[0] + 1:
         return f"history {promise.history}: saga<{steps[0]}..{steps[-1]}>"
     return f"history {promise.history}: saga<Step>"
+
+
+def _find_steps(job: Job, program: Program, promise: Promise) -> tuple[int, ...]:
+    events = [event for routine in Routines(program).all for event in routine.events]
+    written = [e.args[0] for e in events if e.history == promise.history and e.method == "step"]
+    steps = {step.value for step in written if isinstance(step, x.Lit)}
+    if not all(isinstance(step, x.Lit) for step in written):
+        steps |= _sample_steps(job, promise)
+    return tuple(sorted(steps))
 
 
 def _sample_steps(job: Job, promise: Promise) -> set[int]:

@@ -19,6 +19,9 @@ from dsmc.ir import types as t
 from dsmc.ir.history import CANCEL, READY, RECOVER, REFUSE, REQUEST, UNKNOWN, History, Method
 from dsmc.ir.types import Type
 
+#: The steps that an `end` can require if its saga declares none. A set needs a small type.
+_NAMEABLE_STEPS = t.Int(0, 63)
+
 
 def event(
     scope: Scope, written: ast.Event, env: Env, thread: x.Expr | None
@@ -103,12 +106,8 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     if method.name == READY and given:
         asked = (recovery.make_key_set(of),)
     if (of.object, method.name) == ("saga", "end") and given:
-        if len(given) > 1 and not of.list_steps():
-            message = "`end` can name the required steps only if the saga declares its steps"
-            help = f"write `history {of.name}: saga<Step>`, with an enum or a range"
-            scope.problems.add("D303", call.span, message, help=help)
-            return ()
-        asked = (t.BOOL,) if len(given) == 1 else (t.BOOL, t.Set(of.methods[0].asks[0]))
+        step_type = of.methods[0].asks[0] if of.list_steps() else _NAMEABLE_STEPS
+        asked = (t.BOOL,) if len(given) == 1 else (t.BOOL, t.Set(step_type))
         scope.histories[of.name] = replace(of, states_outcomes=True)
     plain = [a for a in given if not isinstance(a, ast.NamedArgument)]
     named_last = [a for a in given[-1:] if isinstance(a, ast.NamedArgument)]

@@ -81,8 +81,10 @@ class Premise(Enum):
 
     NONE = "nothing"
     REQUESTS = "recorded requests for updates"
-    #: Such a reading is checked as if the saga declared all steps that it performs.
-    UNDECLARED_STEPS = "a saga that does not declare its steps"
+    #: Such a reading is checked as if success needed all steps of the saga.
+    UNDECLARED_STEPS = (
+        "a saga that does not declare its steps, or states success without naming any"
+    )
     RESTART = "a fault that restarts a node"
     DESTINATIONS = "a `send` that names its destinations"
     NO_ATOMICITY = "no `atomicity` whose recoveries or rows decide an unfinished transaction"

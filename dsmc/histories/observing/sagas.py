@@ -36,7 +36,7 @@ _AFTER_SUCCESS = "compensation after success"
 _MISSING = "missing compensation"
 _OUT_OF_ORDER = "out-of-order compensation"
 _DURING_COMPENSATION = "step during compensation"
-_STATE_OUTCOME = "state success with `end(true)` and failure with `end(false)`."
+_STATE_OUTCOME = "state success with `end(true, required_steps)` and failure with `end(false)`."
 #: The values of an `end` that states no outcome.
 _NO_ARGUMENTS = (None, ())
 
@@ -69,11 +69,24 @@ class Saga(Frozen):
         return tuple((self.orchestrator, name, step) for step in steps for name in methods)
 
 
+class EndRules(Frozen):
+    """How the end of a saga is judged."""
+
+    #: Some `end` states an outcome. A saga may then go on after a compensation, since its end decides.
+    states_outcomes: bool = False
+    #: A stricter reading: an `end(true)` that names no steps needs all of them, as a plain `end` does.
+    needs_all_steps: bool = False
+    #: A stricter reading: a saga must end even if it has no step in effect.
+    must_end: bool = False
+
+
+_PLAIN_END = EndRules()
+
+
 class AllOrCompensated:
     """Checks that each node's saga succeeds, or compensates all its steps in reverse order.
 
     Success needs all the `required` steps, and is final. Events are checked against the given `clauses`.
-    If the spec `states_outcomes`, a saga may go on after a compensation, since its end decides.
     """
 
     def __init__(
@@ -81,9 +94,9 @@ class AllOrCompensated:
         required: Iterable[Value] = (),
         clauses: Collection[Clause] = SAGA_CLAUSES,
         *,
-        states_outcomes: bool = False,
+        ending: EndRules = _PLAIN_END,
     ) -> None:
-        self._states_outcomes = states_outcomes
+        self._ending = ending
         self._clauses = clauses
         self._required = tuple(required)
         self.initial: ObserverState = frozenset[Saga]()
@@ -123,6 +136,9 @@ class AllOrCompensated:
                 absent = (saga.orchestrator, "never compensates")
                 cited = saga.cite("step", *saga.active)
                 return Breach(_MISSING, self._describe_unfinished(saga), cited, absent)
+            if self._ending.must_end and not saga.has_ended:
+                cited = saga.cite("compensate", *saga.undone)
+                return Breach("unfinished saga", f"{saga.name} has failed, but never ends", cited)
         return None
 
     def describe_repetition(self, state: ObserverState, event: HistoryEvent) -> str:
@@ -142,7 +158,7 @@ class AllOrCompensated:
         newest_first = list(reversed(saga.active))
         if step in newest_first:
             newest_first.remove(step)
-            if self._states_outcomes:
+            if self._ending.states_outcomes:
                 saga = replace(saga, undone=saga.undone | {step})
         return replace(saga, active=tuple(reversed(newest_first)))
 
@@ -163,7 +179,7 @@ class AllOrCompensated:
         step = _name_steps(event.value)
         culprit = saga.cite(event.method, event.value)
         match event.method:
-            case "step" if saga.has_failed and not self._states_outcomes:
+            case "step" if saga.has_failed and not self._ending.states_outcomes:
                 clause = f"{node} performed {step} after it had begun to compensate"
                 return Breach(_DURING_COMPENSATION, clause, culprit)
             case "step" if saga.has_ended:
@@ -191,7 +207,7 @@ class AllOrCompensated:
         is_undone = bool(saga.active) if event.method == "cancel" else event.value in saga.active
         match event.method:
             case "end" if event.value not in _NO_ARGUMENTS:
-                return _check_stated_outcome(saga, event.value)
+                return self._check_stated_end(saga, event.value)
             case "cancel" if self._is_unused(saga, event.value):
                 return None
             case "compensate" | "cancel" if saga.has_ended and is_undone:
@@ -211,20 +227,27 @@ class AllOrCompensated:
             case _:
                 return None
 
+    def _check_stated_end(self, saga: Saga, arguments: Value) -> Breach | None:
+        """Check an `end(is_success)` or an `end(is_success, needed)`."""
+        if isinstance(arguments, tuple):
+            is_success, needed = arguments
+        else:
+            is_success = arguments
+            needed = frozenset(self._required) if self._ending.needs_all_steps else saga.undone
+        assert isinstance(needed, frozenset)
+        return _check_stated_outcome(saga, needed, is_success=bool(is_success))
+
     def _is_unused(self, saga: Saga, step: Value) -> bool:
         """Return whether a step is an alternative that was not taken, and so can still be cancelled."""
-        return self._states_outcomes and step not in saga.active
+        return self._ending.states_outcomes and step not in saga.active
 
     def advise(self, state: ObserverState, event: HistoryEvent) -> str:
         """Return how to record a saga that does on purpose what a violating event shows, or ""."""
         saga = self._find_saga(state, event)
         if event.method == "end" and event.value in _NO_ARGUMENTS and not saga.has_failed:
-            return (
-                f"If a step is optional, {_STATE_OUTCOME}"
-                " `end(true, steps)` also checks that the required steps are in effect."
-            )
+            return f"If a step is optional, {_STATE_OUTCOME}"
         if event.method == "end" and event.value is True:
-            return "If another step replaces it, name those that success needs: `end(true, steps)`."
+            return "If success does not need it, name the steps that it needs: `end(true, steps)`."
         breach = self._check(saga, event)
         if breach and breach.name == _DURING_COMPENSATION:
             return f"If the saga may go on after a compensation, {_STATE_OUTCOME}"
@@ -255,9 +278,9 @@ class SagaEffects(AllOrCompensated):
         clauses: Collection[Clause] = SAGA_CLAUSES,
         *,
         is_ordered: bool,
-        states_outcomes: bool = False,
+        ending: EndRules = _PLAIN_END,
     ) -> None:
-        super().__init__(required, clauses, states_outcomes=states_outcomes)
+        super().__init__(required, clauses, ending=ending)
         self._is_ordered = is_ordered
 
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:
@@ -280,7 +303,7 @@ class SagaEffects(AllOrCompensated):
 
     def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
         if event.method == "end" and event.value not in _NO_ARGUMENTS:
-            return _check_stated_outcome(saga, event.value)
+            return self._check_stated_end(saga, event.value)
         if event.method == "end":
             return self._check_end(saga)
         if self._is_unused(saga, event.value):
@@ -315,10 +338,10 @@ class SagaEffects(AllOrCompensated):
         return f"{saga.name} {how}, and leaves {_name_steps(*saga.active)} in effect"
 
 
-def _check_stated_outcome(saga: Saga, arguments: Value) -> Breach | None:
-    """Return a breach if the steps in effect contradict `end(is_success)` or `end(is_success, needed)`."""
-    is_success, needed = arguments if isinstance(arguments, tuple) else (arguments, saga.undone)
-    assert isinstance(needed, frozenset)
+def _check_stated_outcome(
+    saga: Saga, needed: frozenset[Value], *, is_success: bool
+) -> Breach | None:
+    """Return a breach if a failure leaves a step in effect, or a success lacks a `needed` one."""
     end = saga.cite("end", None)
     if saga.active and not is_success:
         clause = (

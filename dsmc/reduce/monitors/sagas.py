@@ -16,7 +16,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, read
-from dsmc.ir.history import ANY_ORDER, list_required_steps
+from dsmc.ir.history import ANY_ORDER, MUST_END, SagaWithSteps, list_required_steps
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Observer
 from dsmc.reduce.monitors.monitor import (
@@ -258,14 +258,18 @@ def _contradicts(
 
     is_success, *needed = end.args
     lacks_step = disj(has_compensated, *(monitor.exists(steps, is_missing) for steps in needed))
+    if not needed and isinstance(monitor.observer.promise, SagaWithSteps):
+        lacks_step = disj(lacks_step, x.negation(_has_all_steps(monitor.observer, in_effect)))
     return x.Cond(is_success, lacks_step, is_nonempty(in_effect), t.BOOL)
 
 
 def _is_whole_saga(observer: Observer) -> bool:
-    """Return whether the observer checks all clauses of a saga's guarantee.
+    """Return whether the observer checks all clauses of a saga's guarantee, and nothing more.
 
     A clause is checked alone only if another is violated, which would ring the monitor's alarm.
     """
+    if MUST_END in observer.promise.words:
+        return False
     has_all_clauses = select_saga_clauses(observer.promise.words) == SAGA_CLAUSES
     return observer.promise.guarantee == "all_or_compensated" and has_all_clauses
 

@@ -286,13 +286,12 @@ def contradicts_outcome(history, saga, outcome, steps):
 
 
 @REASON(
-    "If <a step is optional|the saga may go on after a compensation>, state success with `end(true)`"
-    " and failure with `end(false)`."
-    "[ `end(true, steps)` also checks that the required steps are in effect.]",
-    "If <another step replaces it>, name those that success needs: `end(true, steps)`.",
+    "If <a step is optional|the saga may go on after a compensation>, state success with"
+    " `end(true, required_steps)` and failure with `end(false)`.",
+    "If <success does not need it>, name the steps that it needs: `end(true, steps)`.",
 )
 def fits_advice(scene, case):
-    return History(scene.run).find(None, "end" if "optional" in case else "compensate")
+    return History(scene.run).find(None, "compensate" if "compensation" in case else "end")
 
 
 @REASON("{node} ends {saga}")
