@@ -67,11 +67,21 @@ def find_readings(program: Program, promise: Promise) -> Iterator[StatedReading]
             yield from find_readings(program, stricter)
 
 
-def require_end(saga: Promise, program: Program) -> Program:
-    """A `Rewrite`, once it has its `all_or_compensated`, in which even a saga without effects must end."""
-    stricter = replace(saga, words=(*saga.words, MUST_END), progress=ProgressForm.QUIESCENT)
-    promises = tuple(stricter if promise == saga else promise for promise in program.promises)
-    return replace(program, promises=promises)
+def list_sagas(program: Program) -> list[Promise]:
+    """Return the guarantees that let a saga without a step in effect go on forever."""
+    return [promise for promise in program.promises if promise.guarantee == "all_or_compensated"]
+
+
+def require_saga_ends(program: Program) -> Program:
+    """A `Rewrite` in which even a saga without a step in effect must have ended at rest."""
+    sagas = list_sagas(program)
+
+    def restate(promise: Promise) -> Promise:
+        if promise not in sagas:
+            return promise
+        return replace(promise, words=(*promise.words, MUST_END), progress=ProgressForm.QUIESCENT)
+
+    return replace(program, promises=tuple(map(restate, program.promises)))
 
 
 def _is_met(premise: Premise, program: Program, history: History) -> bool:

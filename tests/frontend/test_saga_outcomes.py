@@ -5,10 +5,10 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
+from dsmc.frontend.readings import require_saga_ends
 from dsmc.frontend.variants import derive
 from dsmc.ir.history import SagaWithSteps
 from dsmc.reduce.monitors.rewrite import add_monitors
-from tests.support.common import system_of
 from tests.support.monitors import violated
 from tests.support.sagas import in_effect, write_run
 
@@ -30,11 +30,11 @@ def is_allowed(history, event, is_delegated):
 
 
 @pytest.mark.parametrize("saga", ["h", "h[self]"])
-def test_observers_and_monitors_follow_the_definition(saga):
+@pytest.mark.parametrize("rewrite", [None, require_saga_ends])
+def test_observers_and_monitors_follow_the_definition(spec, saga, rewrite):
     actions = "\n".join(f"action a{n} {{ {saga}.{text} }}" for n, text in enumerate(EVENTS))
-    system = system_of(
-        f"history h: saga<1..2>\nrole A {{ {actions} }}\nguarantee all_or_compensated(h)"
-    )
+    path = spec(f"history h: saga<1..2>\nrole A {{ {actions} }}\nguarantee all_or_compensated(h)")
+    system = derive(*load(path), rewrite=rewrite).system
     safety = [prop.name for prop in system.properties].index("all_or_compensated")
     exact = PythonMachine(system)
     cheap = PythonMachine(add_monitors(system, range(len(system.properties))).system)

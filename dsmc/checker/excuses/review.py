@@ -26,6 +26,7 @@ from dsmc.checker.results import Excuse, Result, Vacuous
 from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.stuck.readings import (
+    NO_BUDGET,
     StuckReading,
     check_stuck_readings,
     needs_reading,
@@ -46,7 +47,7 @@ from dsmc.frontend.guarantees import (
     write_guarantee,
 )
 from dsmc.frontend.lower.topology import find_topology
-from dsmc.frontend.readings import StatedReading, find_readings, require_end
+from dsmc.frontend.readings import StatedReading, find_readings, list_sagas, require_saga_ends
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import JobVariant, derive, restate_progress
 from dsmc.histories.declarations.model import Premise, Reading
@@ -108,8 +109,9 @@ class _Review:
         self._stuck_work = max(schedule.LEAST_STUCK_WORK, schedule.STUCK_SHARE * work)
         #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
         self._answers: dict[tuple[Promise, str, bool], Answer] = {}
-        #: The properties for which work is known to come to rest, and those for which it can always succeed.
-        self._resting: set[str] = set()
+        #: The readings in which every saga must end, by the name of its part at rest.
+        self._saga_ends: dict[str, StuckReading] = {}
+        #: The properties whose work may go on forever, but can always succeed.
         self._recovering: list[str] = []
         #: By the name of the property.
         self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
@@ -125,9 +127,8 @@ class _Review:
         holding = list(filter(needs_reading, self.results))
         if not holding:
             return
-        variant = derive(self._job, properties=[result.name for result in holding])
         is_full = any(self._needs_full_search(result, _STUCK) for result in holding)
-        readings = self._read_stuck(variant, is_full=is_full)
+        readings = self._read_with_saga_ends([result.name for result in holding], is_full=is_full)
 
         for result in holding:
             reading = readings[result.name]
@@ -143,8 +144,6 @@ class _Review:
                 self._doubts[result.name][_STUCK] = doubt
             elif reading.is_endless or _never_rests(result):
                 self._recovering.append(result.name)
-            else:
-                self._resting.add(result.name)
             if _never_rests(result) and not reading.doubt:
                 self._run_limited(result, _STUCK, partial(self._revise_vacuity, result))
 
@@ -159,12 +158,36 @@ class _Review:
     def _has_stuck_run(self, name: str) -> bool:
         return any(excuse.name == _STUCK for excuse in self._excuses.get(name, ()))
 
-    def _read_stuck(self, variant: JobVariant, *, is_full: bool) -> dict[str, StuckReading]:
+    def _read_with_saga_ends(self, names: list[str], *, is_full: bool) -> dict[str, StuckReading]:
+        """Return the readings of some properties, and record those in which their sagas must end.
+
+        A saga that can always end is never stuck, so one search usually answers both questions.
+        """
+        stricter = derive(self._job, properties=names, rewrite=require_saga_ends)
+        readings = self._read_stuck(stricter, is_full=is_full)
+
+        unproved = []
+        for saga in list_sagas(self._program):
+            name = saga.name_quiescent_part()
+            if name in readings:
+                reading = self._saga_ends[name] = readings[name]
+                if reading.run or reading.loop or reading.doubt not in ("", NO_BUDGET):
+                    unproved.append(name)
+        if unproved:
+            stated = derive(self._job, properties=unproved)
+            readings |= self._read_stuck(stated, is_full=is_full, has_own_budget=True)
+        return readings
+
+    def _read_stuck(
+        self, variant: JobVariant, *, is_full: bool, has_own_budget: bool = False
+    ) -> dict[str, StuckReading]:
         """Return the readings of a variant's selected properties, within the time that is left."""
         report = self._report
         runner = self._check.runner
         names = variant.properties or ()
-        spent = sum(entry.work for entry in runner.log if entry.variant.startswith(LABEL))
+        spent = 0.0
+        if not has_own_budget:
+            spent = sum(entry.work for entry in runner.log if entry.variant.startswith(LABEL))
         with (
             catch_stop(runner.notice) as caught,
             enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
@@ -209,39 +232,38 @@ class _Review:
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
                 self._check_guarantee(promise, parts[0], find_readings(self._program, promise))
-                if promise.guarantee == "all_or_compensated":
-                    self._check_saga_ends(promise, parts[-1])
+                if promise in list_sagas(self._program):
+                    self._check_saga_ends(parts[-1])
             elif self._relies_only_on_safety(parts):
                 readings = filter(self._is_safety_reading, find_readings(self._program, promise))
                 self._check_guarantee(promise, parts[0], readings)
 
-    def _check_saga_ends(self, promise: Promise, result: Result) -> None:
+    def _check_saga_ends(self, result: Result) -> None:
         """Excuse a saga that has undone its steps but retries forever. `result` is the part at rest."""
         is_reported = self._excuses[result.name] or self._doubts[result.name]
-        if is_reported or result.name in self._resting or not isinstance(result.prop, Quiescent):
+        if is_reported or not isinstance(result.prop, Quiescent):
             return
-        find_excuse = partial(self._find_endless_saga, promise, result)
+        find_excuse = partial(self._find_endless_saga, result)
         if excuse := self._run_limited(result, _STUCK, find_excuse):
             self._excuses[result.name].append(excuse)
 
-    def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
-        variant = derive(self._job, properties=[result.name], rewrite=partial(require_end, promise))
-        is_full = self._needs_full_search(result, _STUCK)
+    def _find_endless_saga(self, result: Result) -> Excuse | None:
+        variant = derive(self._job, properties=[result.name], rewrite=require_saga_ends)
+        stuck = self._saga_ends.get(result.name)
+        if stuck is None:  # the spec says `never stuck`, which has no budget
+            stuck = self._read_stuck(variant, is_full=True)[result.name]
+        if not (stuck.run or stuck.doubt):
+            return None
 
-        at_rest = self._search.decide(variant, is_full=is_full)
+        at_rest = self._search.decide(variant, is_full=self._needs_full_search(result, _STUCK))
         if at_rest.is_violated:
             return None  # the design lets a failed saga rest without an end, as it may
-        reason = at_rest.doubt
-        if not reason:
-            stuck = self._read_stuck(variant, is_full=is_full)[result.name]
-            if stuck.run:
-                stuck = stuck._replace(run=f"a failed saga that never ends, in {stuck.run}")
-                return self._excuse_stuck(result, stuck, "never stuck saga_ends { … }", _STUCK)
-            reason = stuck.doubt
-        if reason:
+        if reason := stuck.doubt or at_rest.doubt:
             doubt = f"the search for a saga that never ends was cut short: {reason}"
             self._doubts[result.name][_STUCK] = doubt
-        return None
+            return None
+        stuck = stuck._replace(run=f"a failed saga that never ends, in {stuck.run}")
+        return self._excuse_stuck(result, stuck, "never stuck saga_ends { … }", _STUCK)
 
     def _relies_only_on_safety(self, parts: list[Result]) -> bool:
         """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""

@@ -111,6 +111,8 @@ class SagaMonitor(Monitor):
 
         def is_open(node: x.Expr) -> x.Expr:
             has_no_effect = is_empty(read(self._in_effect, node))
+            if MUST_END in self.observer.promise.words:
+                has_no_effect = conj(has_no_effect, x.negation(read(self._compensating, node)))
             return x.negation(disj(has_no_effect, read(self._ended, node)))
 
         return self.exists(x.whole(self.node_type), is_open)
@@ -194,7 +196,11 @@ class SagaEffectMonitor(Monitor):
 
         def is_open(saga: Client) -> x.Expr:
             has_no_effect = is_empty(read(self._in_effect, *saga))
-            has_succeeded = conj(read(self._ended, *saga), is_empty(read(self._compensated, *saga)))
+            has_ended = read(self._ended, *saga)
+            none_compensated = is_empty(read(self._compensated, *saga))
+            if MUST_END in self.observer.promise.words:
+                has_no_effect = conj(has_no_effect, disj(has_ended, none_compensated))
+            has_succeeded = conj(has_ended, none_compensated)
             return x.negation(disj(has_no_effect, has_succeeded))
 
         return self.any_client(is_open)
@@ -264,12 +270,10 @@ def _contradicts(
 
 
 def _is_whole_saga(observer: Observer) -> bool:
-    """Return whether the observer checks all clauses of a saga's guarantee, and nothing more.
+    """Return whether the observer checks all clauses of a saga's guarantee.
 
     A clause is checked alone only if another is violated, which would ring the monitor's alarm.
     """
-    if MUST_END in observer.promise.words:
-        return False
     has_all_clauses = select_saga_clauses(observer.promise.words) == SAGA_CLAUSES
     return observer.promise.guarantee == "all_or_compensated" and has_all_clauses
 
