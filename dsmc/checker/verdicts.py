@@ -304,7 +304,7 @@ class Evidence:
         prop, entry = self.system.properties[number], self._searched.entries.get(number)
         if isinstance(entry, RunFound):
             self.find_artefacts(number)  # only a valid run has a trace
-            from dsmc.checker.explaining import record_run
+            from dsmc.checker.trace_building import record_run
 
             return record_run(self._job, self._machine, number, entry.run)
         return self._replay_scenario(number, prop) if isinstance(prop, y.Scenario) else None
@@ -415,8 +415,8 @@ class Evidence:
         artefacts = self.find_artefacts(number)
         # No lasso is promised to be the shortest, so the report does not single any out.
         shortest = entry.shortest or isinstance(prop, y.Temporal)
-        from dsmc.checker.explaining import explain_run
         from dsmc.checker.hints import find_hint
+        from dsmc.checker.trace_building import explain_run
 
         tests_causes = needs_explanation(self._job, self._options, prop, verdict)
         explain = partial(explain_run, self._job, self._machine, number, tests_causes=tests_causes)

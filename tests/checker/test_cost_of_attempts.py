@@ -6,7 +6,7 @@ from dsmc import Limits, Options, Overrides, Reductions, Verdict, check, load
 from dsmc.backends.python.observed_values import estimate_observer_calls
 from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.explaining import ExplanationBudget
+from dsmc.checker.plan.explanation_budget import ExplanationBudget
 from dsmc.checker.plan.requests import Auditing, Snapshot, follow
 from dsmc.checker.plan.unreduced import BreakEven, WorkLimit
 from dsmc.checker.run import runner

@@ -34,7 +34,7 @@ def fail(*_, **__):
         "traces.explanation.causes.find_decisions",
         "traces.wording.causes.state_causes",
         "checker.hints.find_hint",
-        "checker.strategies.explaining.explain",
+        "checker.strategies.counterexamples.explain",
         "checker.api._add_advice",
     ],
 )

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dsmc.checker.plan.policy import POLICIES, Pace, Policy, QueryPurpose
+from dsmc.checker.plan.policy import POLICIES, Pace, QueryPolicy, QueryPurpose
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.outcome import SearchConfig
@@ -18,8 +18,8 @@ MAIN = Query(
 
 @pytest.mark.parametrize("purpose", QueryPurpose)
 def test_no_purpose_turns_on_what_the_user_has_turned_off(purpose):
-    permissions = [name for name in Policy._fields if name != "pace"]
-    derived = Policy(**dict.fromkeys(permissions, False)).derive(purpose)
+    permissions = [name for name in QueryPolicy._fields if name != "pace"]
+    derived = QueryPolicy(**dict.fromkeys(permissions, False)).derive(purpose)
     assert not any(getattr(derived, name) for name in permissions)
 
 

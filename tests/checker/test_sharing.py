@@ -7,7 +7,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.run import hunts
-from dsmc.checker.strategies import explaining, side_checks
+from dsmc.checker.strategies import counterexamples, side_checks
 from dsmc.engine import pumps
 from dsmc.engine.simulate import Plan, simulate
 from dsmc.engine.stop import Cause, cause_of
@@ -297,7 +297,7 @@ def test_the_fault_analysis_says_when_its_budget_is_spent(monkeypatch):
 @pytest.mark.parametrize(("states", "is_cut_short"), [(100_000, True), (1, False)])
 def test_a_longer_check_minimises_longer(monkeypatch, states, is_cut_short):
     monkeypatch.setattr(budget, "FOLLOWED", 40)
-    monkeypatch.setattr(explaining, "_STATES_PER_EFFORT", states)
+    monkeypatch.setattr(counterexamples, "_STATES_PER_EFFORT", states)
     text = "spec s\nvar n: 0..9\naction up when n < 9 { n += 1 }\ninvariant low { n < 9 }"
     assert (f"low: {budget.SPENT}" in check(load_text(text)).notes) == is_cut_short
 

@@ -10,7 +10,7 @@ from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import record_runs
 from dsmc.checker.plan import safety
 from dsmc.checker.plan.hunts import BugHunter
-from dsmc.checker.plan.policy import Policy
+from dsmc.checker.plan.policy import QueryPolicy
 from dsmc.checker.plan.query import Facts, Query, Question
 from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, follow
 from dsmc.checker.plan.schedule import Kind
@@ -28,7 +28,7 @@ from tests.support.hunts import edit_share, hasten_hunts
 pytestmark = pytest.mark.quick
 
 WANTED = frozenset({0, 1})
-QUERY = Query(Question(WANTED, 2), facts=Facts(most_faults=2), policy=Policy(hunts=True))
+QUERY = Query(Question(WANTED, 2), facts=Facts(most_faults=2), policy=QueryPolicy(hunts=True))
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
 NOTHING = skip_search(Stop(Cause.ABANDONED))
 

@@ -8,7 +8,7 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
-from dsmc.checker import explaining
+from dsmc.checker import trace_building
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.results import UNEXPLAINED
 from dsmc.checker.strategies import searching
@@ -96,7 +96,7 @@ def test_a_stop_after_the_announcement_keeps_its_explanation(stop, spec, monkeyp
 
     def announce(_):
         for name in (
-            "checker.strategies.explaining.minimise",
+            "checker.strategies.counterexamples.minimise",
             "traces.explanation.causes.add_causes",
         ):
             monkeypatch.setattr(f"dsmc.{name}", Mock(side_effect=stop))
@@ -123,7 +123,7 @@ def test_causes_that_a_limit_cuts_short_are_reported_as_missing(spec, monkeypatc
 def test_no_stop_during_the_explanation_loses_a_violation(
     options, announce, stop, spec, monkeypatch
 ):
-    monkeypatch.setattr(explaining, "record", Mock(side_effect=stop))
+    monkeypatch.setattr(trace_building, "record", Mock(side_effect=stop))
     report = check(load(spec(PING))[0], options, announce=announce)
     result = report.result("silent")
     assert (result.word, result.steps, result.trace) == ("violated", 1, None)
@@ -134,7 +134,7 @@ def test_no_stop_during_the_explanation_loses_a_violation(
 def test_a_stop_does_not_lose_a_cached_violation(spec, tmp_path, monkeypatch):
     job, cache = load(spec(PING))[0], Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
     check(job, cache=cache)
-    monkeypatch.setattr(explaining, "record", Mock(side_effect=MemoryError))
+    monkeypatch.setattr(trace_building, "record", Mock(side_effect=MemoryError))
     monkeypatch.setattr(searching, "_search", Mock(side_effect=AssertionError))
     assert check(job, cache=cache).result("silent").word == "violated"
 

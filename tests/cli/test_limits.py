@@ -14,7 +14,7 @@ import pytest
 
 import dsmc
 from dsmc.base import limits
-from dsmc.checker import api, explaining, recording
+from dsmc.checker import api, recording, trace_building
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.run import runner
@@ -272,15 +272,15 @@ def test_a_long_run_is_not_recorded_in_the_long_overtime(
     is_cached, write, tmp_path, monkeypatch, expire_in
 ):
     """The limit expires while the long run is recorded. Only the short run still gets its trace."""
-    record = explaining.record
+    record = trace_building.record
 
     def record_slowly(machine, prop, run, **names):
         if run.length > recording.LONG_RUN:
             wait_for_interrupt()
         return record(machine, prop, run, **names)
 
-    monkeypatch.setattr(explaining, "record", record_slowly)
-    expire_in(explaining, "record", overtime=recording.RECORDING_OVERTIME)
+    monkeypatch.setattr(trace_building, "record", record_slowly)
+    expire_in(trace_building, "record", overtime=recording.RECORDING_OVERTIME)
     (job,) = dsmc.load(write(CLIMB + "invariant lower { x < 2 }\ninvariant fits { x <= 600 }"))
     cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last")) if is_cached else None
     report = api.check(job, dsmc.Options(minimise=False, engine="python"), cache=cache)
@@ -311,7 +311,7 @@ def test_a_long_run_is_not_lifted_in_the_long_overtime(write, monkeypatch, expir
 
 
 def test_an_abandoned_check_reports_the_counts_of_its_search(write, monkeypatch):
-    monkeypatch.setattr(explaining, "record", Mock(side_effect=MemoryError))
+    monkeypatch.setattr(trace_building, "record", Mock(side_effect=MemoryError))
     report = dsmc.check(*dsmc.load(write(CLIMB)), dsmc.Options(minimise=False, engine="python"))
     assert report.result("low").is_unexplained
     assert (report.statistics.states, report.statistics.complete) == (601, False)

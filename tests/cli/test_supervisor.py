@@ -60,7 +60,9 @@ def test_verdicts_survive_a_crash(spec):
 
 @linux
 def test_a_violation_survives_a_kill_during_its_explanation(spec):
-    statement = f"from dsmc.checker import explaining; explaining.record = lambda *a, **k: {KILL}"
+    statement = (
+        f"from dsmc.checker import trace_building; trace_building.record = lambda *a, **k: {KILL}"
+    )
     process = start(statement, spec(TWO_COUNTERS), "--engine=c")
     out = process.communicate(timeout=60)[0]
     assert (process.returncode, f"shallow  violated ({UNEXPLAINED})" in out) == (1, True)

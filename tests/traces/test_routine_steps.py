@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from dsmc.checker import explaining
+from dsmc.checker import trace_building
 from dsmc.checker.api import Options, check
 from dsmc.checker.results import UNEXPLAINED
 from dsmc.traces.record import routine
@@ -53,14 +53,14 @@ def test_ctrl_c_ends_the_recording_of_a_long_run_and_keeps_the_verdict(monkeypat
         signal.SIGINT, signal.default_int_handler
     )  # a background job ignores it
     request.addfinalizer(lambda: signal.signal(signal.SIGINT, handler))
-    record = explaining.record
+    record = trace_building.record
 
     def interrupt(*args, **named):
-        monkeypatch.setattr(explaining, "record", record)
+        monkeypatch.setattr(trace_building, "record", record)
         signal.raise_signal(signal.SIGINT)
         return record(*args, **named)
 
-    monkeypatch.setattr(explaining, "record", interrupt)
+    monkeypatch.setattr(trace_building, "record", interrupt)
     monkeypatch.setattr("dsmc.checker.recording._AFTER_INTERRUPT", -60)
     result = find_result(WRAPS.replace("300", "600"))
     assert (result.word, result.note) == ("violated", UNEXPLAINED)

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.explaining import record_run
 from dsmc.checker.fault_analysis.needs import Answer, needs
 from dsmc.checker.kinds.finding import Finder
 from dsmc.checker.kinds.model import Kind
 from dsmc.checker.ledger import match_properties
 from dsmc.checker.nested import Check
 from dsmc.checker.results import KindResult
+from dsmc.checker.trace_building import record_run
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.variants import JobVariant

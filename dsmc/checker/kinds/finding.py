@@ -9,7 +9,6 @@ from typing import NamedTuple
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.checker.cache.last import follow_to_end, retrace
-from dsmc.checker.explaining import record_run
 from dsmc.checker.findings import Outcome
 from dsmc.checker.kinds.blame import BLAMED, Conditional, Split, split_assertion, split_condition
 from dsmc.checker.kinds.model import Kind, name_handler
@@ -20,6 +19,7 @@ from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.checker.strategies.probes import Probes
+from dsmc.checker.trace_building import record_run
 from dsmc.engine.judge import judge_states
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run

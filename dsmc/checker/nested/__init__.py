@@ -10,9 +10,9 @@ from dsmc.checker.known import KnownResults
 from dsmc.checker.nested.purposes import (
     POLICIES,
     REVIEWS,
+    CheckPolicy,
     CheckPurpose,
     Log,
-    Policy,
     Request,
     Traits,
     choose_options,
@@ -68,7 +68,7 @@ class NestedVariant(Protocol[T_co]):
     def traits(self) -> Traits:
         """What the options of its check depend on."""
 
-    def decide(self, check: Check, policy: Policy) -> T_co:
+    def decide(self, check: Check, policy: CheckPolicy) -> T_co:
         """Decide it with the options and the runner of its check. Only `run_nested` calls this."""
 
 

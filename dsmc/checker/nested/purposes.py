@@ -52,7 +52,7 @@ class Log(enum.Enum):
     OWN = "they have their own runner, and the caller reports them"
 
 
-class Policy(NamedTuple):
+class CheckPolicy(NamedTuple):
     """How a nested check runs. `label` names its searches in the log."""
 
     label: str
@@ -177,29 +177,29 @@ def _set(value: object, *purposes: CheckPurpose) -> dict[CheckPurpose, object]:
     return dict.fromkeys(purposes, value)
 
 
-POLICIES: Mapping[CheckPurpose, Policy] = {
-    CheckPurpose.ORIGINAL: Policy("", Log.SHARED, uses_cache=True, announces=True),
-    CheckPurpose.PLANNED: Policy("", Log.SHARED, uses_cache=True, announces=True),
-    CheckPurpose.ANALYSIS: Policy("", Log.OWN),
-    CheckPurpose.TOLERANCE: Policy("", Log.OWN),
-    CheckPurpose.EXPECTED_TOLERANCE: Policy("", Log.OWN),
-    CheckPurpose.EXPECTED_CLASS: Policy("", Log.OWN),
-    CheckPurpose.SMALLER: Policy("", Log.OWN, announces=True),
-    CheckPurpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True),
-    CheckPurpose.CLAUSES: Policy(
+POLICIES: Mapping[CheckPurpose, CheckPolicy] = {
+    CheckPurpose.ORIGINAL: CheckPolicy("", Log.SHARED, uses_cache=True, announces=True),
+    CheckPurpose.PLANNED: CheckPolicy("", Log.SHARED, uses_cache=True, announces=True),
+    CheckPurpose.ANALYSIS: CheckPolicy("", Log.OWN),
+    CheckPurpose.TOLERANCE: CheckPolicy("", Log.OWN),
+    CheckPurpose.EXPECTED_TOLERANCE: CheckPolicy("", Log.OWN),
+    CheckPurpose.EXPECTED_CLASS: CheckPolicy("", Log.OWN),
+    CheckPurpose.SMALLER: CheckPolicy("", Log.OWN, announces=True),
+    CheckPurpose.FAULTS: CheckPolicy("fault analysis", Log.SHARED, is_optional=True),
+    CheckPurpose.CLAUSES: CheckPolicy(
         "clauses", Log.COPIED, uses_cache=True, is_optional=True, work=5.0, analyses_faults=True
     ),
-    CheckPurpose.READINGS: Policy("stricter readings", Log.COPIED, is_optional=True),
-    CheckPurpose.RECURRENCE: Policy("stuck states", Log.COPIED, is_optional=True),
-    CheckPurpose.KINDS: Policy("counterexamples", Log.SHARED),
-    CheckPurpose.VACUITY: Policy("vacuity", Log.COPIED),
-    CheckPurpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),
-    CheckPurpose.COVERED: Policy("coverage", Log.SHARED),
-    CheckPurpose.HANDLERS: Policy("coverage", Log.SHARED),
-    CheckPurpose.PITFALLS: Policy("warnings", Log.COPIED, is_optional=True),
-    CheckPurpose.IMPOSSIBLE_FAULTS: Policy("warnings", Log.COPIED, is_optional=True),
-    CheckPurpose.WAITS: Policy("warnings", Log.COPIED, is_optional=True),
-    CheckPurpose.EARLIER_COUNTS: Policy("", Log.OWN),
+    CheckPurpose.READINGS: CheckPolicy("stricter readings", Log.COPIED, is_optional=True),
+    CheckPurpose.RECURRENCE: CheckPolicy("stuck states", Log.COPIED, is_optional=True),
+    CheckPurpose.KINDS: CheckPolicy("counterexamples", Log.SHARED),
+    CheckPurpose.VACUITY: CheckPolicy("vacuity", Log.COPIED),
+    CheckPurpose.ANTECEDENTS: CheckPolicy("vacuity", Log.SHARED),
+    CheckPurpose.COVERED: CheckPolicy("coverage", Log.SHARED),
+    CheckPurpose.HANDLERS: CheckPolicy("coverage", Log.SHARED),
+    CheckPurpose.PITFALLS: CheckPolicy("warnings", Log.COPIED, is_optional=True),
+    CheckPurpose.IMPOSSIBLE_FAULTS: CheckPolicy("warnings", Log.COPIED, is_optional=True),
+    CheckPurpose.WAITS: CheckPolicy("warnings", Log.COPIED, is_optional=True),
+    CheckPurpose.EARLIER_COUNTS: CheckPolicy("", Log.OWN),
 }
 #: The labels of the searches that decide no property of the parent.
 LABELS = tuple(dict.fromkeys(policy.label for policy in POLICIES.values() if policy.label))
@@ -320,3 +320,7 @@ def choose_options(request: Request, purpose: CheckPurpose) -> Options:
 
 #: The released name.
 Purpose = CheckPurpose
+
+
+#: The name of the class in earlier releases.
+Policy = CheckPolicy

@@ -35,11 +35,11 @@ class Pace(enum.Enum):
     FULL = "until they end, or meet a limit of the user's"
     IN_TURNS = "until they end, but a little at a time"
     BRIEF = "until a small budget is spent"
-    #: Only for a row of the table: `Policy.derive` resolves it to one of the others.
+    #: Only for a row of the table: `QueryPolicy.derive` resolves it to one of the others.
     WITHIN_PARENT = "for as long as the query that asked for them may run without a break"
 
 
-class Policy(Frozen):
+class QueryPolicy(Frozen):
     """The permissions of a query."""
 
     pace: Pace = Pace.FULL
@@ -71,13 +71,13 @@ class Policy(Frozen):
         """Whether to check smaller instances. A query without an audit only serves an explanation."""
         return self.audits and not self.is_brief
 
-    def derive(self, purpose: QueryPurpose) -> Policy:
+    def derive(self, purpose: QueryPurpose) -> QueryPolicy:
         """Return the policy of a query that is asked on behalf of one with this policy."""
         row = POLICIES[purpose]
         pace = row.pace
         if pace is Pace.WITHIN_PARENT:
             pace = Pace.FULL if self.pace is Pace.FULL else Pace.BRIEF
-        return Policy(
+        return QueryPolicy(
             pace=pace,
             hunts=self.hunts and row.hunts,
             proves=self.proves and row.proves,
@@ -89,19 +89,23 @@ class Policy(Frozen):
 
 
 POLICIES = {
-    QueryPurpose.MAIN: Policy(Pace.FULL, hunts=True, proves=True, audits=True),
-    QueryPurpose.SIDE_CHECK: Policy(Pace.BRIEF, hunts=True, audits=True, saves=False),
-    QueryPurpose.HUNT: Policy(Pace.BRIEF, saves=False),
-    QueryPurpose.SHORTENING: Policy(Pace.WITHIN_PARENT),
-    QueryPurpose.RIVAL: Policy(Pace.IN_TURNS, hunts=True, audits=True, saves=False),
+    QueryPurpose.MAIN: QueryPolicy(Pace.FULL, hunts=True, proves=True, audits=True),
+    QueryPurpose.SIDE_CHECK: QueryPolicy(Pace.BRIEF, hunts=True, audits=True, saves=False),
+    QueryPurpose.HUNT: QueryPolicy(Pace.BRIEF, saves=False),
+    QueryPurpose.SHORTENING: QueryPolicy(Pace.WITHIN_PARENT),
+    QueryPurpose.RIVAL: QueryPolicy(Pace.IN_TURNS, hunts=True, audits=True, saves=False),
     # The runs of the following become lassos, which would not be the shortest in any case.
-    QueryPurpose.QUIESCENCE: Policy(
+    QueryPurpose.QUIESCENCE: QueryPolicy(
         Pace.WITHIN_PARENT, hunts=True, proves=True, audits=True, shortens=False
     ),
-    QueryPurpose.STALL: Policy(
+    QueryPurpose.STALL: QueryPolicy(
         Pace.BRIEF, hunts=True, shortens=False, minimises=False, saves=False
     ),
 }
 
 #: The released name.
 Purpose = QueryPurpose
+
+
+#: The name of the class in earlier releases.
+Policy = QueryPolicy

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.plan.explaining import ExplanationBudget
-from dsmc.checker.plan.policy import Policy, QueryPurpose
+from dsmc.checker.plan.explanation_budget import ExplanationBudget
+from dsmc.checker.plan.policy import QueryPolicy, QueryPurpose
 from dsmc.checker.plan.requests import Attempt, Budget, Hunt, Reason, Supervisor
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.plan import Reductions
@@ -109,7 +109,7 @@ class Query(Frozen):
     reductions: Reductions = Reductions()
     limits: Limits = Limits()
     facts: Facts = Facts()
-    policy: Policy = Policy()
+    policy: QueryPolicy = QueryPolicy()
     #: A factor for the effort of an audit.
     audit_length: int = 1
     #: These accompany every search, and may abandon it.

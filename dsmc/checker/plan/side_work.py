@@ -16,7 +16,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan import schedule, totals
-from dsmc.checker.plan.explaining import ExplanationBudget
+from dsmc.checker.plan.explanation_budget import ExplanationBudget
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Steps, Supervisor
 from dsmc.checker.plan.schedule import Funding, Kind, Share

@@ -13,7 +13,7 @@ from dsmc.base.work import measure_work
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.options import Report
-from dsmc.checker.plan.explaining import ExplanationBudget
+from dsmc.checker.plan.explanation_budget import ExplanationBudget
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Reason
 from dsmc.checker.plan.side_work import Task

@@ -13,7 +13,7 @@ from dsmc.checker.configuration import format_flags
 from dsmc.checker.findings import skip_search
 from dsmc.checker.known import KnownResults
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import CheckPurpose, Policy
+from dsmc.checker.nested.purposes import CheckPolicy, CheckPurpose
 from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
 from dsmc.checker.results import Result
 from dsmc.checker.review.instances import label_traces
@@ -118,7 +118,7 @@ class Trial:
         self.precedent = None if causes else Precedent(report.statistics, report.shortcut)
         return SmallerInstance(self._flags, report.job, results, statistics), size
 
-    def decide(self, check: Check, policy: Policy) -> Report:
+    def decide(self, check: Check, policy: CheckPolicy) -> Report:
         """See `NestedVariant`."""
         self._runner = check.runner
         self._runner.on_work = self._count_work

@@ -22,7 +22,7 @@ from dsmc.checker.ledger import (
     Relation,
 )
 from dsmc.checker.nested import Check, run_nested
-from dsmc.checker.nested.purposes import FAULT_STATES, WARNING_STATES, Policy, Purpose, Traits
+from dsmc.checker.nested.purposes import FAULT_STATES, WARNING_STATES, CheckPolicy, Purpose, Traits
 from dsmc.checker.options import Report, Shortcut
 from dsmc.checker.plan import schedule, variants
 from dsmc.checker.plan.requests import Supervisor, follow
@@ -31,7 +31,7 @@ from dsmc.checker.plan.variants import Checked, Decision, Variant, plan_side_che
 from dsmc.checker.results import Result, Surprise, Vacuous, explain_vacuity_doubt
 from dsmc.checker.run.costs import estimate_setup
 from dsmc.checker.run.unordered_audit import audit_unordered
-from dsmc.checker.strategies.explaining import (
+from dsmc.checker.strategies.counterexamples import (
     CheckedVariant,
     explain_counterexamples,
     finish_replay,
@@ -130,7 +130,7 @@ class ProgramVariant(NamedTuple):
         """See `NestedVariant`."""
         return Traits(self.job, self.properties, checks_liveness=checks_liveness(self.program))
 
-    def decide(self, check: Check, policy: Policy) -> Report:
+    def decide(self, check: Check, policy: CheckPolicy) -> Report:
         """See `NestedVariant`."""
         states = check.options.limits.states if policy.is_optional else None
         deadline = self.deadline if policy.work is None else Deadline(policy.work)

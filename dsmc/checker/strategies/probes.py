@@ -15,9 +15,9 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.nested import Check
-from dsmc.checker.nested.purposes import Policy, Traits
+from dsmc.checker.nested.purposes import CheckPolicy, Traits
 from dsmc.checker.options import Shortcut
-from dsmc.checker.plan.policy import Policy as SearchPolicy
+from dsmc.checker.plan.policy import QueryPolicy
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Supervisor
 from dsmc.checker.plan.variants import Variant
@@ -41,7 +41,7 @@ class Probes(NamedTuple):
     traits: Traits = Traits(properties=())
     deadline: Supervisor | None = None
 
-    def decide(self, check: Check, policy: Policy) -> Outcome:
+    def decide(self, check: Check, policy: CheckPolicy) -> Outcome:
         """See `NestedVariant`."""
         if check.shortcut:
             return self._approximate(check, policy, skip_search(GROWS), check.shortcut)
@@ -52,7 +52,7 @@ class Probes(NamedTuple):
         unbounded = growth.kinds(self.machine, outcome.pump) if outcome.pump else frozenset()
         return self._approximate(check, policy, outcome, Shortcut(GROWS, unbounded))
 
-    def _search(self, check: Check, policy: Policy) -> Outcome:
+    def _search(self, check: Check, policy: CheckPolicy) -> Outcome:
         options = check.options
         machine = self.machine
         if machine.system.tries_all == options.narrow:
@@ -64,7 +64,7 @@ class Probes(NamedTuple):
             options.config,
             options.reductions,
             options.limits,
-            policy=SearchPolicy(
+            policy=QueryPolicy(
                 hunts=options.hunt, audits=options.audit_length > 0, shortens=not self.lifts_runs
             ),
             audit_length=options.audit_length,
@@ -73,7 +73,7 @@ class Probes(NamedTuple):
         return check.runner.decide(machine, query, policy.label)
 
     def _approximate(
-        self, check: Check, policy: Policy, exact: Outcome, shortcut: Shortcut
+        self, check: Check, policy: CheckPolicy, exact: Outcome, shortcut: Shortcut
     ) -> Outcome:
         """Add the entries of the probes that the exact search has left open."""
         decided = exact.ledger.decided

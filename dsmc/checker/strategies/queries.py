@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.checker.options import Options
 from dsmc.checker.plan.attempts import PYTHON_STATES
-from dsmc.checker.plan.policy import Policy, QueryPurpose
+from dsmc.checker.plan.policy import QueryPolicy, QueryPurpose
 from dsmc.checker.plan.query import Facts, Query, Question
 from dsmc.checker.plan.variants import Variant
 from dsmc.checker.run.hunts import count_most_faults
@@ -16,7 +16,7 @@ from dsmc.ir import system as y
 
 def make_query(target: Subject, options: Options, variant: Variant, *, may_prove: bool) -> Query:
     """Return the query that decides a variant, whose lowered system is that of `target`."""
-    allowed = Policy(
+    allowed = QueryPolicy(
         hunts=options.hunt,
         proves=may_prove,
         audits=options.audit_length > 0,

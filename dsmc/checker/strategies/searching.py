@@ -20,7 +20,7 @@ from dsmc.checker.ledger import (
     record_stop,
 )
 from dsmc.checker.nested import Check
-from dsmc.checker.nested.purposes import CheckPurpose, Policy, Traits
+from dsmc.checker.nested.purposes import CheckPolicy, CheckPurpose, Traits
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.side_work import Task
 from dsmc.checker.plan.variants import Checked, Decision, Variant
@@ -28,7 +28,7 @@ from dsmc.checker.results import refuse_no_start
 from dsmc.checker.run.announcing import Announcer
 from dsmc.checker.strategies.apart import Apart
 from dsmc.checker.strategies.caching import VariantCache
-from dsmc.checker.strategies.explaining import (
+from dsmc.checker.strategies.counterexamples import (
     CheckedVariant,
     finish_replay,
     minimise_counterexamples,
@@ -97,7 +97,7 @@ class PlanStep(NamedTuple):
             bounds_channels=bool(variant.program.most_in_flight),
         )
 
-    def decide(self, check: Check, policy: Policy) -> CheckedVariant:
+    def decide(self, check: Check, policy: CheckPolicy) -> CheckedVariant:
         """See `NestedVariant`."""
         done = _check_variant(check, self)
         if done.checked.is_cached and check.runner.folder:

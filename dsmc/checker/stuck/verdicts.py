@@ -14,7 +14,7 @@ from dsmc.checker.nested import Check
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.variants import Checked, Decision, Variant
 from dsmc.checker.strategies.caching import VariantCache
-from dsmc.checker.strategies.explaining import CheckedVariant
+from dsmc.checker.strategies.counterexamples import CheckedVariant
 from dsmc.checker.stuck.search import Prover, StuckAnswer, StuckQuestion, find_stuck_states
 from dsmc.engine.stop import FIRST_FOUND
 from dsmc.frontend.lower import lower
