@@ -7,6 +7,7 @@ minimisation. Either way, each run is then replayed to validate it.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
@@ -99,10 +100,8 @@ class PlanStep(NamedTuple):
 
     def decide(self, check: Check, policy: CheckPolicy) -> CheckedVariant:
         """See `NestedVariant`."""
-        done = _check_variant(check, self)
-        if done.checked.is_cached and check.runner.folder:
-            check.runner.folder.note_cache_hit()
-        return done
+        variant_check = _VariantCheck(check, self)
+        return variant_check.recall() or variant_check.run()
 
 
 def expects_counts(job: Job) -> bool:
@@ -115,67 +114,139 @@ def expects_counts(job: Job) -> bool:
     return False
 
 
-def _check_variant(check: Check, step: PlanStep) -> CheckedVariant:
-    """Gather the evidence about one variant, from the cache or by searching."""
-    options = check.options
-    runner = check.runner
-    variant = step.variant
-    # If the time limit interrupted the preparations, it would discard the results of earlier variants.
-    has_results = bool(runner.log) and not check.optional
-    with overtime() if has_results else no_overtime():
-        system = variant.system or lower(variant.program)
-        system = replace(system, tries_all=not options.narrow, ignores_piles=variant.ignores_piles)
-        target = subject(check.job, system)
-        cache = VariantCache(check, target)
-        findings = None if variant.hunt else cache.recall()
+class _VariantCheck:
+    """Checks one variant, from the cache (`recall`) or by searching (`run`).
 
-    announcer = None
-    if known := check.known:
-        announcer = Announcer(
-            target, options, known, runner.notice, variant.carries_over, variant.is_side_check
-        )
-    if findings:
-        if announcer:
-            announcer.announce_verdicts(findings.outcome.ledger.runs)
+    Both return their findings through `_validate`, so a cached run is replayed like a new one.
+    The announcer shows results to the user while the check goes on.
+    """
+
+    def __init__(self, check: Check, step: PlanStep) -> None:
+        self._check = check
+        self._step = step
+        self._variant = step.variant
+        with self._protect_earlier_results():
+            self._target = self._lower()
+            self._cache = VariantCache(check, self._target)
+        self._announcer = self._make_announcer()
+
+    def recall(self) -> CheckedVariant | None:
+        """Return the result of an earlier check of the same system, if the cache has a valid one."""
+        if self._variant.hunt:
+            return None
+        with self._protect_earlier_results():
+            findings = self._cache.recall()
+        if not findings:
+            return None
+
+        if self._announcer:
+            self._announcer.announce_verdicts(findings.outcome.ledger.runs)
         try:
-            checked = replace(_validate(check, target, findings), is_cached=True)
-            return CheckedVariant(variant, checked, target, cache)
-        except ReplayError:  # the entry is damaged: search instead
-            pass
+            checked = _validate(self._check, self._target, findings)
+        except ReplayError:
+            return None  # the entry is damaged
 
-    with overtime() if has_results else no_overtime():
-        uses_previous = (runner.watch or options.first) and not variant.shortcut
-        previous = cache.replay_previous() if uses_previous else {}
-    query = make_query(target, options, variant, may_prove=step.may_pause)
-    side = SideChecks(variant, target.system, query, step.decide_side)
-    watcher = announcer if known and known.has_listener else None
-    tasks = side.tasks if step.has_side_checks and query.may_reduce else ()
-    apart = Apart(target.machine, options.limits.states, runner.seconds_left)
-    with phase(_APART):
-        apart.check_early(runner.notice)
-    searched = _search(check, target, variant, query, previous, watcher, tasks)
-    if announcer:
-        announcer.announce_verdicts(searched.ledger.runs)
-    if watcher:
-        watcher.announce_proofs(searched)
-        watcher.announce_runs()
-    searched = side.finish(searched)
+        if checkpoint_folder := self._check.runner.folder:
+            checkpoint_folder.note_cache_hit()
+        checked = replace(checked, is_cached=True)
+        return CheckedVariant(self._variant, checked, self._target, self._cache)
 
-    with phase(_APART):
-        findings = apart.check(searched)
-    runner.notice(*findings.outcome.list_stops())
-    # This cannot wait until the plan has ended, because a minimised run may be free of a doubt.
-    findings, cut_short = minimise_counterexamples(check, target, findings)
-    if cut_short and announcer:
-        findings = announcer.adopt_minimised(findings)
+    def run(self) -> CheckedVariant:
+        """Decide the properties, minimise their counterexamples, and cache the findings."""
+        check = self._check
+        target = self._target
+        variant = self._variant
+        query = make_query(target, check.options, variant, may_prove=self._step.may_pause)
+        side_checks = SideChecks(variant, target.system, query, self._step.decide_side)
+        findings = self._decide_properties(query, side_checks)
 
-    cache.is_partial = side.stop is not None or bool(list_unwanted(target.system, variant))
-    cache.store(findings, runner, cut_short)
-    checked = side.add_to(_validate(check, target, findings, cut_short))
-    cache.remember_traces(checked.evidence)
-    if announcer:
-        checked = replace(checked, announced=announcer.announced)
-    return CheckedVariant(variant, checked, target, cache)
+        # This cannot wait until the plan has ended, because a minimised run may be free of a doubt.
+        findings, stop_note = minimise_counterexamples(check, target, findings)
+        if stop_note and self._announcer:
+            findings = self._announcer.adopt_minimised(findings)
+
+        was_abandoned = side_checks.stop is not None
+        omits_properties = bool(list_unwanted(target.system, variant))
+        self._cache.is_partial = was_abandoned or omits_properties
+        self._cache.store(findings, check.runner, stop_note)
+
+        checked = _validate(check, target, findings, stop_note)
+        checked = side_checks.add_to(checked)
+        self._cache.remember_traces(checked.evidence)
+        if self._announcer:
+            checked = replace(checked, announced=self._announcer.announced)
+        return CheckedVariant(variant, checked, target, self._cache)
+
+    def _decide_properties(self, query: Query, side_checks: SideChecks) -> Findings:
+        """Search the states. Quick laws and scenarios are checked before that, and the others after it."""
+        check = self._check
+        runner = check.runner
+        previous = self._replay_previous()
+        apart = Apart(self._target.machine, check.options.limits.states, runner.seconds_left)
+        with phase(_APART):
+            apart.check_early(runner.notice)
+
+        tasks = side_checks.tasks if self._step.has_side_checks and query.may_reduce else ()
+        watcher = self._announcer if self._has_listener() else None
+        outcome = _search(check, self._target, self._variant, query, previous, watcher, tasks)
+        self._announce(outcome)
+        outcome = side_checks.finish(outcome)
+
+        with phase(_APART):
+            findings = apart.check(outcome)
+        runner.notice(*findings.outcome.list_stops())
+        return findings
+
+    def _lower(self) -> Subject:
+        """Translate the variant to the transition system that is searched."""
+        variant = self._variant
+        system = replace(
+            variant.system or lower(variant.program),
+            tries_all=not self._check.options.narrow,
+            ignores_piles=variant.ignores_piles,
+        )
+        return subject(self._check.job, system)
+
+    def _replay_previous(self) -> dict[int, Run]:
+        """Return the last check's counterexamples that still replay, if they can give an early answer."""
+        wants_early_answer = self._check.runner.watch or self._check.options.first
+        if not wants_early_answer or self._variant.shortcut:
+            return {}
+        with self._protect_earlier_results():
+            return self._cache.replay_previous()
+
+    def _protect_earlier_results(self) -> AbstractContextManager[None]:
+        """Let a preparation overrun the time limit, if a stop would discard earlier variants' results."""
+        has_results = bool(self._check.runner.log) and not self._check.optional
+        return overtime() if has_results else no_overtime()
+
+    def _make_announcer(self) -> Announcer | None:
+        """Return None for a nested check whose verdicts are not the user's."""
+        check = self._check
+        if not check.known:
+            return None
+        return Announcer(
+            self._target,
+            check.options,
+            check.known,
+            check.runner.notice,
+            self._variant.carries_over,
+            self._variant.is_side_check,
+        )
+
+    def _has_listener(self) -> bool:
+        """Return whether the caller wants each result as soon as it is known."""
+        known = self._check.known
+        return known is not None and known.has_listener
+
+    def _announce(self, outcome: Outcome) -> None:
+        """Record the verdicts that runs show, so that they survive a limit. A listener gets the rest too."""
+        if not self._announcer:
+            return
+        self._announcer.announce_verdicts(outcome.ledger.runs)
+        if self._has_listener():
+            self._announcer.announce_proofs(outcome)
+            self._announcer.announce_runs()
 
 
 def _search(

@@ -93,36 +93,61 @@ class _Search:
             self._machine = StubbornMachine(part.hints.stubborn)
         self._goal = query.question.make_goal(attempt.properties).restrict(self._numbers)
         self._every = frozenset(range(len(self._numbers)))
+        #: The properties whose hits are only alarms.
+        self._alarms = frozenset(
+            own for own in self._every if self._numbers[own] in self._claims.stop_at
+        )
 
     def decide_safety(self, limits: Limits, watch: Watcher) -> Outcome:
-        """Search until the goal is reached or a monitor raises an alarm, and lift the runs."""
-        attempt = self._attempt
-        error = self._machine.error
-        if (doubt := self._doubt(DoubtKind.GROWTH)) and self._fills_spuriously():
-            return skip_search(doubts=(doubt,))
+        """Search the reduced system for violations, and return what that shows about the original.
 
-        alarms = frozenset(own for own in self._every if self._numbers[own] in self._claims.stop_at)
-        untraced = self._goal.untraced - alarms if attempt.traces else self._every
-        goal = replace(self._goal, stop_at_any=self._goal.stop_at_any | alarms, untraced=untraced)
-        watch = partial(self._report, watch, goal)
-        if attempt.reason is Reason.RANDOM:
-            found = run_randomly(self._machine, goal, attempt.seed, limits, watch)
-        else:
-            symmetric = self._part.hints.symmetric
-            found = search(self._machine, goal, attempt.config, limits, watch, symmetric)
+        Where a finding may come from a reduction, the outcome has a doubt in place of a verdict.
+        The plan answers a doubt with a more exact search.
+        """
+        growth_doubt = self._doubt(DoubtKind.GROWTH)
+        if growth_doubt and self._fills_spuriously():
+            return skip_search(doubts=(growth_doubt,))
 
-        statistics = found.statistics
-        # A stopped search keeps a range error that lifts, unless it is an alarm or has no trace.
-        must_confirm = not statistics.stopped or error in alarms or not attempt.traces
-        if error in found.runs and must_confirm and (doubt := self._doubt(DoubtKind.RANGE_ERROR)):
-            return replace(skip_search(doubts=(doubt,)), statistics=statistics, notes=found.notes)
+        goal = self._make_safety_goal()
+        found = self._explore(goal, limits, watch)
 
-        doubts: tuple[Doubt, ...] = ()
-        if not alarms.isdisjoint(found.runs):
-            found = found.revoke(statistics.stopped or FIRST_FOUND)
-            doubts = (Doubt(DoubtKind.ALARM),)
-        outcome = self._lift_runs(found, goal, *doubts)
+        if error_doubt := self._doubt_range_error(found):
+            undecided = skip_search(doubts=(error_doubt,))
+            return replace(undecided, statistics=found.statistics, notes=found.notes)
+
+        alarm_doubts = []
+        if not self._alarms.isdisjoint(found.runs):
+            # A search that ended at an alarm proves nothing, even if it had no states left.
+            found = found.revoke(found.statistics.stopped or FIRST_FOUND)
+            alarm_doubts.append(Doubt(DoubtKind.ALARM))
+
+        outcome = self._lift_runs(found, goal, *alarm_doubts)
         return outcome.doubt(*self._find_doubts(found, outcome))
+
+    def _make_safety_goal(self) -> Goal:
+        """Return a goal that also stops at any alarm, and asks for its run if the attempt keeps runs."""
+        goal = self._goal
+        untraced = goal.untraced - self._alarms if self._attempt.traces else self._every
+        return replace(goal, stop_at_any=goal.stop_at_any | self._alarms, untraced=untraced)
+
+    def _explore(self, goal: Goal, limits: Limits, watch: Watcher) -> SearchResult:
+        """Run the attempt on the reduced system, as random runs or as a systematic search."""
+        attempt = self._attempt
+        report = partial(self._report, watch, goal)
+        if attempt.reason is Reason.RANDOM:
+            return run_randomly(self._machine, goal, attempt.seed, limits, report)
+        symmetric = self._part.hints.symmetric
+        return search(self._machine, goal, attempt.config, limits, report, symmetric)
+
+    def _doubt_range_error(self, found: SearchResult) -> Doubt | None:
+        """Return a doubt if the search met a range error that some reduction does not preserve."""
+        error = self._machine.error
+        if error not in found.runs:
+            return None
+        can_lift = self._attempt.traces and error not in self._alarms
+        if found.statistics.stopped and can_lift:
+            return None  # a stopped search proves nothing, and lifting will test the error's run
+        return self._doubt(DoubtKind.RANGE_ERROR)
 
     def decide_liveness(self, limits: Limits, watch: Watcher) -> Outcome:
         """Search the whole reduced graph for fair cycles, and confirm them in the original.
