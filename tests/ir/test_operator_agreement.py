@@ -1,5 +1,7 @@
-"""The evaluator, the simplifier, generated Python, generated C and the SMT encoding agree on every
-operator and implicit conversion, for all operands of small types and including range errors.
+"""Every engine agrees with the evaluator on every operator and implicit conversion.
+
+The tests try all operands of small types, and include range errors. The engines are generated Python,
+generated C, the SMT encoding, and the two symbolic searches for wide ranges.
 """
 
 import functools
@@ -11,7 +13,10 @@ import pytest
 
 from dsmc.backends.c.codegen.generate import generate
 from dsmc.backends.c.codegen.layout import Layout
+from dsmc.backends.handles import expressions as symbolic_c
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.symbolic import expressions as symbolic_python
+from dsmc.engine.outcome import Verdict
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -20,13 +25,15 @@ from dsmc.ir.build import assign, internal, read
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import OPS, Op, RangeError
 from dsmc.ir.simplify import certain, simplify
+from dsmc.ir.width import has_wide_integer, make_domain
 from dsmc.search.native.binding import Event, Search
 from dsmc.search.native.code import NativeCode
 from dsmc.smt import expressions as smt
 from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
 from dsmc.smt.solving import Clock, Solver
-from tests.support import operator_cases as cases
+from tests.ir import operator_cases as cases
+from tests.support.symbolic.compare import compare_exactly
 
 UNDEFINED = "undefined"
 OPERATORS, CONVERSIONS = list(cases.list_operators()), list(cases.list_conversions())
@@ -96,22 +103,20 @@ def test_the_table_says_exactly_which_operators_can_fail():
 # ---------------------------------------------------------------- generated code
 
 
-def make_system(batch):
+def choose_constant(variable):
+    """Return a statement that gives a variable any value, with one branch for each."""
+    values = (x.Lit(value, variable.type) for value in cases.list_values(variable.type))
+    return s.Choose(tuple((assign(variable, value),) for value in values))
+
+
+def make_system(batch, choose=choose_constant):
     """Initial states choose an expression and its operands, and one step stores its value."""
     case, done = internal("case", t.Int(0, SIZE)), internal("done", t.BOOL)
     results = {e.type: internal(f"result: {t.show(e.type)}", e.type) for e in batch}
     operands = {one: internal(one.name, one.type) for e in batch for one in list_operands(e)}
     starts, actions = [], []
     for n, e in enumerate(batch):
-        choices = (
-            s.Choose(
-                tuple(
-                    (assign(operands[one], x.Lit(value, one.type)),)
-                    for value in cases.list_values(one.type)
-                )
-            )
-            for one in list_operands(e)
-        )
+        choices = [choose(operands[operand]) for operand in list_operands(e)]
         starts.append((assign(case, x.number(n)), *choices))
         guard = x.conjunction([x.equal(read(case), x.number(n)), x.negation(read(done))])
         body = (assign(results[e.type], simplify(e)), assign(done, x.TRUE))
@@ -154,6 +159,66 @@ def test_generated_code(batch):
             assert found.get((n, *state.values()), UNDEFINED) == expected, (e, state)
     differing = map(machine.decode, states ^ search_in_c(machine.system))
     assert {batch[values["case"]] for values in differing} == set()
+
+
+# ---------------------------------------------------------------- symbolic searches
+
+
+def can_be_unknown(of):
+    """Return whether `choose_unknown` can put unknowns into a value of this type."""
+    return has_wide_integer(of, narrow=1) and all(map(t.fixed, t.parts(of)))
+
+
+def choose_unknown(variable):
+    """Like `choose_constant`, but a symbolic search keeps the integers of the value unknown."""
+    of = variable.type
+    if not can_be_unknown(of):
+        return choose_constant(variable)
+
+    def pick(local):
+        return s.Pick(local.name, local.type, make_domain(local.type))
+
+    if not isinstance(of, t.Seq | t.Bag):
+        value = x.Local(f"{variable.name} value", of)
+        return s.Choose(((pick(value), assign(variable, value)),))
+    branches = []
+    for length in range((of.bound or 2) + 1):
+        elements = tuple(x.Local(f"{variable.name} {n}", of.of) for n in range(length))
+        branches.append((*map(pick, elements), assign(variable, x.Make(of, elements))))
+    return s.Choose(tuple(branches))
+
+
+def group_symbolic_cases():
+    """Return the expressions that can have an unknown operand, by their operator or form."""
+    groups = defaultdict(list)
+    for e in EXPRESSIONS:
+        if any(cases.WIDE in t.inside(part.type) for part in x.walk(e)):
+            continue  # the comparison tries every integer up to the largest one
+        if any(can_be_unknown(operand.type) for operand in list_operands(e)):
+            name = e.op.name if isinstance(e, x.Apply) else type(e).__name__
+            groups[name].append(e)
+    return groups
+
+
+SYMBOLIC_CASES = group_symbolic_cases()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SYMBOLIC_CASES)
+def test_symbolic_searches(name):
+    compare_exactly(make_system(SYMBOLIC_CASES[name], choose_unknown), max_states=100_000)
+
+
+@pytest.mark.slow
+def test_an_operator_without_a_symbolic_rule_is_declined(checked, monkeypatch):
+    monkeypatch.delitem(symbolic_python._TEMPLATES, Op.NEG)
+    monkeypatch.delitem(symbolic_c._RULES, Op.NEG)
+    report = checked("""var total: -1000000000..0 = 0
+        action spend(amount in 0..1000000000) { total := -amount }
+        invariant above_floor { total mod 2 == 0 or total > -1000000000 }""")
+    result = report.results[0]
+    assert result.verdict is Verdict.UNKNOWN
+    assert "the operator NEG" in result.note
 
 
 # ---------------------------------------------------------------- SMT

@@ -39,6 +39,8 @@ _TEMPLATES = {
     Op.BAG_LEN: "len({0})",
     Op.BAG_ADD: "(*{0}, {1})",
 }
+#: The operators whose own semantics works on terms too, because it only compares or moves them.
+_ACCEPTING_TERMS = {Op.LEAST, Op.GREATEST, Op.FIRST, Op.LAST, Op.CONCAT, Op.REVERSE}
 #: The operators on a sequence that take positions in it, with the number of those arguments.
 _POSITIONS = {Op.AT: 1, Op.INSERT: 1, Op.REMOVE: 1, Op.REPLACE: 1, Op.SLICE: 2}
 #: The folds whose result does not depend on the order of the elements, even if their body can fail.
@@ -212,8 +214,14 @@ class Expressions:
             case op if op in _POSITIONS:
                 edit = self.refer(OPS[op].evaluate)
                 return self.call(run.index_sequence, edit, str(_POSITIONS[op]), span, *values)
-            case op:
+            case op if op in _ACCEPTING_TERMS:
                 return self.call(OPS[op].evaluate, *values)
+            case op:
+                # Any other operator needs numbers. Settling declines a term with too many values.
+                use = f"an operand of the operator {op.name}"
+                operands = zip(values, types, strict=True)
+                settled = [self._settle(value, of, use, e) for value, of in operands]
+                return self.call(OPS[op].evaluate, *settled)
 
     def _test_equality(self, types: list[Type], left: str, right: str) -> str:
         is_plain = not any(run.has_bag(of) or has_wide_integer(of, self.narrow) for of in types)

@@ -96,6 +96,20 @@ def compare_handles(
     return found
 
 
+def compare_exactly(system, max_states):
+    """Compare both symbolic engines with the reference, on a system whose steps make no choice.
+
+    A range error then hides no state, so the engines must have exactly the same ones.
+    """
+    reference = _Reference(system, max_states, uses_symmetry=False)
+    reference.has_error = False
+    space = SymbolicSpace(reference.machine, reference.goal, (), time.perf_counter(), 1)
+    reference.explore(space)
+    _compare_states(space, reference, _list_denoted(space), has_more=False)
+    config = SearchConfig(threads=1, compiler="tcc")
+    _compare_in_c(reference, config, Precision.EXACT, narrow=1, uses_zones=True)
+
+
 def _compare_in_c(reference, config, precision, narrow, uses_zones):
     machine, expected = reference.machine, reference.expected
     config = replace(config, precision=precision)
