@@ -7,6 +7,7 @@ is a `.dsm` file to collect. Before pytest 7 the plugin does nothing.
 from __future__ import annotations
 
 import argparse
+import json
 import math
 import os
 from collections.abc import Iterable
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
 #: The names under which an item records its configuration and warnings. They also reach `--junitxml`.
 _CONFIGURATION, _WARNING = "dsmc configuration", "dsmc warning"
 _NOTE = "dsmc note"
+#: A `Failure` as JSON, since only plain data passes from a worker of xdist.
+_FAILURE = "dsmc failure"
 #: pytest 7 introduced the stash, and `pathlib` paths in hooks.
 _IS_SUPPORTED = hasattr(pytest, "StashKey")
 if _IS_SUPPORTED:
@@ -33,6 +36,7 @@ if _IS_SUPPORTED:
     #: All models of the collected files, whether or not they are selected, and the review of the selected.
     _COLLECTED = pytest.StashKey[list["Job"]]()
     _REVIEW = pytest.StashKey["SuiteReview"]()
+    _FAILED = pytest.StashKey[list["Case"]]()
 
 
 def _parse_seconds(text: str) -> float:
@@ -57,9 +61,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """List each model's configuration, unless `-q` is given, and each warning once.
+    """List each model's configuration, unless `-q` is given, and then each warning and failure once.
 
-    They are not Python warnings, which `-W error` would turn into failures.
+    The warnings are not Python warnings, which `-W error` would turn into failures.
     """
     stats = terminalreporter.stats
     reports = [report for outcome in ("passed", "failed") for report in stats.get(outcome, ())]
@@ -74,6 +78,11 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         lines += dict.fromkeys(text for _, name, text in recorded if name == _NOTE)
     warnings = (text for _, name, text in recorded if name == _WARNING)
     lines += dict.fromkeys((*warnings, *_list_unchecked(terminalreporter.config)))
+    if failures := [text for _, name, text in recorded if name == _FAILURE]:
+        from dsmc.reports.failures import Failure, merge_failures
+
+        for failure in merge_failures(Failure(**json.loads(text)) for text in failures):
+            lines.append(failure.describe())
     if lines:
         terminalreporter.section("dsmc")
         terminalreporter.line(_escape("\n".join(lines)))
@@ -243,6 +252,7 @@ class ModelItem(pytest.Item):
         """Check the model."""
         from dsmc.base.diagnostics.render import render
         from dsmc.reports.cases import UNDECIDED, UNMET
+        from dsmc.reports.failures import list_failures, omit_repeated_runs
 
         case = _review_suite(self.session, self.job, _run_model(self.config, self.job))
         if case.scope:
@@ -255,6 +265,12 @@ class ModelItem(pytest.Item):
             (_WARNING, text) for text in (*warnings, *reservations, *uncovered)
         ]
         if not case.passed:
+            for failure in list_failures([case]):
+                data = failure._asdict() | {"models": [self.nodeid]}
+                self.user_properties.append((_FAILURE, json.dumps(data)))
+            failed = self.config.stash.setdefault(_FAILED, [])
+            failed.append(case)
+            case = omit_repeated_runs(failed)[-1]
             unmet = (one.text for one in case.findings if one.rule in (UNMET, UNDECIDED))
             lines = "".join(f"{text.removeprefix(f'{self.name}: ')}\n" for text in unmet)
             raise NotAsExpected(f"{lines}\n{case.details}".lstrip())

@@ -160,9 +160,11 @@ def _drop_traces(found: A) -> A:
 class _Asked(Generic[A]):
     """Runs the work on files and models. A diagnostic that several models share is printed once."""
 
-    def __init__(self, reporter: Reporter[A]) -> None:
+    def __init__(self, reporter: Reporter[A], *, warns_early: bool = True) -> None:
         self._reporter = reporter
+        self._warns_early = warns_early
         self._known: set[Diagnostic] = set()
+        self._printed_warnings: set[str] = set()
         self.codes: list[int] = []
 
     def of(self, file: Path, question: Callable[[], T]) -> T | None:
@@ -194,10 +196,15 @@ class _Asked(Generic[A]):
         base: Callable[[A], Basis],
     ) -> None:
         """Analyse a job and report the result. Raises `_ReportedInterrupt`."""
-        from dsmc.frontend.early_warnings import list_early_warnings
+        from dsmc.checker.review.warnings import find_early_warnings
+        from dsmc.engine.outcome import Limits
+
+        params = click.get_current_context().params
+        limits = Limits(seconds=params.get("max_time"), memory=params.get("max_memory"))
 
         def analyse() -> tuple[A, Basis]:
-            self._warn(list_early_warnings(job))
+            if self._warns_early:
+                self._warn(find_early_warnings(job, limits))
             found = ask(job)
             return found, base(found)
 
@@ -213,10 +220,13 @@ class _Asked(Generic[A]):
             raise _ReportedInterrupt
 
     def _warn(self, warnings: Iterable[Diagnostic]) -> None:
-        for warning in self._new(warnings):
+        for warning in warnings:
             from dsmc.base.diagnostics.render import render
 
-            click.echo(render(warning), err=True)
+            text = render(warning)  # two files that import a spec have different spans in it
+            if text not in self._printed_warnings:
+                self._printed_warnings.add(text)
+                click.echo(text, err=True)
 
     def _new(self, diagnostics: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
         """Return the diagnostics that were not printed yet."""
@@ -244,12 +254,14 @@ def each(
     code: Callable[[A], int],
     reporter: Reporter[A],
     base: Callable[[A], Basis] = _find_plain_basis,
+    *,
+    warns_early: bool = True,
 ) -> int:
     """Analyse and report each job, and return the exit code.
 
     An analysis that varies the job's constants or faults states them with its own `base`.
     """
-    asked = _Asked(reporter)
+    asked = _Asked(reporter, warns_early=warns_early)
     with contextlib.suppress(KeyboardInterrupt):
         for job in jobs:
             asked.job(job, ask, code, base)

@@ -69,19 +69,21 @@ class Basis(Frozen):
         """Return the keys that every JSON report has."""
         configuration = self.configuration
         partitioned = configuration.partitioned_nodes
+        majorities = {
+            majority.property: majority.nodes.as_data() for majority in configuration.majorities
+        }
+        inferred = {
+            inference.history: _describe_inference(inference)
+            for inference in configuration.inferences
+        }
         return {
             "constants": dict(configuration.constants),
             "faults": list(configuration.faults),
             "component_assumptions": configuration.group_assumptions(),
-            "majorities": {
-                majority.property: majority.nodes.as_data() for majority in configuration.majorities
-            },
+            "majorities": majorities,
             "partitioned_nodes": partitioned.as_data() if partitioned else None,
             "unpartitioned": list(configuration.unpartitioned),
-            "inferred": {
-                inference.history: _describe_inference(inference)
-                for inference in configuration.inferences
-            },
+            "inferred": inferred,
             "disk_assumptions": list(configuration.disk),
             "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,
@@ -93,13 +95,14 @@ class Basis(Frozen):
 
 
 def _describe_caveat(caveat: Caveat) -> dict[str, Any]:
-    file = caveat.span.source.name
+    file = caveat.span.source.name or None
+    line = caveat.span.line if file else None
     return {
         "kind": caveat.kind.value,
         "message": str(caveat),
         "property": caveat.property or None,
-        "file": file or None,
-        "line": caveat.span.line if file else None,
+        "file": file,
+        "line": line,
     }
 
 

@@ -30,7 +30,7 @@ UNDECIDED = "unknown-result"
 UNCOVERED = "uncovered-violation"
 CAUSE = "violation-cause"
 EXCUSED = CaveatKind.EXCUSE.value
-#: A shared caveat names this many of its models.
+#: A shared caveat or failure names this many of its models.
 _MODELS_NAMED = 10
 
 
@@ -59,6 +59,28 @@ class TraceName(NamedTuple):
     property: str
 
 
+class Symptom(NamedTuple):
+    """What two counterexamples have in common if they show the same bug."""
+
+    rule: str
+    property: str
+    headline: str
+    #: The code that takes part in the violation.
+    place: str
+    #: The Boolean and enum constants, which choose between designs.
+    switches: tuple[tuple[str, str], ...]
+
+
+class Run(NamedTuple):
+    """A counterexample of a failed model, as `reports/failures.py` compares it with others."""
+
+    symptom: Symptom
+    #: The places of the handlers and actions that it runs, without the faults.
+    code: frozenset[str]
+    length: int
+    text: str
+
+
 class Finding(Frozen):
     """A message about a place in a file. `rule` is a diagnostic code or one of the rules above."""
 
@@ -80,6 +102,18 @@ class Finding(Frozen):
     files: str = ""
     #: Whether it is a caveat. Its message then names no model, and its level may be `note`.
     is_caveat: bool = False
+    #: Whether the property fails only because that of another finding does.
+    is_consequence: bool = False
+    run: Run | None = None
+    #: The case that shows a run of the same bug in place of this one.
+    shown_in: str = ""
+
+    @property
+    def reference(self) -> str:
+        """A sentence that says where the run is shown, if it is omitted here."""
+        if not (self.run and self.shown_in):
+            return ""
+        return f"{self.run.symptom.property} fails as in {self.shown_in}, which shows the run"
 
     @property
     def text(self) -> str:
@@ -130,6 +164,13 @@ class Case(Frozen):
     excused: tuple[str, ...] = ()
     settled_excuses: Settled | None = None
     summary: ModelSummary | None = None
+    #: The short form of the `text`, for a model that fails like another one.
+    verdict_text: str = ""
+
+    @property
+    def spec(self) -> str:
+        """The title of the spec."""
+        return self.title.removesuffix(f": {self.model}")
 
     @property
     def name(self) -> str:
@@ -153,8 +194,8 @@ class Case(Frozen):
 
     @property
     def uncovered(self) -> list[str]:
-        """A sentence for each violation that no expectation covers."""
-        return [finding.message for finding in self.findings if finding.rule == UNCOVERED]
+        """A sentence for each violation that no expectation covers, unless it follows from another."""
+        return [f.message for f in self.findings if f.rule == UNCOVERED and not f.is_consequence]
 
     @property
     def reservations(self) -> list[str]:
@@ -224,11 +265,17 @@ def merge_caveats(cases: Iterable[Case], level: str) -> list[Finding]:
         if finding.rule == CaveatKind.DEAD_CODE.value:
             merged.append(finding)  # it concerns all models, although only the last one reports it
             continue
-        names = ", ".join(models[key][:_MODELS_NAMED])
-        if others := models[key][_MODELS_NAMED:]:
-            names += f" and {len(others)} more"
+        names = name_models(models[key])
         merged.append(replace(finding, message=f"{names}: {finding.message}"))
     return merged
+
+
+def name_models(models: Sequence[str]) -> str:
+    """Return the first names, and the number of the others."""
+    names = ", ".join(models[:_MODELS_NAMED])
+    if others := models[_MODELS_NAMED:]:
+        names += f" and {len(others)} more"
+    return names
 
 
 def list_causes(findings: Iterable[Finding]) -> list[Finding]:

@@ -7,11 +7,19 @@ from collections.abc import Sequence
 import click
 
 from dsmc.base.frozen import replace
-from dsmc.checker.results import ClauseResult
+from dsmc.checker.results import ClauseResult, Result
+from dsmc.engine.outcome import Verdict
 from dsmc.reports.document import Cell, build_cell
 
 #: The meanings are aligned unless a verdict is longer than `violated in 100 steps`.
 _VERDICT_WIDTH = 21
+
+
+def needs_clause_rows(whole: Result, clauses: Sequence[ClauseResult]) -> bool:
+    """Return whether the clauses say more than the line of their guarantee."""
+    if whole.verdict is not Verdict.VIOLATED:
+        return False  # they inherit its verdict
+    return any(result.verdict is not Verdict.HOLDS or result.caveats for _, result in clauses)
 
 
 def list_clause_rows(clauses: Sequence[ClauseResult]) -> list[tuple[str, Cell]]:

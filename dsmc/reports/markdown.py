@@ -18,6 +18,8 @@ from dsmc.reports.cases import (
     merge_caveats,
     summarise,
 )
+from dsmc.reports.failures import list_failures, omit_repeated_runs
+from dsmc.reports.shared_settings import extract_shared_settings
 
 _OMITTED = "Omitted to fit the size limit: {} of this summary. `--markdown FILE` writes all of it."
 
@@ -28,6 +30,7 @@ class _Priority(enum.IntEnum):
     DETAILS = enum.auto()
     DIAGRAM = enum.auto()
     TEXT = enum.auto()
+    HEADLINES = enum.auto()
 
 
 class _Block(NamedTuple):
@@ -45,14 +48,15 @@ class _Block(NamedTuple):
 def render_markdown(
     cases: Sequence[Case], skipped: Sequence[Skipped] = (), limit: float = math.inf
 ) -> str:
-    """Return a table of the failed models, their counterexamples, the warnings, and the other models.
+    """Return the failed models, one run of each bug, the warnings, the other models, and the headlines.
 
     To stay within `limit` bytes it omits the folded details, then the diagrams, and says so.
     """
+    cases, shared_settings = extract_shared_settings(cases)
     blocks = []
     if failed := [case for case in cases if not case.passed]:
         blocks.append(_Block(_render_table(failed)))
-    for case in failed:
+    for case in omit_repeated_runs(failed):
         blocks += _render_failed_case(case)
     if warnings := [finding for finding in list_findings(cases) if finding.level == "warning"]:
         lines = (f"{warning.span}: {warning.rule}: {warning.text}" for warning in warnings)
@@ -64,6 +68,11 @@ def render_markdown(
     if passed := [case for case in cases if case.passed]:
         table = _render_table(passed)
         blocks.append(_Block(_fold(f"{len(passed)} passed", table) if failed else table))
+    if shared_settings:
+        blocks.append(_Block(f"### Shared configuration\n\n{_render_list(shared_settings)}"))
+    if failures := list_failures(cases):
+        items = (failure.describe(indent="") for failure in failures)
+        blocks.append(_Block(f"### What went wrong\n\n{_render_list(items)}", _Priority.HEADLINES))
 
     heading = _Block(f"## dsmc: {summarise(cases)}")
     kept = [heading, *_fit(blocks, limit - heading.size)]
@@ -86,10 +95,15 @@ def _render_failed_case(case: Case) -> Iterator[_Block]:
 def _describe_failure(finding: Finding) -> str:
     """Return the headline of the counterexample, if there is one, and a list of facts."""
     facts = [finding.message]
+    if finding.is_consequence:
+        return _render_list([f"{finding.message}, only because its guarantee is violated"])
+
     detail = finding.detail.removeprefix(finding.headline).strip()
     if detail not in finding.headline:
         facts.append(detail)
-    if cause := finding.cause:
+    if finding.shown_in:
+        facts.append(finding.reference)
+    elif cause := finding.cause:
         file = os.path.normpath(cause.span.source.name)
         facts.append(f"{file}:{cause.span.line}: {cause.text}")
     if finding.files:

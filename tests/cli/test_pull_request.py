@@ -95,7 +95,9 @@ def test_each_failure_has_its_headline_files_and_diagram(run):
     write_design("a", SPEC)
     write_design("b", SPEC)
     run("test --github --out out --trace-format svg")
-    opening, *failures = read_summary().split("\n### ")
+    opening, *failures, shared, headlines = read_summary().split("\n### ")
+    assert "shop, in all 2 models: constants: GUARDED = false" in shared
+    assert "a_model.dsm::main, b_model.dsm::main: expected: once holds" in headlines
     assert "| a_model.dsm::main | not as expected | once |" in opening
     for failure, folder in zip(failures, ("main", "main-2"), strict=True):
         visible, folded = failure.split("<details>")

@@ -227,11 +227,12 @@ def test_github_limits(run, monkeypatch):
     models = "".join(f"model m{n} {{ expect all hold }}\n" for n in range(11))
     Path("s.dsm").write_text(f"{COUNTER}invariant zero {{ n == 0 }}\n{models}")
     Path("summary.md").write_text("x" * 500)
-    monkeypatch.setattr(github, "_MAX_SUMMARY", 3000)
+    monkeypatch.setattr(github, "_MAX_SUMMARY", 4000)
     assert "only 10 of 11 errors" in run("test --github --no-minimise").stdout
     summary = Path("summary.md").read_text()
-    assert 2500 < len(summary.encode()) <= 3000
-    assert ("Omitted" in summary, summary.count("### ")) == (True, 11)
+    assert 3500 < len(summary.encode()) <= 4000
+    assert ("Omitted" in summary, summary.count("### s.dsm")) == (True, 11)
+    assert "### What went wrong" in summary
 
 
 @pytest.mark.parametrize("command", ["check", "test"])

@@ -7,9 +7,10 @@ from contextlib import suppress
 
 from dsmc.base.budget import hurry
 from dsmc.base.caveats import Caveat, CaveatKind
+from dsmc.base.defects import collect_defects, contain_defect
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import SHORT_OVERTIME, enforce, overtime, use_allowance
+from dsmc.base.limits import SHORT_OVERTIME, LimitReached, enforce, overtime, use_allowance
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
@@ -26,15 +27,41 @@ from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.hints import warn_of_comments
 from dsmc.frontend.project import Job
-from dsmc.frontend.typecheck.expansion.interference import warn_of_interference
+from dsmc.frontend.static_warnings import list_static_warnings
 from dsmc.frontend.typecheck.models import ExpectProperty
-from dsmc.frontend.typecheck.warnings import warnings_of
+from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import NoDeadlock, NoError, System
 
 _EVALUATION_SECONDS = 1.0
+#: The longest time by which warnings may delay a search, and the share of its time limit.
+_EARLY_SECONDS = 2.0
+_EARLY_SHARE = 0.25
+#: These warnings wait for the search for excused runs, which may refute them.
+_REFUTABLE = ("D807", "D865")
+
+
+def find_early_warnings(job: Job, limits: Limits) -> tuple[Diagnostic, ...]:
+    """Return the warnings that need no search, as far as they are found quickly. An invalid spec has none.
+
+    The review after the search completes them, and reports it if that fails.
+    """
+    if check_spec(job.files, job.instance).program is None:
+        return ()
+    seconds = _EARLY_SECONDS
+    if limits.seconds is not None:
+        seconds = min(seconds, _EARLY_SHARE * limits.seconds)
+
+    warnings: list[Diagnostic] = []
+    with (
+        suppress(Mistakes, LimitReached, MemoryError),
+        collect_defects(),
+        contain_defect("the search for warnings"),
+        enforce(seconds, limits.memory),
+    ):
+        warnings.extend(list_static_warnings(job))  # `extend` keeps those that precede a limit
+    return _sort(warning for warning in warnings if warning.code not in _REFUTABLE)
 
 
 def find_warnings(
@@ -72,12 +99,10 @@ def _generate(
     )
     from dsmc.checker.review.hazards.searches import Searches
 
-    yield from warnings_of(job.files, job.instance)
     searches = Searches(check or Check(job, Options(), Runner(Limits())))
     with suppress(Mistakes):  # the command reports the errors of a model itself
+        yield from list_static_warnings(job)
         program = unchosen(job)
-        yield from warn_of_comments(job.files, job.instance)
-        yield from warn_of_interference(job.files, job.instance)
         yield from _advise(job, program, results, is_own_program=check is not None)
         if check:
             yield from warn_of_availability(check, program, results)

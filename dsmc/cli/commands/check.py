@@ -10,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 from dsmc.base.frozen import replace
-from dsmc.cli.detail import DETAIL, QUIET
+from dsmc.cli.detail import DETAIL, QUIET, get_detail
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     CHECK_ENGINE,
@@ -250,6 +250,7 @@ def check(
             printed=get_shown_traces(),
             selected=options.properties,
             lists_attempts=explain_reductions,
+            detail=get_detail(),
         )
         explained = reductions_text(report) if explain_reductions else ""
         return replace(document, details=coverage_text(report) + explained)

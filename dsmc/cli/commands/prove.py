@@ -13,7 +13,7 @@ import click
 
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
-from dsmc.cli.detail import DETAIL, QUIET
+from dsmc.cli.detail import DETAIL, QUIET, get_detail
 from dsmc.cli.options import JSON, MAX_MEMORY, MAX_TIME, OUT, PROPERTY, SEED, models
 from dsmc.cli.pictures import TRACE_FORMAT, update_traces
 from dsmc.cli.running import Reporter, code_of, each
@@ -89,6 +89,6 @@ def prove(
             proof = prove_job(job, properties, most, limits.seconds, Tuning(budget, seed))
             return mark_unpastable(proof, properties) if lemmas or as_json else proof
 
-    build_document = partial(build_proof_document, with_lemmas=lemmas)
+    build_document = partial(build_proof_document, detail=get_detail(), with_lemmas=lemmas)
     reporter = Reporter(build_document, proof_data, as_json, out, update_traces)
     sys.exit(each(jobs, ask, code_of, reporter, find_proof_basis))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import click
 
 from dsmc.base.limits import enforce
-from dsmc.cli.detail import DETAIL
+from dsmc.cli.detail import DETAIL, get_detail
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     JSON,
@@ -114,7 +114,8 @@ def simulate(
     from dsmc.reports.json import simulation_data
 
     plan = Plan(runs, depth, seed, scheduler, max_time)
-    reporter = Reporter(build_simulation_document, simulation_data, as_json, out, update_traces)
+    build_document = partial(build_simulation_document, detail=get_detail())
+    reporter = Reporter(build_document, simulation_data, as_json, out, update_traces)
     options = Options(
         properties,
         Limits(memory=max_memory),

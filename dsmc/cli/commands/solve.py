@@ -113,7 +113,15 @@ def solve(
         partial(build_document, traces=traces), as_data, as_json, out, _write_traces
     )
     ask = show_progress(lambda job, watch: analyse(job, names, ranges, asked, watch, cache))
-    sys.exit(each(jobs, ask, lambda t: LIMIT if t.is_open else OK, reporter, find_solution_basis))
+    code = each(
+        jobs,
+        ask,
+        lambda table: LIMIT if table.is_open else OK,
+        reporter,
+        find_solution_basis,
+        warns_early=False,  # a warning may apply only to values that are not tried
+    )
+    sys.exit(code)
 
 
 def _write_traces(pictures: Pictures, table: Table) -> list[str]:

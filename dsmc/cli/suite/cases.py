@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from dsmc.base import graphviz
@@ -20,10 +21,12 @@ from dsmc.checker.cache.records import identify_check, load_record, store_record
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Result, Surprise
+from dsmc.checker.review.warnings import find_early_warnings
 from dsmc.checker.strict.suite import summarise_model
 from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
 from dsmc.cli.running import check_with_progress, code_of
 from dsmc.cli.suite.caveats import describe_failure, list_caveat_findings
+from dsmc.cli.suite.runs import summarise_run
 from dsmc.cli.suite.update import find_updates
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, stop_of
@@ -48,7 +51,8 @@ from dsmc.reports.cases import (
 )
 from dsmc.reports.cause_places import describe_step, locate_cause
 from dsmc.reports.clauses import summarise_clauses
-from dsmc.reports.commands.check import build_check_document, report_text
+from dsmc.reports.commands.check import build_check_document, is_counterexample, report_text
+from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import title
 from dsmc.reports.json import as_data
 from dsmc.reports.library_places import find_use, locate_diagnostic
@@ -59,11 +63,15 @@ from dsmc.reports.stale_traces import (
     name_class_folder,
     name_excuse_folder,
 )
+from dsmc.reports.text import TextOptions, render_text
 from dsmc.traces.formats import Detail
 from dsmc.traces.page.document import Section
 from dsmc.traces.wording import words
 
 __getattr__ = forward(__name__, "dsmc.reports.cases", "Skipped", "list_findings", "name_case")
+
+#: Receives the warnings that are known before the search.
+WarningListener = Callable[[Iterable[Diagnostic]], None]
 
 
 class Settings(Frozen):
@@ -82,14 +90,14 @@ class Settings(Frozen):
     detail: Detail = Detail.NORMAL
 
 
-def run_case(settings: Settings, job: Job) -> Case:
+def run_case(settings: Settings, job: Job, warn: WarningListener | None = None) -> Case:
     """Check a model under its limits, and measure all the time that it takes."""
     began = time.perf_counter()
-    case = _check_model(settings, job)
+    case = _check_model(settings, job, warn)
     return replace(case, seconds=time.perf_counter() - began)
 
 
-def _check_model(settings: Settings, job: Job) -> Case:
+def _check_model(settings: Settings, job: Job, warn: WarningListener | None) -> Case:
     shows_all_traces = settings.with_data or settings.with_section
     options = replace(settings.options, explain_expected=shows_all_traces)
     if apply_settings(job, options).limits.memory is None:
@@ -102,6 +110,8 @@ def _check_model(settings: Settings, job: Job) -> Case:
     check = check_with_progress if settings.show_search else api.check
     try:
         with enforce(options.limits.seconds, options.limits.memory):
+            if warn:
+                warn(find_early_warnings(job, options.limits))
             report = check(job, options=options, cache=cache)
     except (LimitReached, MemoryError) as error:
         error.__traceback__ = None  # frees the memory of the abandoned work
@@ -149,13 +159,13 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
     failing = {surprise.property for surprise in report.surprises}
     for result in list_unmentioned(job, report.results):
         if result.name not in failing:
-            findings.append(_describe_uncovered(job, result))
+            findings.append(_describe_uncovered(report, result, settings))
     findings += [_describe_diagnostic(job, warning) for warning in report.warnings]
     findings += list_caveat_findings(report)
     vacuous = [caveat for caveat in report.caveats if caveat.kind is CaveatKind.VACUITY]
     excused = [caveat for caveat in report.caveats if caveat.kind is CaveatKind.EXCUSE]
 
-    return Case(
+    case = Case(
         job.path,
         job.name,
         {OK: Status.PASSED, SURPRISE: Status.FAILED, LIMIT: Status.UNKNOWN}[code_of(report)],
@@ -169,10 +179,6 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         vacuous=tuple(vacuous),
         excused=tuple(caveat for caveat in excused if not caveat.warning),
         summary=summarise_model(report),
-        updates=find_updates(report) if settings.with_updates else (),
-        data=as_data(report) if settings.with_data else None,
-        report=report if settings.with_report and report.surprises else None,
-        section=_build_section(report) if settings.with_section else None,
         basis=get_basis(report),
         settled_class=find_settled_class(report),
         settled_excuses=find_settled_excuses(report),
@@ -180,12 +186,32 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
             job.name, report.system, report.results, traces=bool(report.surprises), source=job.path
         ),
     )
+    if report.surprises:
+        case = replace(case, verdict_text=_render_verdicts(report, settings))
+    if report.surprises and settings.with_report:
+        case = replace(case, report=report)
+    if settings.with_updates:
+        case = replace(case, updates=find_updates(report))
+    if settings.with_data:
+        case = replace(case, data=as_data(report))
+    if settings.with_section:
+        case = replace(case, section=_build_section(report, settings))
+    return case
 
 
-def _build_section(report: Report) -> Section:
+def _render_verdicts(report: Report, settings: Settings) -> str:
+    """Return the report without its own runs. The final table has the counts and the configuration."""
+    document = build_check_document(report, traces=False)
+    smaller = [result.shown for result, _ in report.list_smaller_violations() if result.shown]
+    needs_advice = any(result.verdict is Verdict.UNKNOWN for result in report.results)
+    options = TextOptions(settings.detail, is_quiet=not needs_advice)
+    return render_text(replace(document, traces=smaller), options=options)
+
+
+def _build_section(report: Report, settings: Settings) -> Section:
     from dsmc.reports.html import render_section
 
-    return render_section(build_check_document(report), get_basis(report))
+    return render_section(build_check_document(report, detail=settings.detail), get_basis(report))
 
 
 def make_error_case(subject: Job | Path, mistakes: Mistakes) -> Case:
@@ -238,21 +264,38 @@ def _describe_surprise(report: Report, surprise: Surprise, settings: Settings) -
     if result.verdict is Verdict.VIOLATED:
         with contain_defect("locating a cause"):
             finding = replace(finding, cause=locate_cause(job, result))
+    finding = _add_run(report, finding, result, settings)
     if trace := result.shown:
         finding = replace(
             finding,
             trace=TraceName(folder, trace.property_name),
             headline=str(words.title(trace)),
         )
-        if settings.with_diagrams:
+        if settings.with_diagrams and not finding.is_consequence:
             with contain_defect("drawing a trace"):
                 finding = replace(finding, diagram=trace.render("mermaid"))
     return _add_counterexample(job, finding, result)
 
 
-def _describe_uncovered(job: Job, result: Result) -> Finding:
+def _describe_uncovered(report: Report, result: Result, settings: Settings) -> Finding:
+    job = report.job
     message = f"{job.name}: {result.name} is {result.word}, and no `expect` line covers it"
-    return _add_counterexample(job, Finding(UNCOVERED, message, _locate(job), "warning"), result)
+    finding = Finding(UNCOVERED, message, _locate(job), "warning")
+    finding = _add_run(report, finding, result, settings)
+    return _add_counterexample(job, finding, result)
+
+
+def _add_run(report: Report, finding: Finding, result: Result, settings: Settings) -> Finding:
+    """Add what is needed to show each bug once. The full level shows every run."""
+    if settings.detail is Detail.FULL:
+        return finding
+    if result.shown is None or not is_counterexample(report.job, result):
+        return finding
+    if any(result is consequence for consequence in list_consequences(report)):
+        return replace(finding, is_consequence=True)
+    if not report.surprises:
+        return finding  # only a failed model prints its runs
+    return replace(finding, run=summarise_run(report, finding, result.shown, settings.detail))
 
 
 def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:

@@ -71,12 +71,17 @@ def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
     section = case.section
     if section:
         section = replace(section, notes=[*section.notes, *map(click.unstyle, lines)])
+    data = case.data
+    if data:
+        data = data | basis.as_data()
+    text = "".join(f"  {line}\n" for line in lines)
 
     case = replace(
         case,
         findings=(*case.findings, *findings),
-        text=case.text + "".join(f"  {line}\n" for line in lines),
-        data=case.data and case.data | basis.as_data(),
+        text=case.text + text,
+        verdict_text=case.verdict_text + text,
+        data=data,
         section=section,
         basis=basis,
         interrupted=case.interrupted or found.interrupted,

@@ -1,4 +1,4 @@
-"""What `dsmc test` prints: progress, failures as they occur, and a final table or JSON list."""
+"""What `dsmc test` prints: progress and diagnostics, and then the failures and a table, or a JSON list."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import os
 import shutil
 import sys
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Any
@@ -17,7 +17,7 @@ import click
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render, render_all
 from dsmc.base.frozen import replace
-from dsmc.cli.detail import get_text_options
+from dsmc.cli.detail import get_detail, get_text_options
 from dsmc.cli.pictures import (
     Pictures,
     update_class_traces,
@@ -26,9 +26,12 @@ from dsmc.cli.pictures import (
 )
 from dsmc.cli.process.facts import keep
 from dsmc.reports.cases import Case, Skipped, Status, format_counts, merge_caveats, summarise
+from dsmc.reports.failures import list_failures, omit_repeated_runs
 from dsmc.reports.json import FORMAT, mistakes_as_data
+from dsmc.reports.shared_settings import extract_shared_settings
 from dsmc.reports.text import table
 from dsmc.reports.wrapping import wrap_lines
+from dsmc.traces.formats import Detail
 
 #: The width of the table if there is no terminal, and the least that its columns need.
 _PIPED = 100
@@ -42,33 +45,43 @@ class Console:
         self._pictures = pictures
         self._as_json = as_json
         self._seen: set[str] = set()
+        #: For the name of each failed case, the lines about its trace files.
+        self._file_lines: dict[str, list[str]] = {}
+
+    def warn(self, warnings: Iterable[Diagnostic]) -> None:
+        """Print the warnings of a model that is about to be searched."""
+        if new := _take_new(warnings, self._seen):
+            click.echo(render_all(new), err=True)
 
     def add(self, case: Case) -> Case:
-        """Print what is wrong with a finished case, and update its trace files.
+        """Print the diagnostics of a finished case, and update its trace files.
 
         Return the case with the names of those files.
         """
-        keep(lines={case.name: f"{case.name}: {case.status.value}"})
+        status = f"{case.name}: {case.status.value}"
+        keep(lines={case.name: case.text + status if _has_failure_report(case) else status})
         if self._as_json:
             for data in _list_data([case]):
                 keep(entries={case.name: data})
 
         if case.stopped:
             click.echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
-        if case.text and not case.passed and not case.updates:
-            self._show_failure(case)
+        if _has_failure_report(case):
+            self._file_lines[case.name] = self._write_traces(case)
+            if sys.stderr.isatty():  # its report comes at the end, or after Ctrl-C
+                click.echo(status, err=True)
         for settled in (case.settled, case.settled_class, case.settled_excuses):
             if settled and (removed := self._pictures.remove_stale(settled)):
                 click.echo(f"removed stale traces: {removed}", err=self._as_json)
 
-        if new := _take_new(case, self._seen):
+        if new := _take_new(case.diagnostics, self._seen):
             click.echo(render_all(new), err=True)
             if case.status is Status.ERROR:
                 click.echo("1 error." if len(new) == 1 else f"{len(new)} errors.", err=True)
         return self._add_file_names(case)
 
-    def _show_failure(self, case: Case) -> None:
-        """Write the traces of a case, and print its report with the names of their files."""
+    def _write_traces(self, case: Case) -> list[str]:
+        """Write the traces of a case, and return the lines that name their files."""
         files = []
         if case.report:
             if written := self._pictures.of(case.report):
@@ -76,9 +89,15 @@ class Console:
             files += update_smaller_traces(self._pictures, case.report)
             files += update_class_traces(self._pictures, case.report)
             files += update_excused_traces(self._pictures, case.report)
-        if not self._as_json:
-            text = wrap_lines(case.text, get_text_options().width)
-            click.echo(text + "".join(f"  {line}\n" for line in files))
+        return files
+
+    def show_failures(self, cases: Sequence[Case]) -> None:
+        """Print the reports of the failed models. Only now is the shortest run of each bug known."""
+        if self._as_json:
+            return
+        for case in omit_repeated_runs(list(filter(_has_failure_report, cases))):
+            files = "".join(f"  {line}\n" for line in self._file_lines.get(case.name, ()))
+            click.echo(_wrap(case.text) + files)
 
     def _add_file_names(self, case: Case) -> Case:
         files = self._pictures.take_file_names()
@@ -101,33 +120,51 @@ class Console:
         if self._as_json:
             click.echo(json.dumps(list(_list_data(cases)), indent=1, ensure_ascii=False))
         elif has_table:
-            ran = [case for case in cases if case.status is not Status.NOT_RUN]
-            click.echo("\n".join(_render_rows(ran, _measure_terminal())))
+            _print_table([case for case in cases if case.status is not Status.NOT_RUN])
             _print_caveats(cases)
         keep(is_json=False, lines=None)
         uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
         for line in (*uncovered, *(f"skipped: {entry}" for entry in skipped)):
-            click.echo(click.style(line, fg="yellow"), err=not has_table)
+            click.echo(click.style(_wrap(line), fg="yellow"), err=not has_table)
         if has_table:
+            for failure in list_failures(cases):
+                click.echo(click.style(_wrap(f"FAILED {failure.describe()}"), fg="red"))
             click.echo(summarise(cases))
+
+
+def _has_failure_report(case: Case) -> bool:
+    return bool(case.text) and not case.passed and not case.updates
+
+
+def _print_table(cases: Sequence[Case]) -> None:
+    shared: list[str] = []
+    if get_detail() is not Detail.FULL:
+        cases, shared = extract_shared_settings(cases)
+    width = _measure_terminal()
+    click.echo("\n".join(_render_rows(cases, width)))
+    for line in shared:
+        click.echo(wrap_lines(line, width))
 
 
 def _print_caveats(cases: Sequence[Case]) -> None:
     """Print each caveat once. The warnings come last, where they stay on the screen."""
-    width = get_text_options().width
     in_table = {bound for case in cases if case.basis for bound in case.basis.configuration.bounds}
     for note in merge_caveats(cases, "note"):
         if note.subject not in in_table:
-            click.echo(wrap_lines(f"{note.message}\n", width), nl=False)
+            click.echo(_wrap(note.message))
 
-    titles = {
-        str(finding.span): case.title.removesuffix(f": {case.model}")
-        for case in cases
-        for finding in case.findings
-    }
+    titles = {str(finding.span): case.spec for case in cases for finding in case.findings}
     for warning in merge_caveats(cases, "warning"):
-        line = f"{titles[str(warning.span)]}: {warning.message}\n"
-        click.echo(click.style(wrap_lines(line, width).rstrip(), fg="yellow"))
+        line = f"{titles[str(warning.span)]}: {warning.message}"
+        click.echo(click.style(_wrap(line), fg="yellow"))
+
+
+def _wrap(text: str) -> str:
+    """Wrap at the width of the terminal, or at `COLUMNS`. Otherwise lines stay whole, for `grep`."""
+    width = get_text_options().width
+    if width is None and "COLUMNS" in os.environ:
+        width = _measure_terminal()
+    return wrap_lines(text, width)
 
 
 def _measure_terminal() -> int:
@@ -164,10 +201,10 @@ def _style_status(case: Case) -> str:
     return click.style(word, fg="green") if case.passed else click.style(word.upper(), fg="red")
 
 
-def _take_new(case: Case, seen: set[str]) -> tuple[Diagnostic, ...]:
-    """Return the diagnostics of a case that were not `seen` before, and add them to those."""
+def _take_new(diagnostics: Iterable[Diagnostic], seen: set[str]) -> tuple[Diagnostic, ...]:
+    """Return the diagnostics that were not `seen` before, and add them to those."""
     new = []
-    for diagnostic in case.diagnostics:
+    for diagnostic in diagnostics:
         text = render(diagnostic)  # the spans from two workers have different `Source` objects
         if text not in seen:
             seen.add(text)
@@ -183,7 +220,7 @@ def _list_data(cases: Sequence[Case]) -> Iterator[dict[str, Any]]:
         elif case.status is Status.UNKNOWN:
             subject = {"format": FORMAT, "file": str(case.file), "model": case.model}
             yield {**subject, "as_expected": False, "stopped": case.stopped}
-        elif new := _take_new(case, seen):
+        elif new := _take_new(case.diagnostics, seen):
             yield mistakes_as_data(case.file, Mistakes(new))
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -60,7 +60,9 @@ def run_suite(
 ) -> int:
     """Test the models and return the exit code. One unwritable file does not stop the others."""
     console = Console(outputs.pictures, as_json=settings.with_data)
-    cases = _run_cases(items, left_out, settings, console.add)
+    cases = _run_cases(items, left_out, settings, console)
+    with suppress(KeyboardInterrupt):  # the report files are still written
+        console.show_failures(cases)
     codes: list[int] = []
     for file in dict.fromkeys(case.file for case in cases if case.updates):
         with _report_os_error(codes):
@@ -112,7 +114,7 @@ def _run_cases(
     items: Sequence[Job | Case],
     left_out: Sequence[Job],
     settings: Settings,
-    show: Callable[[Case], Case],
+    console: Console,
 ) -> list[Case]:
     """Return one case for each item, even after an interrupt."""
     jobs = [item for item in items if isinstance(item, Job)]
@@ -123,10 +125,12 @@ def _run_cases(
     cases: list[Case] = []
     bar = ProgressBar(len(jobs), enabled=is_parallel(options))
     with suppress(KeyboardInterrupt), open_executor(options.workers, options.cluster) as executor:
+        run = partial(run_case, settings, warn=console.warn)
         if is_parallel(options):
             options, memory = share_machine(options, executor.workers)
             settings = replace(settings, options=options, default_memory=memory, show_search=False)
-        results = enumerate(executor.map(partial(run_case, settings), jobs, bar.advance))
+            run = partial(run_case, settings)  # a worker returns its warnings with the result
+        results = enumerate(executor.map(run, jobs, bar.advance))
         for item in items:
             if isinstance(item, Job):
                 with bar.show(item.name):
@@ -137,7 +141,7 @@ def _run_cases(
                     item = add_suite_findings(case, item, review.conclude(position))
             cases.append(item)  # first, so that Ctrl-C while it is shown does not lose it
             keep(codes={item.status.name: _EXIT_CODES[item.status]})
-            cases[-1] = show(item)
+            cases[-1] = console.add(item)
             if item.interrupted:
                 break
 
@@ -148,7 +152,7 @@ def _run_cases(
         if isinstance(item, Job):
             item = make_stopped_case(item, "interrupted", Status.NOT_RUN)
         else:
-            show(item)
+            console.add(item)
         cases.append(item)
     return cases
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from pathlib import PurePath
 from typing import TYPE_CHECKING
 
@@ -33,7 +33,8 @@ from dsmc.ir.system import Action, NoError, System
 from dsmc.reduce.plan import SWITCHES
 from dsmc.reports.acid import describe_acid
 from dsmc.reports.basis import Basis, get_basis, list_analysis_caveats
-from dsmc.reports.clauses import list_clause_rows
+from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
+from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import (
     Alert,
     Cell,
@@ -82,6 +83,7 @@ def build_check_document(
     printed: Mapping[str, Trace] | None = None,
     selected: Sequence[str] = (),
     lists_attempts: bool = False,
+    detail: Detail = Detail.NORMAL,
 ) -> Document:
     """Return the counterexamples, the verdicts, and the search behind them.
 
@@ -96,8 +98,10 @@ def build_check_document(
 
     notes = list(describe_questions(report, has_run=has_run))
     notes += _list_notes(report, lists_attempts=lists_attempts)
-    document = _build_verdicts(report, notes, get_basis(report), selected)
+    document = _build_verdicts(report, notes, detail, get_basis(report), selected)
     document = replace(document, traces=runs, states_basis=True)
+    if detail is not Detail.FULL:
+        document = _omit_consequences(document, report, kept={*selected, *(printed or ())})
     if report.is_compiled and report.system.roles:
         document = replace(document, roles_of=report.job)
     if printed:
@@ -117,6 +121,15 @@ def build_check_document(
                 heading = f"{unmet.property} excuses this run:"
             document = replace(document, traces=[*document.traces, heading, *runs])
     return document if traces else replace(document, traces=())
+
+
+def _omit_consequences(document: Document, report: Report, kept: Container[str]) -> Document:
+    """Drop the traces of the properties that fail only because another does, unless they are `kept`."""
+    traces = document.traces
+    for result in list_consequences(report):
+        if result.name not in kept:
+            traces = [trace for trace in traces if trace is not result.shown]
+    return replace(document, traces=traces)
 
 
 def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
@@ -155,7 +168,7 @@ def report_text(
     detail: Detail = Detail.NORMAL,
 ) -> str:
     """Return the report of a check as text."""
-    document = build_check_document(report, traces=traces, printed=printed)
+    document = build_check_document(report, traces=traces, printed=printed, detail=detail)
     return render_text(document, options=TextOptions(detail))
 
 
@@ -246,7 +259,7 @@ def _measure(trace: Trace) -> tuple[int, int]:
     return trace.length, sum(bool(step.fault) for step in trace.steps)
 
 
-def build_simulation_document(simulation: Simulation) -> Document:
+def build_simulation_document(simulation: Simulation, detail: Detail = Detail.NORMAL) -> Document:
     """Return the counterexamples, the verdicts, and how often each action was taken."""
     plan, found = simulation.plan, simulation.simulated
     rate = found.steps / max(found.seconds, 1e-9)
@@ -261,7 +274,7 @@ def build_simulation_document(simulation: Simulation) -> Document:
         *(_describe_tests(simulation.tests) if simulation.tests else ()),
         *describe_unused(simulation.unused),
     ]
-    document = _build_verdicts(simulation, covered)
+    document = _build_verdicts(simulation, covered, detail)
     return replace(document, traces=list(_traces(simulation)), details=f"\n{_actions(simulation)}")
 
 
@@ -279,7 +292,9 @@ def _describe_tests(tests: Tests) -> list[str | Alert]:
     ]
 
 
-def build_proof_document(proof: Proof, *, with_lemmas: bool = False) -> Document:
+def build_proof_document(
+    proof: Proof, *, with_lemmas: bool = False, detail: Detail = Detail.NORMAL
+) -> Document:
     """Return the verdicts, with the counterexamples to the properties and to induction."""
     unproved = [r.trace for r in proof.results if r.trace and r.verdict is Verdict.UNKNOWN]
     left_out = f" ({proof.left_out:,} more were not tried)" if proof.left_out else ""
@@ -295,9 +310,8 @@ def build_proof_document(proof: Proof, *, with_lemmas: bool = False) -> Document
         *describe_unused(proof.unused),
     ]
     lemmas = "".join(f"{line}\n" for line in _list_lemmas(proof)) if with_lemmas else ""
-    return replace(
-        _build_verdicts(proof, covered), traces=[*_traces(proof), *unproved], conclusion=lemmas
-    )
+    document = _build_verdicts(proof, covered, detail)
+    return replace(document, traces=[*_traces(proof), *unproved], conclusion=lemmas)
 
 
 def _list_lemmas(proof: Proof) -> Iterator[str]:
@@ -408,6 +422,7 @@ def _rounds(report: Report) -> str:
 def _build_verdicts(
     report: Report | Simulation | Proof,
     covered: Sequence[str | Alert],
+    detail: Detail,
     basis: Basis | None = None,
     selected: Sequence[str] = (),
 ) -> Document:
@@ -432,7 +447,9 @@ def _build_verdicts(
         elif is_named or is_listed(result):
             cell = build_cell(result, expected=is_ruled_out(job, result))
             own_rows = [(name_property(result.prop, report.system), cell)]
-            own_rows += list_clause_rows(judge_clauses(report.system, result))
+            clauses = judge_clauses(report.system, result)
+            if detail is Detail.FULL or needs_clause_rows(result, clauses):
+                own_rows += list_clause_rows(clauses)
             own_rows += list_kind_rows(result)
             own_rows += _list_excused_rows(result)
             rows += _mark_expected(own_rows) if result.name in expected else own_rows
@@ -443,7 +460,7 @@ def _build_verdicts(
     if not rows and all(isinstance(p, NoError) or is_internal(p) for p in report.system.properties):
         notes.append(Alert(_NO_PROPERTIES, "yellow"))
     notes += filter(None, map(describe_further_kinds, report.results))
-    notes += describe_acid(report.system, report.results)
+    notes += describe_acid(report.system, report.results, detail)
     notes += [*covered, *filter(None, [_bounds(report.system)])]
     verdicts = Table(("property", "verdict"), rows, is_list=True)
     if basis:

@@ -1,0 +1,185 @@
+"""A report shows each bug, verdict and warning once, and never omits a different bug."""
+
+import json
+from pathlib import Path
+
+import click
+import pytest
+
+from dsmc.checker import api
+
+pytest_plugins = ["pytester"]
+
+COUNTER = """spec counter
+const START = 0
+const TOP = 4
+var n: 0..TOP = START
+action up when n < TOP { n += 1 }
+invariant small { n < 3 }
+model long { expect all hold }
+model short { const START = 1; expect all hold }
+"""
+SAGA = """enum Step { pay }
+history s: saga<Step>
+role Shop { process { s.step(pay); %s } }
+guarantee all_or_compensated(s)
+"""
+REPEATED_STEP = SAGA % "s.compensate(pay); s.step(pay); s.end"
+MODEL = "model m { expect all hold }"
+UNHEARD = """message Ping
+role A { on start { send Ping to self } }
+invariant fine { true }
+model a { expect all hold }
+model b { expect all hold }
+"""
+
+
+@pytest.fixture
+def run(run_dsmc, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(text, command, **env):
+        Path("a.dsm").write_text(text)
+        return run_dsmc(*command.split(), "a.dsm", env=env, catch_exceptions=False)
+
+    return run
+
+
+def test_the_shortest_run_is_shown_and_the_headline_comes_last(run):
+    output = run(COUNTER, "test --markdown s.md --out out --trace-format text").stdout
+    assert output.count("small is violated after") == 1
+    assert "small is violated after 2 steps" in output
+    assert "small  violated in 3 steps" in output
+    assert "small fails as in a.dsm::short" in output
+    failed, headline, _ = output.splitlines()[-3:]
+    assert failed == "FAILED long, short: expected: small holds; found: violated"
+    assert headline.startswith("  small is violated")
+
+    summary = Path("s.md").read_text()
+    assert summary.count("```mermaid") == 1
+    assert summary.splitlines()[-1].startswith("- long, short: expected: small holds")
+    assert Path("out/long/small.txt").exists()
+
+
+def test_the_full_level_and_json_have_every_run(run):
+    output = run(COUNTER, "test --detail full").stdout
+    assert output.count("small is violated after") == 2
+    assert "in all 2 models" not in output
+    reports = json.loads(run(COUNTER, "test --json").stdout)
+    assert [len(report["properties"][0]["trace"]["steps"]) for report in reports] == [4, 3]
+
+
+@pytest.mark.parametrize(
+    ("code", "values"),
+    [
+        ("action a when C == 0 { n := 1 }\naction b when C == 1 { n := 1 }", (0, 1)),
+        ("action a { if C { n := 1 } else { n := 1 } }", ("false", "true")),
+    ],
+    ids=["other code", "other design"],
+)
+def test_two_bugs_with_one_headline_keep_their_runs(run, code, values):
+    text = f"""const C = {values[0]}
+    var n: 0..2 = 0
+    {code}
+    action last when n == 1 {{ n := 2 }}
+    invariant small {{ n < 2 }}
+    model first {{ expect all hold }}
+    model second {{ const C = {values[1]}; expect all hold }}"""
+    output = run(text, "test").stdout
+    assert output.count("small is violated after") == 2
+    assert "FAILED first, second:" in output
+
+
+@pytest.mark.parametrize("expectation", ["all hold", "small holds"])
+def test_a_model_keeps_its_further_bug_and_its_caveat(run, expectation):
+    text = COUNTER.replace("all hold", expectation)
+    text += "invariant own { START == 1 or n < 1 }\n"
+    text += "invariant idle { (START == 1 and n == 2) implies n > 0 }"
+    output = run(text, "test").stdout
+    assert "small fails as in a.dsm::short" in output
+    assert "own is violated after 1 step" in output
+    assert "long: idle holds, but vacuously" in output
+
+
+def test_shared_constants_are_stated_once(run):
+    output = run(COUNTER.replace("all hold", "small violated"), "test").stdout
+    assert output.count("TOP = 4") == 1
+    assert "counter, in all 2 models: constants: TOP = 4\n" in output
+    assert "constants: START = 1\n" in output
+
+
+def test_remarks_fit_the_width(run):
+    text = COUNTER.replace("all hold", "initial 1")
+    output = run(text, "test", COLUMNS="60").stdout
+    assert "no `expect` line covers it" in " ".join(output.split())
+    assert max(map(len, output.splitlines())) <= 60
+
+
+def test_pytest_refers_to_an_earlier_run(pytester):
+    pytester.makefile(".dsm", a=COUNTER + "model again { expect all hold }")
+    output = pytester.runpytest("-rN").stdout.str()
+    assert output.count("small is violated after") == 2
+    assert "small fails as in a.dsm::short" in output
+    assert "a.dsm::long, a.dsm::short, a.dsm::again: expected: small holds" in output
+
+
+@pytest.mark.parametrize(
+    ("text", "flags", "is_shown"),
+    [
+        (REPEATED_STEP, "", False),
+        (REPEATED_STEP, "--detail full", True),
+        (REPEATED_STEP, "-p all_or_compensated_at_rest", True),
+        (SAGA % "either { s.compensate(pay); s.step(pay); s.end } or { skip }", "", True),
+    ],
+    ids=["consequence", "full", "selected", "own bug"],
+)
+def test_the_run_of_a_consequence_is_omitted(run, text, flags, is_shown):
+    output = run(text, f"check {flags}").stdout
+    assert "all_or_compensated_at_rest  violated" in output
+    assert ("in a quiescent state" in output) == is_shown
+
+
+def test_a_consequence_gets_no_diagram(run):
+    run(REPEATED_STEP + MODEL, "test --markdown s.md")
+    assert Path("s.md").read_text().count("```mermaid") == 1
+
+
+def test_clauses_that_all_hold_are_listed_only_in_full(run):
+    assert "requires:" not in run(SAGA % "s.end", "check").stdout
+    assert "requires:" in run(SAGA % "s.end", "check --detail full").stdout
+
+
+def test_a_correct_acid_repeats_no_verdict(run):
+    text = """history tx: transactions<0..0, 0..1>
+    role Store {
+      var rows: map<0..0, 0..1>
+      on start { tx.begin; tx.read(0, 0); tx.write(0, 1); rows[0] := 1; tx.commit }
+    }
+    guarantee acid(tx, Store.rows)
+    invariant fine { Store.rows[0] <= 1 }"""
+    output = run(text, "check").stdout
+    assert "acid(tx): consistency is `fine`; isolation is `serializable`\n" in output
+    assert "A  atomicity" not in output
+    assert "A  atomicity" in run(text, "check --detail full").stdout
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_a_static_warning_comes_first_and_once_also_from_the_cache(run, command):
+    for _ in range(2):
+        result = run(UNHEARD, f"{command} --json", DSMC_CACHE="cache")
+        assert result.output.startswith("warning[D801]")
+        assert result.output.count("warning[D801]") == 1
+        for report in json.loads(result.stdout):
+            assert [warning["code"] for warning in report["warnings"]] == ["D801"]
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_a_static_warning_precedes_a_search_and_survives_its_end(run, command, monkeypatch):
+    def interrupt(*_):
+        click.echo("searching", err=True)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(api, "decide", interrupt)
+    result = run(UNHEARD, f"{command} --json --no-cache")
+    assert result.stderr.index("D801") < result.stderr.index("searching")
+    assert json.loads(result.stdout)[0]["warnings"][0]["code"] == "D801"
