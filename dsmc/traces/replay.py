@@ -100,15 +100,20 @@ def retell(
     model: str, stuck: int | None = None,
 ) -> Trace:  # fmt: skip
     """The trace of a scenario's steps; `stuck` is the line of the script that is not possible."""
-    machine.admit(_run_of(first, steps).path)
+    run = _run_of(first, steps)
+    machine.admit(run.path)
     trace = _Teller(machine, prop, spec, model).tell_steps(first, steps)
     if stuck is None:
         return trace
+    from dsmc.traces.wording.scenarios import explain_stuck_line
+
+    line = quote(write_span(prop.steps[stuck].span))
+    why = [fill("after {}, the scenario cannot continue with {}", StepRef(trace.length), line)]
+    with contain_defect(_EXPLAINING):
+        why += explain_stuck_line(machine, trace, run.states[-1], prop, stuck)
     return replace(
-        trace, verdict="impossible", headline=f"{prop.name} is not possible",
-        reasons=(fill("after {}, the scenario cannot continue with {}", StepRef(trace.length),
-            quote(write_span(prop.steps[stuck].span))),),
-    )  # fmt: skip
+        trace, verdict="impossible", headline=f"{prop.name} is not possible", reasons=tuple(why)
+    )
 
 
 def trace_path(

@@ -24,6 +24,7 @@ from dsmc.search.python import PythonSpace
 
 #: What a model that expects to be covered expects to be passed.
 REQUIRED = (Sort.ACTION, Sort.STEP, Sort.FAULT)
+_NEXT_STEP = "see `dsmc check --coverage`"
 
 
 class Coverage(Frozen):
@@ -53,7 +54,8 @@ class Passed(Frozen):
         kind = CaveatKind.DEAD_CODE if self.certain else CaveatKind.INCOMPLETE_REVIEW
         what = "never ran" if self.certain else f"never ran in a partial search ({self.why})"
         return [
-            Caveat(kind, f"handler {what}: {point.cite()}", span=point.span) for point in self.never
+            Caveat(kind, f"handler {what}: {point.cite()}; {_NEXT_STEP}", span=point.span)
+            for point in self.never
         ]
 
 

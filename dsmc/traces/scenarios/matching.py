@@ -6,7 +6,7 @@ crashes that interrupt them. Successive lines can match successive parts of one 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from dsmc.backends.python.events import Event, MessageEvent, NodeEvent, Partitioned, Received
@@ -122,13 +122,21 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
     system = machine.system
     if not has_free_copies(system, line):
         return False
-    values = machine.decode(state)
+    return bool(list_named_messages(system, machine.decode(state), line))
+
+
+def list_named_messages(
+    system: y.System, state: Mapping[str, Value], line: y.Take
+) -> list[MessageEvent]:
+    """Return the messages in flight that a line about a receipt or a fault names."""
     events = (
         event
         for name in system.channels
-        for event in list_in_flight(system.variable(name), values[name])
+        for event in list_in_flight(system.variable(name), state[name])
     )
-    return any(_has_labels(_label_message(event), line) for event in events)
+    if line.sort == "message":
+        return [event for event in events if _is_receipt_of(system, event, line)]
+    return [event for event in events if _has_labels(_label_message(event), line)]
 
 
 def has_free_copies(system: y.System, line: y.Take) -> bool:
@@ -221,11 +229,7 @@ def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
     """Is a receipt, or a crash within a step, what the line asks for?"""
     wanted = dict(line.labels)
     if isinstance(event, Received):
-        if line.sort != "message":
-            return False
-        known = _label_message(event)
-        known[SELF] = known["to"] - find_role(system, line).first
-        return known["message"] == line.name and _has_labels(known, line)
+        return line.sort == "message" and _is_receipt_of(system, event, line)
     word = "outage" if event.kind == "outage" else "crash"
     if line.sort != "fault" or line.name not in (word, "fault") or not line.role:
         return False
@@ -233,6 +237,13 @@ def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
     node = event.node.value
     is_struck = word == "outage" or wanted.get(SELF, node) == node
     return line.role in list_stopped_roles(event.types) and is_struck
+
+
+def _is_receipt_of(system: y.System, message: MessageEvent, line: y.Take) -> bool:
+    """Does a line such as `Server on Ping` take this message?"""
+    known = _label_message(message)
+    known[SELF] = known["to"] - find_role(system, line).first
+    return known["message"] == line.name and _has_labels(known, line)
 
 
 def find_role(system: y.System, line: y.Take) -> t.Role:

@@ -218,7 +218,7 @@ def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, roun
     """What is so all the way round; else what comes between."""
     sender, receiver = told.lanes[message.sender], told.lanes[message.receiver]
     down = [message.receiver in list_down(machine.system, state) for state in round_]
-    apart = [_are_apart(message, state) for state in round_]
+    apart = [are_apart(message, state) for state in round_]
     cut_off = fill("a partition separates {} from {}", sender.name, receiver.name)
     ways = ((Phrase(receiver.name, " is down"), down), (cut_off, apart))
     for how, when in ways:
@@ -235,7 +235,8 @@ def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, roun
     return untaken(machine.system, places, message, sender.name)
 
 
-def _are_apart(message: Message, state: dict[str, Value]) -> bool:
+def are_apart(message: Message, state: dict[str, Value]) -> bool:
+    """Does a partition separate the sender of a message from its receiver?"""
     pairs = {(a, b) for _, a, b in state.get(CUT, ())}
     return (message.sender, message.receiver) in omit_kept_links(pairs, state)
 

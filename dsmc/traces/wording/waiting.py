@@ -31,7 +31,7 @@ from dsmc.traces.wording.titles import place
 def waiting(system: System, world: World, enabled: Container[tuple[str, str]] = ()) -> list[str]:
     """Return a sentence for each waiting thread and blocked queue, and one for a wait-for cycle."""
     waits = list_waits(system, world, enabled)
-    lines = [_describe_wait(system, world, wait) for wait in waits]
+    lines = [describe_wait(system, world, wait) for wait in waits]
     return [*lines, *_list_blocked_queues(system, world), *_describe_cycle(system, waits)]
 
 
@@ -44,7 +44,7 @@ def stuck(system: System, world: World) -> list[str]:
 def explain_standstill(system: System, world: World, node: str) -> list[str]:
     """Return the sentences on the threads that wait at a statement, and on one node's actions."""
     waits = list_waits(system, world)
-    lines = [_describe_wait(system, world, wait) for wait in waits if wait.attempts]
+    lines = [describe_wait(system, world, wait) for wait in waits if wait.attempts]
     return [*lines, *_describe_cycle(system, waits), *blocked(system, world, node)]
 
 
@@ -91,7 +91,8 @@ def _list_blocked_queues(system: System, world: World) -> Iterator[str]:
                     yield fill(template, name, head, queue.sender, join(", ", behind))
 
 
-def _describe_wait(system: System, world: World, wait: Wait) -> str:
+def describe_wait(system: System, world: World, wait: Wait) -> str:
+    """Say at which statement a thread waits, and for what."""
     if not wait.attempts:
         point = wait.counter.point_titles[wait.point]
         return fill("{} is blocked forever ({})", wait.name, point)

@@ -18,6 +18,7 @@ from tests.support.laws.sentences import (  # noqa: F401 - they add forms
     orders,
     recovery,
     refinements,
+    scenarios,
     transactions,
     verdicts,
 )

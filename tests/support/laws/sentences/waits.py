@@ -81,7 +81,7 @@ def get_stack(wait):
     return wait.state.of(wait.node).threads[wait.thread][0]
 
 
-def _is_at(wait, titles, places=None):
+def is_thread_at(wait, titles, places=None):
     """Are these the thread's next statement or a call that it is in? A component's thread is at its `use`."""
     stack = get_stack(wait)
     codes = [one.code for one in stack if one.kind in ("statement", "interruptible", "hook")]
@@ -98,7 +98,7 @@ def waits(scene, name, process, titles, places, obstacles):
     for wait in _list_waits(scene, name):
         routine, _ = wait.node.group.threads[wait.thread]
         is_in = not process or process.rpartition(".")[2] in routine.node.span.text
-        if is_in and _is_at(wait, titles, places) and check_all(wait, obstacles):
+        if is_in and is_thread_at(wait, titles, places) and check_all(wait, obstacles):
             return True
     return False
 
@@ -111,7 +111,7 @@ def all_wait(scene, names, title):
 @REASON("{thread} is blocked forever ([{name}][{place}])")
 def is_blocked_forever(scene, name, label, place):
     where = [label or ""], place and [place]
-    return any(not wait.moves and _is_at(wait, *where) for wait in _list_waits(scene, name))
+    return any(not wait.moves and is_thread_at(wait, *where) for wait in _list_waits(scene, name))
 
 
 # ---------------------------------------------------------------- locks
@@ -186,7 +186,7 @@ def _is_instance(event, title, sender, arguments):
     return title == f"on {event.kind}"
 
 
-def _list_global_runs(spec, state):
+def list_global_runs(spec, state):
     for action in spec.actions:
         yield from roles.list_action_runs(processes.Run(spec, state), action)
 
@@ -201,7 +201,7 @@ def is_blocked(scene, name, title, sender, bindings, place, obstacles):
         if name:
             case = case.attempt_node(scene.run.find_node(name))
         else:
-            case = case.attempt(_list_global_runs, scene.run.follower.spec, case.state)
+            case = case.attempt(list_global_runs, scene.run.follower.spec, case.state)
         own = [
             step
             for step in case.steps
