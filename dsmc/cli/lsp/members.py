@@ -9,6 +9,7 @@ from typing import NamedTuple
 from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.cli.lsp.document import Document, Names
+from dsmc.cli.lsp.histories import list_methods
 from dsmc.cli.lsp.symbols import Symbol, contains
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.interfaces import is_public
@@ -69,6 +70,8 @@ def find_members(document: Document, names: Names, word: Span) -> Members | None
             return Members(
                 [symbol for symbol in own if isinstance(symbol.node, _READABLE)], built_in
             )
+        case ast.History():
+            return Members((), list_methods(document, word, receiver))
         case ast.Record():
             return Members(names.list_inside(receiver))
         case ast.Enum(name) if path[0] == f"{name.text}.":
@@ -108,6 +111,8 @@ class _WrittenTypes:
         match of, selector[0]:
             case ast.Role() | ast.Symbols(), "." if name.isdecimal():
                 return of
+            case ast.History(), "[":  # the same history, for another client
+                return of
             case ast.GenericType("map" | "partial_map", (_, value)), "[":
                 return self._resolve(value)
             case ast.GenericType("seq"), "[" if ".." in selector:
@@ -128,6 +133,8 @@ class _WrittenTypes:
             match node:
                 case ast.TypeName(name) | ast.Name(name):
                     node = self._visible.get(name.text, node)
+                case ast.History():
+                    break
                 case _:
                     node = getattr(node, "type", node)
         return node

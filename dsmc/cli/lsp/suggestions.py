@@ -3,26 +3,26 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from contextlib import suppress
+from collections.abc import Iterable, Iterator
 
-from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 from dsmc.checker.expectations import PropertyNode
 from dsmc.cli.lsp.document import Document, Names
+from dsmc.cli.lsp.histories import find_program, find_program_without, list_meanings
 from dsmc.cli.lsp.members import find_members, select_public
 from dsmc.cli.lsp.symbols import Symbol
-from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import find_parts, list_properties, write_guarantee
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import keywords
 from dsmc.frontend.typecheck.models import CAP_CLASSES, COUNTS, OUTCOMES
 from dsmc.frontend.typecheck.objects import OBJECTS, guarantees
 from dsmc.frontend.typecheck.scope import BUILT_IN
+from dsmc.histories.declarations import Declaration
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.ops import OPS, Form
-from dsmc.ir.protocol import Detector
+from dsmc.ir.protocol import Detector, Program
 
 #: Names that both `SymbolKind` and `CompletionItemKind` of the protocol have.
 _KINDS = {
@@ -62,12 +62,14 @@ def describe(symbol: Symbol) -> Suggestion:
 
 
 def explain_word(document: Document, word: Span) -> list[Suggestion]:
-    """Return the descriptions of a declared name, an operator or a fault."""
+    """Return the descriptions of a declared name, a guarantee, an operator or a fault."""
     names = Names(document, word)
     if any(isinstance(node, ast.Faults) for node in names.enclosing):
         rest = document.source.text[word.start :]
         if faults := [f for f in _list_faults() if re.match(rf"{f.name}\b", rest)]:
             return [max(faults, key=lambda fault: len(fault.name))]
+    if meanings := _explain_guarantee(document, names, word):
+        return meanings
     operators = [operator for operator in _list_operators(names) if operator.name == word.text]
     return [describe(symbol) for symbol in names.resolve()] or operators
 
@@ -104,7 +106,8 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
             return _list_faults()
         case ["expect"] if ast.Model in around:
             words = ("all hold", "covered", *COUNTS, *(f"cap {name}" for name in CAP_CLASSES))
-            return [*select("Property"), *map(Suggestion, words)]
+            stated = _list_guarantee_properties(find_program_without(document, word))
+            return [*select("Property"), *stated, *map(Suggestion, words)]
         case ["expect", subject] if ast.Model in around and subject not in COUNTS:
             return map(Suggestion, ["hold"] if subject == "all" else OUTCOMES)
         case ["const"] if ast.Model in around:
@@ -162,12 +165,37 @@ def _suggest_abstract(names: Names, line: str) -> list[Suggestion]:
 
 def _list_guarantees(document: Document, word: Span) -> list[str]:
     """Return the guarantees that apply to the spec's histories, if the other lines have no error."""
-    start = word.start - len(document.read_line_before(word.start))
-    rest = document.edit(start, start + len(document.source.line(word.line)), "")
-    for job in rest.jobs:
-        with suppress(Mistakes):
-            return [name for history in unchosen(job).histories for name in guarantees(history)]
+    program = find_program_without(document, word)
+    histories = program.histories if program else ()
+    return [name for history in histories for name in guarantees(history)]
+
+
+def _list_guarantee_properties(program: Program | None) -> Iterator[Suggestion]:
+    """Yield the properties that the guarantees of a spec become, by the names that `expect` takes."""
+    if program is None:
+        return
+    for promise in program.promises:
+        doc = " ".join(map(_define, find_parts(program, promise)))
+        for name in list_properties(program, promise):
+            yield Suggestion(name, "Property", write_guarantee(promise), doc)
+
+
+def _explain_guarantee(document: Document, names: Names, word: Span) -> list[Suggestion]:
+    """Return the meaning of a guarantee's name, where it is stated or expected."""
+    for node in names.enclosing:
+        if isinstance(node, ast.Guarantee | ast.NoAnomaly) and node.name == word.text:
+            meanings = list_meanings(document, node)
+            return [
+                Suggestion(part.name, "Property", part.title, _define(part)) for part in meanings
+            ]
+        if isinstance(node, ast.Model):
+            properties = _list_guarantee_properties(find_program(document, word))
+            return [prop for prop in properties if prop.name == word.text]
     return []
+
+
+def _define(guarantee: Declaration) -> str:
+    return " ".join(f"{part}." for part in (guarantee.safety, guarantee.progress) if part)
 
 
 def _list_faults() -> list[Suggestion]:

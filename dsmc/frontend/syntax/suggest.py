@@ -33,6 +33,8 @@ def explain(lark: Lark, tokens: list[Token], at: int, source: Source) -> Diagnos
     unclosed = _unclosed(tokens, at)
     if unclosed is not None and (at == len(tokens) or _ends_before(unclosed, tokens[at], source)):
         return _never_closed(unclosed, tokens, at, source)
+    if unfinished := _explain_unfinished(tokens, at, source):
+        return unfinished
     if not advice(tokens, min(at, len(tokens) - 1)) and (
         misplaced := explain_misplaced(lark, tokens, at, source)
     ):
@@ -47,6 +49,24 @@ def explain(lark: Lark, tokens: list[Token], at: int, source: Source) -> Diagnos
         span = _span(tokens[wrong], source)
         message, expected = f"`{tokens[wrong]}` is not valid syntax", ""
     return Diagnostic("D102", message, span, expected, help)
+
+
+_SENDS = {
+    "SEND": "send MESSAGE to NODE",
+    "BROADCAST": "broadcast MESSAGE to NODES",
+    "REPLY": "reply MESSAGE",
+}
+
+
+def _explain_unfinished(tokens: list[Token], at: int, source: Source) -> Diagnostic | None:
+    """Return the error of a send that ends after its keyword or after `to`, as it does while it is typed."""
+    if not 0 < at < len(tokens) or tokens[at].type not in ("_SEP", "_RBRACE"):
+        return None
+    first, last = tokens[find_start(tokens, at)], tokens[at - 1]
+    if first.type not in _SENDS or not (last is first or last.type == "TO"):
+        return None
+    message = f"`{first}` lacks its {'message' if last is first else 'recipient'}"
+    return Diagnostic("D102", message, _span(last, source), help=f"write `{_SENDS[first.type]}`")
 
 
 def _span(token: Token | None, source: Source) -> Span:
