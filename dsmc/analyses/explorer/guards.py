@@ -23,11 +23,14 @@ from dsmc.traces.explanation.why import Condition, Names, Why, decide, is_bound
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.trace_view import locate
 from dsmc.traces.record.changes import find_lock, shown
+from dsmc.traces.record.code import is_quotable
+from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import join
 from dsmc.traces.replay import lanes
+from dsmc.traces.wording.actions import find_instance, list_read_instances
 from dsmc.traces.wording.blocked import choices
 from dsmc.traces.wording.conditions import describe_facts, list_operands
-from dsmc.traces.wording.impossible import impossible
+from dsmc.traces.wording.impossible import CANNOT_COMPLETE, impossible
 
 _Arguments: TypeAlias = tuple[object, ...]
 
@@ -66,12 +69,16 @@ def list_disabled(system: System, world: World, enabled: Iterable[TracedStep]) -
 
 
 def _is_listed(action: Action) -> bool:
-    """Is it worth listing? Faulty variants of handlers and steps that only collect a vote are not."""
+    """Is it worth listing?
+
+    A component's own steps are not, nor faulty variants of handlers, nor steps that only collect a vote.
+    """
     origin = action.origin
     if (
         origin.is_interrupted
         or origin.construct is Construct.DETECTOR
         or origin.fault == MISCONFIGURE
+        or find_instance(origin)
     ):
         return False
     collects = any(isinstance(st, s.Mark) and st.text == "collected" for st in action.body)
@@ -133,7 +140,8 @@ def _explain_guard(system: System, world: World, action: Action, names: Names) -
     """Describe the conjuncts of a disabled step's guard. If none is false, add what else blocks it."""
     conjuncts = []
     for part in x.list_written_conjuncts(action.guard):
-        if conjunct := explain_conjunct(system, action.origin, part, world, names):
+        conjunct = explain_conjunct(system, action.origin, part, world, names)
+        if conjunct and conjunct not in conjuncts:
             conjuncts.append(conjunct)
 
     values = [conjunct["value"] for conjunct in conjuncts]
@@ -141,9 +149,23 @@ def _explain_guard(system: System, world: World, action: Action, names: Names) -
         if False not in values:
             conjuncts.append(_make_conjunct("needs a value for each parameter", value=False))
     elif all(values):
-        why = impossible(system, world, action, names)
-        conjuncts.append(_make_conjunct("needs its body to complete", value=False, why=why))
+        conjuncts.append(_explain_body(system, world, action, names))
     return conjuncts
+
+
+def _explain_body(system: System, world: World, action: Action, names: Names) -> Data:
+    """Say where the code of a step blocks, or else in which components it can."""
+    why = impossible(system, world, action, names)
+    if why == [CANNOT_COMPLETE]:
+        blocking = [st for st in s.walk(action.body) if isinstance(st, s.Require | s.Pick)]
+        conditions = [condition for st in blocking for condition in s.exprs_of(st)]
+        if instances := list_read_instances(system, conditions):
+            return _describe_wait(instances)
+    return _make_conjunct("needs its body to complete", value=False, why=why)
+
+
+def _describe_wait(instances: list[str]) -> Data:
+    return _make_conjunct(f"waits for {' or '.join(instances)}", value=False)
 
 
 def _is_enabled(action: Action, names: Names, enabled: set[_Arguments]) -> bool:
@@ -190,6 +212,9 @@ def explain_conjunct(
 ) -> Data | None:
     """Return a conjunct's text, value and reasons. A generated one is described only if it is false."""
     value = decide(part, world, names)
+    is_generated = not is_quotable(part.span) or is_internal(system, [part], origin.span)
+    if is_generated and not _is_tick(origin) and (instances := list_read_instances(system, [part])):
+        return _describe_wait(instances) if value is False else None
     if not _is_tick(origin) and (text := join_lines(part.span)):
         needs_reason = not value and is_bound(part, names)
         return _make_conjunct(

@@ -25,6 +25,9 @@ from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.conditions import describe_fact, flatten, join_clauses
 
+#: The obstacle of a step that blocks only in code which the spec does not show.
+CANNOT_COMPLETE = "its body cannot complete"
+
 
 class _Blocks(Tracer):
     """Follows the code of a step. `found` has the paths that end at each `require` or `pick`."""
@@ -60,7 +63,7 @@ def list_obstacles(system: System, world: World, action: Action, names: Names) -
         for (statement, _), paths in blocks.found.items():
             reasons = [*_explain_block(system, world, action, statement, paths)]
             found[join_clauses(reasons)] = reasons
-    return [one for reasons in found.values() for one in reasons] or ["its body cannot complete"]
+    return [one for reasons in found.values() for one in reasons] or [CANNOT_COMPLETE]
 
 
 def _explain_block(
