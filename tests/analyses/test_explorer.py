@@ -190,3 +190,35 @@ def test_property_names_and_the_notation_of_diagrams(explore):
     ]
     assert values == ["false", "1", "[Server: 1]"]
     assert "not a condition on one state" in session.evaluate(path, "served")["error"]
+
+
+COMPONENTS = """import "std/queue.dsm"
+import "std/rpc.dsm"
+use parcels: Queue<Ship, bool>
+use ask: RemoteCall<Shop, Ship, bool, bool>
+role Shop {
+  action sell when parcels.items().len > 0 { parcels.publish(true) }
+  process { let answer = ask.call(Ship.1, true) }
+}
+role Ship {
+  var got: bool = false
+  on ask.serve(client, request) { return request }
+  on parcels.deliver(v) { got := v }
+}
+"""
+
+
+def test_disabled_steps_hide_the_code_of_components(explore):
+    disabled = explore(COMPONENTS).list_choices(["0"])["disabled"]
+    assert {row["title"]: [part["text"] for part in row["conjuncts"]] for row in disabled} == {
+        "Ship on ask.Call": ["needs a matching message"],
+        "parcels.deliver(v)": ["waits for parcels"],
+        "sell": ["parcels.items().len > 0"],
+    }
+
+
+def test_simulate_names_steps_as_the_spec_does(spec, run_dsmc):
+    output = run_dsmc("simulate", spec(COMPONENTS), "--runs", 1, "--engine", "python").output
+    for name in ("Shop.sell", "Ship (parcels): got := v", "steps of parcels"):
+        assert output.count(f"\n{name} ") == 1
+    assert "line_" not in output

@@ -10,6 +10,7 @@ from typing import TypeAlias
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import names as n
@@ -81,9 +82,17 @@ def _is_listed(action: Action) -> bool:
         or find_instance(origin)
     ):
         return False
+    if origin.written_kind is Kind.TIMEOUT and any(
+        map(_is_library_code, x.conjuncts(action.guard))
+    ):
+        return False
     collects = any(isinstance(st, s.Mark) and st.text == "collected" for st in action.body)
     is_variant = origin.fault or (collects and origin.construct is Construct.QUORUM)
     return not (is_variant and find_receipt(action))
+
+
+def _is_library_code(condition: x.Expr) -> bool:
+    return is_prelude(condition.span.source)
 
 
 def _explain_action(
@@ -213,8 +222,10 @@ def explain_conjunct(
     """Return a conjunct's text, value and reasons. A generated one is described only if it is false."""
     value = decide(part, world, names)
     is_generated = not is_quotable(part.span) or is_internal(system, [part], origin.span)
-    if is_generated and not _is_tick(origin) and (instances := list_read_instances(system, [part])):
-        return _describe_wait(instances) if value is False else None
+    if is_generated and not _is_tick(origin):
+        instances = list_read_instances(system, [part])
+        if instances or _is_library_code(part):
+            return _describe_wait(instances or ["a component"]) if value is False else None
     if not _is_tick(origin) and (text := join_lines(part.span)):
         needs_reason = not value and is_bound(part, names)
         return _make_conjunct(

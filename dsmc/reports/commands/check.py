@@ -14,7 +14,7 @@ from dsmc.base.caveats import CaveatKind
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
-from dsmc.base.source import COMMAND_LINE, Span
+from dsmc.base.source import Span
 from dsmc.checker.api import Report
 from dsmc.checker.clauses.inference import judge_clauses
 from dsmc.checker.configuration import Configuration, read_configuration
@@ -28,10 +28,10 @@ from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
-from dsmc.ir.names import shown
-from dsmc.ir.system import Action, NoError, System
+from dsmc.ir.system import NoError, System
 from dsmc.reduce.plan import SWITCHES
 from dsmc.reports.acid import describe_acid
+from dsmc.reports.action_counts import render_action_counts
 from dsmc.reports.basis import Basis, get_basis, list_analysis_caveats
 from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
 from dsmc.reports.consequences import list_consequences
@@ -55,7 +55,6 @@ from dsmc.traces.formats import Detail
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
     from dsmc.analyses.simulation import Simulation, Tests
-    from dsmc.engine.simulate import Simulated
     from dsmc.frontend.project import Job
     from dsmc.smt.wording import Lemma
     from dsmc.traces.model import Trace
@@ -275,7 +274,9 @@ def build_simulation_document(simulation: Simulation, detail: Detail = Detail.NO
         *describe_unused(simulation.unused),
     ]
     document = _build_verdicts(simulation, covered, detail)
-    return replace(document, traces=list(_traces(simulation)), details=f"\n{_actions(simulation)}")
+    return replace(
+        document, traces=list(_traces(simulation)), details=f"\n{render_action_counts(simulation)}"
+    )
 
 
 def _describe_tests(tests: Tests) -> list[str | Alert]:
@@ -335,27 +336,6 @@ def _render_lemma(lemma: Lemma) -> str:
     if lemma.instances > 1:
         line += f"  # and {many(lemma.instances - 1, 'renaming')}"
     return line
-
-
-def _actions(simulation: Simulation) -> str:
-    found = simulation.simulated
-    rows: list[tuple[str, ...]] = [
-        (shown(a.name), _line(a), f"{found.taken[n]:,}", f"{found.enabled[n]:,}", _never(found, n))
-        for n, a in enumerate(simulation.system.actions)
-    ]
-    return table(rows, ("action", "line", "taken", "enabled", ""))
-
-
-def _line(action: Action) -> str:
-    """Where the action was written: several handlers may take one kind of message."""
-    span = action.origin.span
-    return str(span.line) if span.source.name not in ("", COMMAND_LINE) else ""
-
-
-def _never(found: Simulated, number: int) -> str:
-    if found.taken[number] or not found.steps:
-        return ""
-    return click.style("never taken" if found.enabled[number] else "never enabled", fg="yellow")
 
 
 def _summarise_reductions(used: ReductionList) -> list[str]:
