@@ -219,6 +219,6 @@ def test_disabled_steps_hide_the_code_of_components(explore):
 
 def test_simulate_names_steps_as_the_spec_does(spec, run_dsmc):
     output = run_dsmc("simulate", spec(COMPONENTS), "--runs", 1, "--engine", "python").output
-    for name in ("Shop.sell", "Ship (parcels): got := v", "steps of parcels"):
+    for name in ("Shop.sell", "Ship (on parcels.deliver): got := v", "steps of parcels"):
         assert output.count(f"\n{name} ") == 1
     assert "line_" not in output

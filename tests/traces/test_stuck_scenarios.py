@@ -27,6 +27,8 @@ role B {
   process { first: await open; second: open := false }
 }
 role C { var y: bool = false; process { y := true } }
+const ON = false
+action light when ON { lit := true }
 faults { crash A at most 1; crash C when lit; lose at most 1; partition at most 1 }
 """
 #: A script, a reason at its end, and an edit that makes the reason false.
@@ -51,6 +53,8 @@ CASES = [
     ("crash A; A.add", "A is down", ("A is down", "B is down")),
     ("crash A; crash A", "a fault budget that it needs is used up", None),
     ("crash C", "it is not enabled: `lit` is false", ("is false", "is true")),
+    ("light", "it is never enabled with the constants and faults of this model", None),
+    ("partition {A} | {B}", "the faults of this model allow no such step here", None),
     ("crash B", "no step of this model can match that line", None),
 ]
 
@@ -78,4 +82,7 @@ def test_a_wide_argument_has_the_value_of_the_script(checked):
     text = """var left: 0..1000000000 = 5
     action pay(amount in 0..1000000000) when amount <= left { left -= amount }
     scenario too_much { pay(70000) }"""
-    assert "`amount <= left` is false: `left` is 5" in checked(text).result("too_much").trace.reasons[1]
+    assert (
+        "`amount <= left` is false: `left` is 5"
+        in checked(text).result("too_much").trace.reasons[1]
+    )

@@ -578,6 +578,7 @@ def test_how_far_an_impossible_scenario_gets(spec: Callable[..., Path]) -> None:
     assert (trace.verdict, trace.headline) == ("impossible", "s is not possible")
     assert trace.reasons == (
         "after step 1, the scenario cannot continue with `Client.2 on Pong(0)`",
+        "no such message is in flight",
     )
 
 

@@ -65,7 +65,7 @@ def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
 #: How many rounds are looked at with `--strategy lineage`.
 _ROUNDS = 10
 _COMMON = (
-    "--model --property --invariant --reach --show -D --faults --strict --watch --detail --quiet"
+    "--model --property -D --faults --strict --watch --detail --quiet"
     " --out --html --json --max-time"
 )
 _EXAMPLES = """\b

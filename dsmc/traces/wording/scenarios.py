@@ -92,10 +92,22 @@ class _StuckStep:
         elif "message" in self._wanted and not self._list_messages():
             yield _NO_MESSAGE
         else:
-            for action in self._system.actions:
-                is_variant = sort == "action" and action.origin.variants
-                if may_fit(self._line, action) and not is_variant:
-                    yield from self._explain_action(action)
+            yield from self._explain_actions()
+
+    def _explain_actions(self) -> list[str]:
+        """Return the obstacles of the action, timeout or fault that the line names."""
+        is_fault = self._line.sort == "fault"
+        actions = [action for action in self._system.actions if may_fit(self._line, action)]
+        if not actions:  # lowering removes an action whose guard is a false constant
+            return ["it is never enabled with the constants and faults of this model"]
+
+        reasons: list[str] = []
+        for action in actions:
+            if is_fault or not action.origin.variants:  # a faulty copy has the same guard
+                reasons += self._explain_action(action)
+        if is_fault and not reasons:
+            return ["the faults of this model allow no such step here"]
+        return reasons
 
     def _describe_status(self) -> str:
         """Say what keeps the line's node from running any code, if anything does."""

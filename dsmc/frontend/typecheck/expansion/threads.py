@@ -11,6 +11,7 @@ from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import inside
 
@@ -203,7 +204,9 @@ class _RoleConverter:
                 )
             case ast.Action() | ast.Timeout() if not isinstance(member, ast.Deadline):
                 head = replace(member, body=ast.Block(()))
-                yield Task(member.name, count, member.body, member.punctuality, head).at(span)
+                title = _title_by_callback(member)
+                task = Task(member.name, count, member.body, member.punctuality, head, title=title)
+                yield task.at(span)
             case ast.Hook("start" | "restart"):
                 yield from self._split_hook(member)
             case _:
@@ -242,6 +245,16 @@ class _RoleConverter:
         self._triggers[trigger] += 1
         number = self._triggers[trigger]
         return trigger if number == 1 else f"{trigger}.{number}"
+
+
+def _title_by_callback(member: ast.Action | ast.Timeout) -> str:
+    """Return a title such as `on jobs.deliver` for a thread of a standard component, or else nothing.
+
+    The spec never mentions that thread's name. All its code has the place of the handler that it calls.
+    """
+    is_moved = member.name.span == member.span
+    pattern = find_expression(member.span) if is_moved else None
+    return f"on {pattern.message}" if isinstance(pattern, ast.Pattern) else ""
 
 
 def _name_task(trigger: str, span: Span) -> ast.Ident:

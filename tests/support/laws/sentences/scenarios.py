@@ -47,7 +47,15 @@ def has_more_reasons(scene, _):
     return isinstance(scene.run.prop, y.Scenario)
 
 
+@REASON("it is never enabled with the constants and faults of this model")
+def is_never_enabled(scene):
+    line = _find_line(scene)
+    origins = (action.origin for action in scene.run.system.actions)
+    return all((origin.role, origin.text) != (line.role, line.name) for origin in origins)
+
+
 @REASON("no step of this model can match that line")
+@REASON("the faults of this model allow no such step here")
 def is_unmatchable(scene):
     """The laws of `scenarios` confirm the verdict itself."""
     return _find_line(scene).sort == "fault"
