@@ -21,6 +21,10 @@ CORRECTED_CONDITIONS = (
 )
 
 CORRECTED = {
+    "0.9.0: the values of a pick are counted in 32 bits": Fault(
+        "backends/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
+        Skip("backends.choices", "may_exceed_32_bits", "False"),
+    ),
     "0.9.0: a scan does not read an absent row": Fault(
         "histories/test_database_scans.py::test_a_lost_insert_is_explained",
         Edit("histories.observing.database.observer", "RULES | SEARCH_RULES if", "RULES if"),

@@ -17,7 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Param, System
-from dsmc.ir.width import list_choices
+from dsmc.ir.width import count_elements, list_choices
 
 MAX_CHOICES = 1 << 26
 #: No engine gets through a step whose choices have more combinations.
@@ -59,6 +59,24 @@ def may_be_wide(domain: x.Expr) -> bool:
         case x.Apply(Op.RANGE | Op.SUBSETS | Op.ALL, _, t.Set(of)):
             return (t.size(of) or 0) > find_limit(domain)
     return False
+
+
+def may_exceed_32_bits(domain: x.Expr) -> bool:
+    """Return whether a domain may have 2^32 or more values in some state."""
+    match domain:
+        case x.Apply(Op.SUBSETS, _, t.Set(of)):
+            return (t.size(of) or 0) >= 1 << 32
+    return count_elements(domain) >= 1 << 32
+
+
+def may_count_beyond_32_bits(system: System) -> bool:
+    """Return whether generated C may meet a `pick` among 2^32 or more values."""
+    try:
+        check_actions(system)
+    except TooManyChoices:
+        return False  # only the symbolic engine accepts it
+    picks = (choice for _, block in _list_steps(system) for choice in list_choices((), block))
+    return any(may_exceed_32_bits(pick.domain) for pick in picks)
 
 
 def check_actions(system: System) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection
 from itertools import product
 
 from dsmc.backends.c.codegen.support import list_expressions
+from dsmc.backends.choices import may_count_beyond_32_bits
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.checkpoints import lost_paths, lost_self_loops, overflows, spellings
@@ -662,6 +663,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "long-observer-query",
         "C could confuse events of a history whose arguments have half a megabyte or more",
         overflows.has_long_observer_query,
+        is_in_system=False,
+    ),
+    Correction(
+        "wrapped-pick",
+        "the C engine skipped values of a `pick` among 2^32 or more",
+        lambda _, system: may_count_beyond_32_bits(system),
         is_in_system=False,
     ),
 )

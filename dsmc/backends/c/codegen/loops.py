@@ -18,7 +18,7 @@ from dsmc.ir.types import Type
 if TYPE_CHECKING:
     from dsmc.backends.c.codegen.expressions import Expressions
 
-#: A choice has 32 bits.
+#: The size of a `Numbered` domain has 32 bits.
 _MOST = 1 << 32
 #: Loops with at most this many iterations have no cancellation point.
 _SHORT = 5
@@ -96,7 +96,7 @@ class Numbered(Frozen):
 
 
 def numbered(emit: Expressions, domain: x.Expr) -> Numbered | None:
-    """A range, or all values of a type; None if it is something else, or larger than a choice can be."""
+    """A range, or all values of a type; None if it is something else, or may be too large."""
     match domain:
         case x.Apply(Op.ALL, _, t.Set(of)) if 0 < (t.size(of) or 0) < _MOST:
             return Numbered(f"{t.size(of)}", lambda place: _member(emit, of, place))

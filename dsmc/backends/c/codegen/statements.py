@@ -14,6 +14,7 @@ from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.loops import numbered
 from dsmc.backends.c.codegen.ops import put_in_word
 from dsmc.backends.c.codegen.pool import box_fields
+from dsmc.backends.choices import may_exceed_32_bits
 from dsmc.backends.codec import slots
 from dsmc.backends.flows import is_flow
 from dsmc.backends.limits import MAX_ROUNDS
@@ -23,6 +24,11 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
+
+
+def _counter_type(pick: s.Pick) -> str:
+    """Return the C type that counts the values of a pick. Old checkpoints hash code with `u32`."""
+    return "u64" if may_exceed_32_bits(pick.domain) else "u32"
 
 
 class Statements:
@@ -145,7 +151,7 @@ class Statements:
     def _pick_of(self, pick: s.Pick) -> None:
         """Take the first element, from the chosen one on, that satisfies the condition."""
         count, wanted = self._count_alternatives(pick), self.w.name("choice")
-        self.w.line(f"u32 {wanted} = choose(c, {count});")
+        self.w.line(f"{_counter_type(pick)} {wanted} = choose(c, {count});")
         chosen, found = self.e.room(pick.type), self.w.name("found")
 
         def each() -> None:
@@ -163,7 +169,7 @@ class Statements:
     def _count_alternatives(self, pick: s.Pick) -> str:
         """Count the elements up to the last that may satisfy the condition, if the choice is new."""
         count, seen = self.w.name("n"), self.w.name("n")
-        self.w.line(f"u32 {count} = 0, {seen} = 0;")
+        self.w.line(f"{_counter_type(pick)} {count} = 0, {seen} = 0;")
 
         def each() -> None:
             with self.w.captured() as lines:

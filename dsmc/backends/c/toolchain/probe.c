@@ -68,7 +68,8 @@ enum { ROOM = 1 << 14 };
 typedef struct workspace {
 	ctx c;
 	u64 states[ROOM * WORDS], heap[ROOM], flags, wanted;
-	u32 choices[2], seen[1 << WIDTH];
+	u64 choices[2];
+	u32 seen[1 << WIDTH];
 	settings settings;
 } workspace;
 

@@ -13,7 +13,7 @@
  * reaches the same choice whenever the earlier choices had the same outcomes.
  */
 
-/* The two numbers that the stack has for each choice. */
+/* The two numbers that the stack has for each choice. A range can have more than 2^32 values. */
 #define CHOICE_TAKEN(c, depth) ((c)->choice[2 * (depth)])
 #define CHOICE_ALTERNATIVES(c, depth) ((c)->choice[2 * (depth) + 1])
 
@@ -24,7 +24,7 @@ UNUSED static void restart(ctx *c)
 }
 
 /* Return which of some alternatives, counted from 0, the current path takes. There must be at least one. */
-UNUSED static u32 choose(ctx *c, u32 alternatives)
+UNUSED static u64 choose(ctx *c, u64 alternatives)
 {
 	if (c->at == c->made) { /* all recorded choices have been replayed, so this one is new */
 		if (c->made == c->room)

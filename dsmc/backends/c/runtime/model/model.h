@@ -99,7 +99,7 @@ struct ctx {
 	u32 made;              /* its height */
 	u32 at;                /* how many of them the current run has passed */
 	u32 room;              /* its capacity */
-	u32 *choice;           /* for each choice: the alternative that is taken, and how many there are */
+	u64 *choice;           /* for each choice: the alternative that is taken, and how many there are */
 	void (*longer)(ctx *); /* increases the capacity */
 
 	u32 *depth;                              /* the recursion depth of each function of the spec */
@@ -116,6 +116,9 @@ struct ctx {
 	ranking *rankings;      /* 1 << RANKING_BITS entries, at first all zero */
 	void *workspace;        /* of a symbolic model (`symbolic/paths.h`) */
 };
+
+/* The size of one choice in `ctx.choice`. */
+#define CHOICE_BYTES (2 * sizeof(u64))
 
 /* A coarse search has more states than the model, and one with few zones has fewer (`Precision` in Python). */
 enum { EXACT, COARSE, FEW_ZONES };

@@ -205,7 +205,7 @@ void store_successors_early(worker *w)
 {
 	search *s = w->search;
 	ctx under_way = w->ctx;
-	w->ctx.choice = allocate(2 * w->ctx.room * sizeof(u32));
+	w->ctx.choice = allocate(w->ctx.room * CHOICE_BYTES);
 	if (!w->ctx.choice) {
 		w->ctx.choice = under_way.choice;
 		abort_out_of_memory(w);

@@ -101,7 +101,7 @@ typedef struct worker {
 	u64 *keys;              /* of each successor; under symmetry, of its canonical form */
 	u64 *orbit_sizes;       /* of each successor: how many states its canonical form stands for */
 	u32 may_store_early;    /* whether a full buffer may be stored in the middle of a state */
-	u32 *suspended_choices; /* while that happens: `ctx.choice` of the interrupted step */
+	u64 *suspended_choices; /* while that happens: `ctx.choice` of the interrupted step */
 	list outside;           /* the words of the successors that `explore while` excludes */
 
 	/* How many of the buffered successors have passed each stage of `search/expand.c` */

@@ -117,7 +117,7 @@ static void *more_heap(ctx *c, u64 bytes)
 
 static void more_choices(ctx *c)
 {
-	u32 *all = reallocate(c->choice, 4 * c->room * sizeof(u32));
+	u64 *all = reallocate(c->choice, 2 * c->room * CHOICE_BYTES);
 	if (!all)
 		abort_out_of_memory((worker *)c);
 	c->choice = all;
@@ -204,7 +204,7 @@ int open_worker(worker *w, search *s)
 	w->ctx.wanted = s->wanted;
 	w->ctx.settings = &s->settings;
 	w->ctx.room = FIRST_CHOICES;
-	w->ctx.choice = allocate(2 * FIRST_CHOICES * sizeof(u32));
+	w->ctx.choice = allocate(FIRST_CHOICES * CHOICE_BYTES);
 	w->ctx.depth = padded(m->functions + 1, sizeof(u32));
 	w->ctx.memory = allocate_zeroed(1, sizeof(memory));
 	w->ctx.rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking));

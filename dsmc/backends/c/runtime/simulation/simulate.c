@@ -47,7 +47,7 @@ static void abandon(ctx *c)
 
 static void more_choices(ctx *c)
 {
-	c->choice = grown((walk *)c, c->choice, 4 * c->room * sizeof(u32));
+	c->choice = grown((walk *)c, c->choice, 2 * c->room * CHOICE_BYTES);
 	if (((walk *)c)->no_memory)
 		abort_out_of_memory((walk *)c);
 	c->room *= 2;
@@ -338,7 +338,7 @@ static int open_ctx(walk *w)
 	w->room = c->room = 64;
 	w->out = allocate(w->room * stride(w) * sizeof(u64));
 	w->candidate = allocate(w->room * sizeof(u32));
-	c->choice = allocate(2 * c->room * sizeof(u32));
+	c->choice = allocate(c->room * CHOICE_BYTES);
 	c->depth = allocate_zeroed(m->functions + 1, sizeof(u32));
 	c->flags = allocate_zeroed(m->properties / 64 + 1, sizeof(u64));
 	c->wanted = allocate_zeroed(m->properties / 64 + 1, sizeof(u64));

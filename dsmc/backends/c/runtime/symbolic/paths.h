@@ -166,7 +166,7 @@ static u32 fork_path(ctx *c, u64 outcomes)
 		return 0;
 	if (++WORKSPACE(c)->path.forks > MOST_FORKS)
 		refuse(c);
-	return choose(c, (u32)outcomes);
+	return (u32)choose(c, outcomes);
 }
 
 /* ---- The terms of a path that is in its zone */
