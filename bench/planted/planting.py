@@ -16,10 +16,12 @@ from types import CodeType, FunctionType
 from unittest import mock
 
 from bench.planted.edits import Edit, Skip, StaleFault
-from dsmc.backends.c import RUNTIME
+from dsmc.backends.c import RUNTIME, headers
 from dsmc.backends.c.toolchain import build
 
 _RUNTIME_PREFIX = "backends.c.runtime."
+#: The headers in these folders are compiled with generated code.
+_MODEL_FOLDERS = ("model/", "symbolic/")
 
 
 @contextmanager
@@ -27,11 +29,21 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
     """Run a block with the edits applied. Raises `StaleFault`."""
     by_module = defaultdict(list)
     runtime = build.search_text()
+    edited_headers: dict[str, str] = {}
+    read_original = headers.read_file
+
+    def read_edited(name: str) -> str:
+        return edited_headers.get(name) or read_original(name)
+
     for edit in edits:
-        if edit.module.startswith(_RUNTIME_PREFIX):
-            runtime = edit.apply(runtime)
-        else:
+        if not edit.module.startswith(_RUNTIME_PREFIX):
             by_module[edit.module].append(edit)
+            continue
+        name = _find_runtime_file(edit.module)
+        if name.startswith(_MODEL_FOLDERS) and name.endswith(".h"):
+            edited_headers[name] = edit.apply(read_edited(name))
+        else:
+            runtime = edit.apply(runtime)
     swaps = [
         swap for module, some in by_module.items() for swap in _list_swaps(module, tuple(some))
     ]
@@ -39,7 +51,10 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
     try:
         for function, code in swaps:
             function.__code__ = code
-        with mock.patch.object(build, "search_text", return_value=runtime):
+        with (
+            mock.patch.object(build, "search_text", return_value=runtime),
+            mock.patch.object(headers, "read_file", read_edited),
+        ):
             yield
     finally:
         for function, code in originals:
@@ -49,14 +64,19 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
 def edit_source(module: str, edits: Iterable[Edit | Skip]) -> tuple[str, str, str]:
     """Return the path of a module, its text, and the edited text. Raises `StaleFault`."""
     if module.startswith(_RUNTIME_PREFIX):
-        stem = module.removeprefix(_RUNTIME_PREFIX).replace(".", "/")
-        path = str(RUNTIME / f"{stem}.c")
+        path = str(RUNTIME / _find_runtime_file(module))
     else:
         path = str(importlib.import_module(f"dsmc.{module}").__file__)
     source = edited = Path(path).read_text(encoding="utf-8")
     for edit in edits:
         edited = edit.apply(edited)
     return path, source, edited
+
+
+def _find_runtime_file(module: str) -> str:
+    """Return the C file that an edit names, or else the header of that name."""
+    stem = module.removeprefix(_RUNTIME_PREFIX).replace(".", "/")
+    return f"{stem}.c" if (RUNTIME / f"{stem}.c").is_file() else f"{stem}.h"
 
 
 @functools.cache

@@ -7,11 +7,20 @@ import re
 
 from dsmc.backends.c import RUNTIME
 
-_INCLUDE = re.compile(r'^#include "(.+)"$', re.MULTILINE)
+_INCLUDE = re.compile(r'#include "(.+)"')
+
+
+def read_header(name: str) -> str:
+    """Return the text of a header, including its parts."""
+    return expand_includes(read_file(name))
+
+
+def expand_includes(text: str) -> str:
+    """Return C code with the text of a header in place of each `#include` line."""
+    return _INCLUDE.sub(lambda include: read_header(include[1]), text)
 
 
 @functools.cache
-def read_header(name: str) -> str:
-    """Return the text of a header, with the text of its parts in place of their `#include` lines."""
-    text = (RUNTIME / name).read_text(encoding="utf-8")
-    return _INCLUDE.sub(lambda include: read_header(include[1]), text)
+def read_file(name: str) -> str:
+    """Return the text of one file, given its path within the runtime."""
+    return (RUNTIME / name).read_text(encoding="utf-8")

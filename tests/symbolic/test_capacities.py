@@ -1,0 +1,48 @@
+"""The symbolic search in C stays exact, or declines, at each of its fixed capacities."""
+
+from itertools import permutations
+
+import pytest
+
+from dsmc.checker.api import compile_job
+from dsmc.engine.outcome import Precision
+from tests.support.generator import load_text
+from tests.support.skips import NotCompared
+from tests.support.symbolic.cases import HEAD
+from tests.support.symbolic.compare import compare_handles
+
+BEYOND_ZONES = {
+    "nodes": """var row: map<0..33, 0..999>
+        action put(v in 0..1) when n == 0 { n := 1; for k in 0..33 { row[k] := v + k } }""",
+    "values": """var big: 0..2 ** 64 = 0
+        action put(v in 0..1) when n == 0 { n := 1; big := v; for k in 1..40 { big += 2 ** 58 } }""",
+}
+DECLINED = {
+    "terms": """var total: 0..999 = 0
+        action put(v in 0..1) when n == 0 { n := 1; total := v; for k in 1..800 { total += 1 } }""",
+    "outcomes": """var marks: set<0..299> = {}
+        action put(v in 0..299) when n == 0 { n := 1; marks += v }""",
+}
+
+
+def compare(text):
+    system = compile_job(load_text(HEAD + text + "\n"))
+    return compare_handles(system, precisions=[Precision.EXACT]).statistics
+
+
+@pytest.mark.parametrize("name", BEYOND_ZONES)
+def test_python_takes_what_a_zone_cannot_hold(name):
+    assert compare(BEYOND_ZONES[name]).complete
+
+
+@pytest.mark.parametrize("name", DECLINED)
+def test_a_path_beyond_a_limit_is_declined(name):
+    with pytest.raises(NotCompared, match="exceeds a limit of the code in C"):
+        compare(DECLINED[name])
+
+
+def test_subsumption_ignores_the_order_in_which_states_are_found():
+    """Threads change that order. The middle range is covered only if it is taken last."""
+    actions = [f"action a{k}(v in {k}..{k + 1}) when n == 0 {{ n := 1; x := v }}" for k in range(3)]
+    counts = {compare("\n".join(order)).states for order in permutations(actions)}
+    assert len(counts) == 1
