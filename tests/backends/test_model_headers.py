@@ -28,6 +28,7 @@ def compile_function(text, name, *parameters):
     "check",
     [
         "ties_free_boxes_only_within_a_chunk",
+        "ties_can_be_cancelled",
         "collisions_in_the_cache_change_no_ranking",
     ],
 )

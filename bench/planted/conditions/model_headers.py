@@ -12,6 +12,9 @@ _MODEL = "backends.c.runtime.model"
 _SYMBOLIC = "backends.c.runtime.symbolic"
 
 FAULTS = {
+    "symmetry in C: ties have few orders": Fault(
+        f"{_HEADERS}symmetry[ties_can_be_cancelled]", Edit(f"{_MODEL}.ties", "CANCEL_POINT(c);", "")
+    ),
     "symmetry in C: a swap stays in one chunk of the arena": Fault(
         _ARENA,
         Edit(f"{_MODEL}.ties", "renaming);\n\tif (c->heap_end == chunk_end)", "renaming);"),

@@ -91,3 +91,16 @@ int collisions_in_the_cache_change_no_ranking(void)
 	}
 	return 1;
 }
+
+static int is_abandoned;
+static void note_abandonment(ctx *c) { is_abandoned = 1; }
+
+int ties_can_be_cancelled(void)
+{
+	u64 state = 0x3142;
+	u64 form;
+	options.is_cancelled = 1;
+	context.abandon = note_abandonment;
+	canonical(&context, &state, &form);
+	return is_abandoned;
+}

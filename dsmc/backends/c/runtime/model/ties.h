@@ -158,6 +158,7 @@ UNUSED static u64 find_least_state(ctx *c, const u64 *state, u64 *least, tie_lis
 	u64 times_found = 1;
 	rename_all(c, state, least, renaming);
 	while (next_renaming(ties, renaming)) {
+		CANCEL_POINT(c); /* the number of orders can be factorial */
 		char *heap_before = c->heap;
 		char *chunk_end = c->heap_end;
 		rename_all(c, state, candidate, renaming);
