@@ -14,8 +14,9 @@ from tests.support.symbolic.compare import compare_handles
 BEYOND_ZONES = {
     "nodes": """var row: map<0..33, 0..999>
         action put(v in 0..1) when n == 0 { n := 1; for k in 0..33 { row[k] := v + k } }""",
-    "values": """var big: 0..2 ** 64 = 0
-        action put(v in 0..1) when n == 0 { n := 1; big := v; for k in 1..40 { big += 2 ** 58 } }""",
+    "values": """var big: -(2 ** 61)..2 ** 61 = 0
+        action raise when n == 0 { n := 1; big := 2 ** 61 }
+        action test(v in 0..1) when n == 1 and v + big + big + big + big + big > 0 { n := 2; x := v }""",
 }
 DECLINED = {
     "terms": """var total: 0..999 = 0
