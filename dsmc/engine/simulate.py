@@ -191,7 +191,7 @@ def swarm(random: SplitMix, length: int) -> Scheduler:
     return choose
 
 
-#: In the order in which `runtime/simulation/simulate.c` numbers them.
+#: In the order in which `runtime/simulation/simulate.h` numbers them.
 SCHEDULERS: dict[str, Callable[[SplitMix, int], Scheduler]] = {
     "uniform": uniform,
     "pct": pct,

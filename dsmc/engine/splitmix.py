@@ -20,7 +20,7 @@ def scrambled(number: int) -> int:
 class SplitMix:
     """The numbers of one run of a seed.
 
-    SplitMix64, as `backends/c/runtime/simulation/simulate.c` has it. Steele, Lea, Flood: Fast Splittable
+    SplitMix64, as `backends/c/runtime/simulation/schedulers.c` has it. Steele, Lea, Flood: Fast Splittable
     Pseudorandom Number Generators, OOPSLA 2014.
     """
 

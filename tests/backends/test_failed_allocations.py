@@ -56,9 +56,15 @@ MANY_STARTS = """var n: 0..1100
 init { pick first in 0..1100; n := first }
 action reset { n := 0 }
 """
+#: The path grows, and its boxes are compacted.
+LONG_RUN = """var n: 0..200
+var last: seq<0..200> = []
+action count when n < 200 { n += 1; last := [n] }
+invariant small { n < 3 }
+"""
 
 
-@pytest.mark.parametrize("text", [MANY_STARTS], ids=["many starts"])
+@pytest.mark.parametrize("text", [MANY_STARTS, LONG_RUN], ids=["many starts", "long run"])
 def test_a_simulation_stops(monkeypatch, text):
     allocator = Allocator(monkeypatch, "simulation_text")
     machine = PythonMachine(system_of(text))

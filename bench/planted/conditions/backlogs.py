@@ -36,7 +36,7 @@ FAULTS = {
         f"{_RULE}a_write_of_unknown_form_feeds_every_backlog[c]",
         Edit(
             "backends.c.runtime.liveness.fair_components",
-            " && f->fed[SUPPLY_ALL_BACKLOGS] != own",
+            " && check->fed_in[SUPPLY_ALL_BACKLOGS] != scc->number",
             "",
         ),
     ),
@@ -58,7 +58,11 @@ FAULTS = {
     ),
     "backlogs: a fed one may be drained, in C": Fault(
         f"{_STAYS}[pairs-c]",
-        Edit("backends.c.runtime.liveness.fair_components", "f->fed[supply] != own && ", ""),
+        Edit(
+            "backends.c.runtime.liveness.fair_components",
+            "check->fed_in[supply] != scc->number && ",
+            "",
+        ),
     ),
     "backlogs: the rest of a component is searched": Fault(
         f"{_STAYS}[beside a backlog-python]",
@@ -68,8 +72,8 @@ FAULTS = {
         f"{_STAYS}[beside a backlog-c]",
         Edit(
             "backends.c.runtime.liveness.fair_components",
-            "\t\t\treturn look_again(",
-            "\t\t\treturn 1 || look_again(",
+            "remove_draining_edges(check, scc))\n\t\treturn",
+            "remove_draining_edges(check, scc))\n\t\treturn 1 ||",
         ),
     ),
     "backlogs: a waiver erases no feed": Fault(

@@ -70,8 +70,8 @@ FAULTS = {
         f"{_REDUCED}[plain action]",
         Edit(
             "backends.c.runtime.liveness.reachability",
-            "label != NOBODY && labels[label]",
-            "labels && label != NOBODY",
+            "label != UNFAIR && allowed[label]",
+            "allowed && label != UNFAIR",
         ),
     ),
 }

@@ -23,7 +23,7 @@ from dsmc.ir import types as t
 from dsmc.search.native import binding
 from dsmc.search.temporal.native_builder import GraphBuilder
 
-#: The widest field whose values `runtime/liveness/acyclicity.c` can distinguish, in bits.
+#: The widest field whose values `runtime/liveness/effects.c` can distinguish, in bits.
 _MAX_FIELD_WIDTH = 32
 
 

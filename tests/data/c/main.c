@@ -27,21 +27,19 @@ int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **no
 int dsmc_first_dive(search *s);
 int dsmc_dive(search *s, double seconds);
 void dsmc_way(const search *s, u32 property, u64 *path);
-graph *dsmc_graph_open(const search *s, u32 fair);
-graph *dsmc_near_open(const search *s, u32 fair, u64 starts, u64 most);
-int dsmc_near_go(search *s, graph *g, double seconds);
-int dsmc_graph_go(search *s, graph *g, double seconds);
-void dsmc_graph_cut(graph *g);
-int dsmc_graph_end(graph *g);
+graph *dsmc_full_graph_open(const search *s, u32 fair);
+graph *dsmc_prefix_open(const search *s, u32 fair, u64 starts, u64 most);
+int dsmc_prefix_grow(search *s, graph *g, double seconds);
+int dsmc_full_graph_grow(search *s, graph *g, double seconds);
+void dsmc_graph_truncate(graph *g);
+int dsmc_graph_finish(graph *g);
 void dsmc_graph_close(graph *g);
-ways *dsmc_reached(const graph *g);
-void dsmc_close_ways(ways *t);
-breaking *dsmc_breaking(const graph *g, const ways *reached, u32 from_start, u64 begin, u64 stay,
-    const u64 *again, u32 marks);
-void dsmc_breaking_found(const breaking *b, u64 *numbers);
-const ways *dsmc_inside(const breaking *b);
-u64 dsmc_way_back(const ways *t, u64 node, u32 *nodes, u32 *labels);
-void dsmc_breaking_close(breaking *b);
+bfs_tree *dsmc_tree_from_initial(const graph *g);
+void dsmc_tree_close(bfs_tree *t);
+pattern_search *dsmc_pattern_search(const graph *g, const bfs_tree *reachable, const violation_pattern *pattern);
+void dsmc_pattern_summary(const pattern_search *result, pattern_summary *summary);
+void dsmc_pattern_close(pattern_search *result);
+u64 dsmc_tree_path_length(const bfs_tree *tree, u32 last);
 int dsmc_cool(search *s, i64 file);
 int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind);
 
@@ -117,19 +115,20 @@ static void tell_way(search *s, u32 property, u32 kind, u32 levels)
 	free(path);
 }
 
-/* Where fair runs can stay, and the way there; what they shall come to is the last fact of all. */
-static void look_inside_runs(const graph *g, const ways *reached, u64 stay, u32 marks)
+/* Find the fair components, and a path to the nearest. The facts of the last node may have to recur. */
+static void find_stem(const graph *g, const bfs_tree *reachable, u64 pending, u32 recurring_count)
 {
-	u64 again[] = {g->facts[g->states - 1]}, found[4];
-	breaking *b = must(dsmc_breaking(g, reached, 0, stay, stay, again, marks));
-	dsmc_breaking_found(b, found);
-	if (found[0] != ~0ull) {
-		u64 count = dsmc_way_back(dsmc_inside(b), found[0], NULL, NULL);
-		u32 *nodes = must(malloc(2 * count * sizeof(u32)));
-		dsmc_way_back(dsmc_inside(b), found[0], nodes, nodes + count);
+	violation_pattern pattern = {pending, pending, &g->facts[g->node_count - 1], recurring_count, 0};
+	pattern_search *result = must(dsmc_pattern_search(g, reachable, &pattern));
+	pattern_summary summary;
+	dsmc_pattern_summary(result, &summary);
+	if (summary.nearest != NO_NODE) {
+		u64 length = dsmc_tree_path_length(&result->pending, summary.nearest);
+		u32 *nodes = must(malloc((2 * length + 1) * sizeof(u32)));
+		dsmc_tree_path(&result->pending, summary.nearest, nodes, nodes + length + 1);
 		free(nodes);
 	}
-	dsmc_breaking_close(b);
+	dsmc_pattern_close(result);
 }
 
 /* Once as far as the time goes, which is nowhere much; then all of it, and half of it, with every second label
@@ -138,20 +137,20 @@ static void live(search *s)
 {
 	for (int all = 0; all < 3; all++) {
 		int part = all == 2;
-		graph *g = must(part ? dsmc_near_open(s, 1, (s->initial_count + 1) / 2, s->stored_count / 2) : dsmc_graph_open(s, 1));
-		while (!(part ? dsmc_near_go(s, g, all) : dsmc_graph_go(s, g, all)) && all)
+		graph *g = must(part ? dsmc_prefix_open(s, 1, (s->initial_count + 1) / 2, s->stored_count / 2) : dsmc_full_graph_open(s, 1));
+		while (!(part ? dsmc_prefix_grow(s, g, all) : dsmc_full_graph_grow(s, g, all)) && all)
 			;
 		if (!all)
-			dsmc_graph_cut(g);
-		if (!dsmc_graph_end(g))
+			dsmc_graph_truncate(g);
+		if (!dsmc_graph_finish(g))
 			exit(3);
-		for (u64 i = 0; i < g->tag.count; i += 2)
-			g->strong[i] = 1;
-		ways *reached = must(dsmc_reached(g));
-		look_inside_runs(g, reached, 1, 0);
-		look_inside_runs(g, reached, 1, 1);
-		look_inside_runs(g, reached, g->facts[0], 0);
-		dsmc_close_ways(reached);
+		for (u64 i = 0; i < g->tags.count; i += 2)
+			g->is_strong[i] = 1;
+		bfs_tree *reached = must(dsmc_tree_from_initial(g));
+		find_stem(g, reached, 1, 0);
+		find_stem(g, reached, 1, 1);
+		find_stem(g, reached, g->facts[0], 0);
+		dsmc_tree_close(reached);
 		dsmc_graph_close(g);
 	}
 }

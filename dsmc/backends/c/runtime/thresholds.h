@@ -14,8 +14,8 @@
 #ifndef MIN_PARALLEL_STATES
 #define MIN_PARALLEL_STATES 4096 /* states from which a level is expanded by several threads */
 #endif
-#ifndef SHARE
-#define SHARE 512 /* nodes of a liveness graph that each thread expands in one round */
+#ifndef GRAPH_SHARE_NODES
+#define GRAPH_SHARE_NODES 512 /* nodes of a liveness graph that each thread expands in one round */
 #endif
 
 /* ---- Successors */
@@ -65,8 +65,8 @@
 #ifndef NODE_CACHE_BITS
 #define NODE_CACHE_BITS 13 /* bits of an index into a worker's cache of nodes */
 #endif
-#ifndef RECENT
-#define RECENT (1u << 16) /* words in a thread's cache of the states that it sent to other machines */
+#ifndef SENT_CACHE_WORDS
+#define SENT_CACHE_WORDS (1u << 16) /* words in a thread's cache of the states that it sent to other machines */
 #endif
 
 /* ---- Memory */
@@ -86,29 +86,32 @@
 
 /* ---- Liveness graphs */
 
-#ifndef FIRST_STEPS
-#define FIRST_STEPS 4 /* steps for each state for which a graph has room at first */
+#ifndef FIRST_EDGES_PER_NODE
+#define FIRST_EDGES_PER_NODE 4 /* steps for each state for which a graph has room at first */
 #endif
-#ifndef TOGETHER
-#define TOGETHER 16 /* nodes that are expanded before the first of their successors is looked up */
+#ifndef NODE_GROUP_SIZE
+#define NODE_GROUP_SIZE 16 /* nodes that are expanded before the first of their successors is looked up */
 #endif
-#ifndef FEW
-#define FEW 16 /* steps from one state that are searched linearly for duplicates */
+#ifndef MAX_SCANNED_EDGES
+#define MAX_SCANNED_EDGES 16 /* steps from one state that are searched linearly for duplicates */
 #endif
-#ifndef MEMO
-#define MEMO 256 /* entries in the cache of fairness labels */
+#ifndef EXTRA_ROOTS
+#define EXTRA_ROOTS 16 /* roots that a pending subgraph may have beyond half of all states */
 #endif
-#ifndef WORTH_A_LOOK
-#define WORTH_A_LOOK 64 /* groups of nodes between two checks of the time limit */
+#ifndef LABEL_CACHE_SIZE
+#define LABEL_CACHE_SIZE 256 /* entries in the cache of fairness labels */
+#endif
+#ifndef JOB_POLL_STEPS
+#define JOB_POLL_STEPS 64 /* pieces of a liveness job between two checks of the time limit */
 #endif
 
 /* ---- Observers and zones */
 
-#ifndef FIRST_ROOM
-#define FIRST_ROOM 256 /* answers of observers for which a table has room at first */
+#ifndef FIRST_ANSWER_SLOTS
+#define FIRST_ANSWER_SLOTS 256 /* answers of observers for which a table has room at first */
 #endif
-#ifndef MOST_OWN
-#define MOST_OWN (1u << 16) /* answers that a thread keeps beside the shared ones */
+#ifndef MAX_LOCAL_ANSWERS
+#define MAX_LOCAL_ANSWERS (1u << 16) /* answers that a thread keeps beside the shared ones */
 #endif
 #ifndef COVER_POLL
 #define COVER_POLL 256 /* states that are tested for subsumption between two checks of the time limit */
@@ -116,11 +119,11 @@
 
 /* ---- Random runs */
 
-#ifndef PLACES
-#define PLACES 256 /* entries that the table of a run's states has at first */
+#ifndef FIRST_PATH_SLOTS
+#define FIRST_PATH_SLOTS 256 /* entries that the table of a run's states has at first */
 #endif
-#ifndef WALK_POLL
-#define WALK_POLL (1u << 16) /* successors of one state after which the time limit is checked */
+#ifndef WALK_POLL_SUCCESSORS
+#define WALK_POLL_SUCCESSORS (1u << 16) /* successors of one state after which the time limit is checked */
 #endif
 
 #endif

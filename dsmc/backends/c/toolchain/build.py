@@ -46,20 +46,30 @@ PARTS = (
     "search/trace.c",
     "search/checkpoint.c",
     "storage/spill.c",
-    "liveness/graph.c",
-    "liveness/acyclicity.c",
-    "liveness/subgraph.c",
-    "liveness/prefix.c",
-    "liveness/shortest_paths.c",
-    "liveness/fair_components.c",
-    "liveness/reduced.c",
     "search/observe.c",
-    "search/partition.c",
+    "liveness/graph.c",
+    "liveness/expansion.c",
+    "liveness/full_graph.c",
+    "liveness/prefix.c",
+    "liveness/subgraph.c",
+    "liveness/reduced.c",
+    "liveness/unfolding.c",
+    "liveness/shortest_paths.c",
+    "liveness/components.c",
+    "liveness/fair_components.c",
+    "liveness/patterns.c",
+    "liveness/cycle_paths.c",
+    "liveness/effects.c",
+    "liveness/acyclicity.c",
+    "liveness/reachability.c",
+    "cluster/partition.c",
+    "cluster/routing.c",
+    "cluster/receiving.c",
+    "cluster/counterexamples.c",
     "storage/boxes.c",
     "storage/tree.c",
     "symbolic/subsumption.c",
     "storage/interned_boxes.c",
-    "liveness/reachability.c",
 )
 _PLATFORM = (
     "model/model.h",
@@ -77,10 +87,22 @@ _HEADERS = (
     "storage/box_layouts.h",
     "search/search.h",
     "liveness/liveness.h",
+    "liveness/components.h",
+    "liveness/effects.h",
+    "cluster/partition.h",
 )
 #: Those of what takes random runs.
-SIMULATION = ("simulation/path.c", "simulation/simulate.c", "search/observe.c")
-_SIMULATION_HEADERS = (*_COMMON, "simulation/simulate.h")
+SIMULATION = (
+    "simulation/memory.c",
+    "simulation/states.c",
+    "simulation/hash_set.c",
+    "simulation/path.c",
+    "simulation/schedulers.c",
+    "simulation/simulate.c",
+    "simulation/walk.c",
+    "search/observe.c",
+)
+_SIMULATION_HEADERS = (*_COMMON, "storage/containers.h", "simulation/simulate.h")
 #: The search is compiled once for a machine; models are compiled while somebody waits.
 SEARCH_FLAGS = ("-O3", "-march=native", "-std=gnu11", "-pthread")
 MODEL_FLAGS = ("-O1", "-march=native", "-std=gnu11", "-fno-strict-aliasing", "-w")

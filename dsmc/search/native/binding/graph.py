@@ -12,6 +12,7 @@ Terms:
 
 from __future__ import annotations
 
+import ctypes
 from collections.abc import Sequence
 from enum import Enum, IntEnum, auto
 from itertools import chain
@@ -22,7 +23,6 @@ from dsmc.engine.liveness.paths import Path
 from dsmc.engine.liveness.patterns import ViolationPattern
 from dsmc.engine.liveness.state_graph import Flow
 from dsmc.search.native.binding.library import (
-    MAX_WORD,
     Resource,
     make_words,
     require_memory,
@@ -33,13 +33,32 @@ from dsmc.search.native.binding.library import (
 from dsmc.search.native.binding.search import Search
 from dsmc.search.native.binding.signatures import I32, POINTER, U32, U64
 
-#: The result of a time slice after which work is left.
-_UNFINISHED = 0
-#: The result of `dsmc_cycles_go` when it has a proof.
-_QUIESCENT = 1
-#: The result of `dsmc_inside_go` when most states are pending.
-_TOO_LARGE = 2
-_NO_NODE = MAX_WORD
+#: The results of a time slice, as `job_status` in C. A negative one means a lack of memory.
+_UNFINISHED, _FINISHED, _GAVE_UP = range(3)
+_NO_NODE = (1 << 32) - 1
+
+
+class _Pattern(ctypes.Structure):
+    """A `violation_pattern` of C. It keeps its array of recurring facts alive."""
+
+    _fields_ = (
+        ("trigger", U64),
+        ("pending", U64),
+        ("recurring", ctypes.POINTER(U64)),
+        ("recurring_count", U32),
+        ("starts_initially", U32),
+    )
+
+
+def _encode_pattern(pattern: ViolationPattern) -> _Pattern:
+    """Convert a pattern for C, where a missing trigger is an empty one at an initial state."""
+    return _Pattern(
+        trigger=pattern.trigger or 0,
+        pending=pattern.pending,
+        recurring=make_words(pattern.recurring),
+        recurring_count=len(pattern.recurring),
+        starts_initially=pattern.trigger is None,
+    )
 
 
 class GraphCounts(NamedTuple):
@@ -71,7 +90,7 @@ class GraphArrays(NamedTuple):
 
 
 class Target(IntEnum):
-    """A condition on the last edge of a path, with a number as its argument (`liveness/shortest_paths.c`)."""
+    """A condition on the last edge of a path, with a number as its argument (`liveness/cycle_paths.c`)."""
 
     VISIT = 0  # it enters a node with one of these facts
     FULFIL = 1  # it has this label
@@ -103,10 +122,10 @@ class Graph(Resource):
 
         if max_expanded:
             self._kind = _Kind.PREFIX
-            handle = search._run(self._c.dsmc_near_open, fair, starts, max_expanded)
+            handle = search._run(self._c.dsmc_prefix_open, fair, starts, max_expanded)
         else:
             self._kind = _Kind.FULL
-            handle = search._run(self._c.dsmc_graph_open, fair)
+            handle = search._run(self._c.dsmc_full_graph_open, fair)
         self._handle = require_memory(handle)
         #: The handle of the tree of shortest paths, or 0 until it is needed.
         self._bfs_tree = 0
@@ -119,7 +138,7 @@ class Graph(Resource):
     def close(self) -> None:
         """Free the graph."""
         if self._bfs_tree:
-            self._c.dsmc_close_ways(self._bfs_tree)
+            self._c.dsmc_tree_close(self._bfs_tree)
             self._bfs_tree = 0
         if self._handle:
             self._c.dsmc_graph_close(self._handle)
@@ -129,22 +148,22 @@ class Graph(Resource):
         """Add edges for a time slice, and return whether the graph is complete."""
         match self._kind:
             case _Kind.FULL:
-                add_edges = self._c.dsmc_graph_go
+                add_edges = self._c.dsmc_full_graph_grow
             case _Kind.PREFIX:
-                add_edges = self._c.dsmc_near_go
+                add_edges = self._c.dsmc_prefix_grow
             case _Kind.UNFOLDED:
-                add_edges = self._c.dsmc_unfolded_go
+                add_edges = self._c.dsmc_unfolding_grow
 
         status = self._search._run(add_edges, self._handle, seconds)
         return require_nonnegative(status) != _UNFINISHED
 
     def truncate(self) -> None:
         """Give up growing: the remaining nodes become unexpanded, with every fact possibly true."""
-        self._c.dsmc_graph_cut(self._handle)
+        self._c.dsmc_graph_truncate(self._handle)
 
     def has_cycle(self) -> bool:
         """Compute the strongly connected components, and return whether any has a cycle."""
-        return bool(require_nonnegative(self._c.dsmc_find_cycles(self._handle)))
+        return bool(require_nonnegative(self._c.dsmc_graph_has_cycle(self._handle)))
 
     def unfold_symmetry(self) -> None:
         """Replace a graph that is reduced by symmetry by one whose cycles have concrete states.
@@ -154,29 +173,29 @@ class Graph(Resource):
         A cycle of the reduced graph may return to its start with the nodes of the system renamed. It then
         does not show which of them has taken a step, and fairness depends on that.
         """
-        self._handle = require_memory(self._c.dsmc_unfolded_open(self._handle))
+        self._handle = require_memory(self._c.dsmc_unfolding_open(self._handle))
         self._kind = _Kind.UNFOLDED
 
     def finish(self) -> None:
         """Free the tables that growing needs, and make the arrays ready for `view_arrays`."""
-        require_memory(self._c.dsmc_graph_end(self._handle))
+        require_memory(self._c.dsmc_graph_finish(self._handle))
 
     def set_flows(self, flows: Sequence[Flow]) -> None:
         """Give each label of a finished graph its meaning, so that cycles must respect backlogs."""
         fields = list(chain.from_iterable(flows))
-        require_memory(self._c.dsmc_set_flows(self._handle, (I32 * len(fields))(*fields)))
+        require_memory(self._c.dsmc_graph_set_flows(self._handle, (I32 * len(fields))(*fields)))
 
     def drop_fairness(self, is_dropped: Sequence[bool]) -> None:
         """Remove some fairness labels from the edges of nodes that lie on cycles.
 
         `is_dropped` has a flag for each label. Call `has_cycle` first.
         """
-        self._c.dsmc_relax(self._handle, bytes(is_dropped))
+        self._c.dsmc_graph_drop_fairness(self._handle, bytes(is_dropped))
 
     def counts(self) -> GraphCounts:
         """Return the size of the graph so far."""
         numbers = (U64 * len(GraphCounts._fields))()
-        self._c.dsmc_graph_numbers(self._handle, numbers)
+        self._c.dsmc_graph_counts(self._handle, numbers)
         nodes, edges, labels, initial, has_cut_steps = numbers
         return GraphCounts(nodes, edges, labels, initial, bool(has_cut_steps))
 
@@ -204,12 +223,12 @@ class Graph(Resource):
         """
         if self._kind is _Kind.FULL:
             return self._search.get_key(node)
-        return self._c.dsmc_near_key(self._handle, node)
+        return self._c.dsmc_graph_key(self._handle, node)
 
     def _find_shortest_paths(self) -> int:
         """Return the breadth-first tree from the initial nodes, which is computed once."""
         if not self._bfs_tree:
-            self._bfs_tree = require_memory(self._c.dsmc_reached(self._handle))
+            self._bfs_tree = require_memory(self._c.dsmc_tree_from_initial(self._handle))
         return self._bfs_tree
 
 
@@ -225,11 +244,8 @@ class PendingSubgraph(Graph):
         self._c = search._c
         self._pattern = pattern
 
-        starts_initially = pattern.trigger is None
-        trigger_facts = pattern.trigger or 0
-        handle = search._run(
-            self._c.dsmc_inside_open, fair, starts_initially, trigger_facts, pattern.pending
-        )
+        encoded = _encode_pattern(pattern)
+        handle = search._run(self._c.dsmc_subgraph_open, fair, ctypes.byref(encoded))
         self._handle = require_memory(handle)
         self._bfs_tree = 0
         #: Whether `grow` gave up, because the subgraph has more than half of the states.
@@ -237,14 +253,14 @@ class PendingSubgraph(Graph):
 
     def grow(self, seconds: float) -> bool:
         """Add edges for a time slice, and return whether the subgraph is complete or too large."""
-        status = self._search._run(self._c.dsmc_inside_go, self._handle, seconds)
-        self.is_too_large = status == _TOO_LARGE
+        status = self._search._run(self._c.dsmc_subgraph_grow, self._handle, seconds)
+        self.is_too_large = status == _GAVE_UP
         return require_nonnegative(status) != _UNFINISHED
 
     def has_fair_component(self) -> bool:
         """Return whether a fair run can match the pattern within the finished subgraph."""
         # The subgraph has no initial nodes, so all but the sink count as reachable.
-        self._bfs_tree = require_memory(self._c.dsmc_all_inside(self._handle))
+        self._bfs_tree = require_memory(self._c.dsmc_subgraph_tree(self._handle))
 
         pattern = self._pattern
         if pattern.trigger is None:
@@ -262,24 +278,16 @@ class FairComponents(Resource):
         self._c = graph._c
         self._tree_from_initial = graph._find_shortest_paths()
         self._max_path_length = graph.counts().nodes + 1
-        self._recurring = make_words(pattern.recurring)  # C keeps a pointer to it
+        self._pattern = _encode_pattern(pattern)  # C keeps a pointer into it
 
-        starts_initially = pattern.trigger is None
-        trigger_facts = pattern.trigger or 0
-        handle = self._c.dsmc_breaking(
-            graph._handle,
-            self._tree_from_initial,
-            starts_initially,
-            trigger_facts,
-            pattern.pending,
-            self._recurring,
-            len(self._recurring),
+        handle = self._c.dsmc_pattern_search(
+            graph._handle, self._tree_from_initial, ctypes.byref(self._pattern)
         )
         self._handle = require_memory(handle)
 
-        results = (U64 * 4)()
-        self._c.dsmc_breaking_found(self._handle, results)
-        nearest, nearest_stuttering, reaches_unexpanded, _component_count = results
+        results = (U32 * 3)()
+        self._c.dsmc_pattern_summary(self._handle, results)
+        nearest, nearest_stuttering, reaches_unexpanded = results
         #: The nearest node of a fair component, and the nearest where a fair run can stutter, if any.
         self.entries = [node for node in (nearest, nearest_stuttering) if node != _NO_NODE]
         #: Whether a run that matches so far reaches a node whose successors are unknown.
@@ -290,12 +298,12 @@ class FairComponents(Resource):
         handle = self._handle
         self._handle = 0
         if handle:
-            self._c.dsmc_breaking_close(handle)
+            self._c.dsmc_pattern_close(handle)
 
     def find_stem(self, node: int) -> Path:
         """Return a shortest path from an initial node to one of `entries` that matches the pattern."""
         # The path has two parts, which meet at the node where the pattern is triggered.
-        tree_from_triggers = self._c.dsmc_inside(self._handle)
+        tree_from_triggers = self._c.dsmc_pattern_pending_tree(self._handle)
         after_trigger = self._read_path(tree_from_triggers, node)
         trigger_node = after_trigger.nodes[0]
         before_trigger = self._read_path(self._tree_from_initial, trigger_node)
@@ -303,15 +311,11 @@ class FairComponents(Resource):
 
     def _read_path(self, tree: int, node: int) -> Path:
         """Return the path from the root of a breadth-first tree to a node."""
-        node_count = self._c.dsmc_way_back(tree, node, None, None)  # without buffers, it counts
-        nodes = (U32 * node_count)()
-        labels = (I32 * node_count)()
-        self._c.dsmc_way_back(tree, node, nodes, labels)
-
-        # C writes the path backwards. It has one edge fewer than nodes.
-        forward_nodes = reversed(nodes[:node_count])
-        forward_labels = reversed(labels[: node_count - 1])
-        return Path(tuple(forward_nodes), tuple(forward_labels))
+        edge_count = self._c.dsmc_tree_path_length(tree, node)
+        nodes = (U32 * (edge_count + 1))()
+        labels = (I32 * edge_count)()
+        self._c.dsmc_tree_path(tree, node, nodes, labels)
+        return Path(tuple(nodes), tuple(labels))
 
     def find_path_within(self, start: int, targets: Sequence[tuple[Target, int]]) -> Path:
         """Return a shortest path in the component of `start` whose last edge meets one of `targets`.
@@ -321,7 +325,7 @@ class FairComponents(Resource):
         encoded = make_words(list(chain.from_iterable(targets)))
         nodes = (U32 * self._max_path_length)()
         labels = (I32 * self._max_path_length)()
-        result = self._c.dsmc_way_inside(self._handle, start, encoded, len(targets), nodes, labels)
+        result = self._c.dsmc_cycle_path(self._handle, start, encoded, len(targets), nodes, labels)
 
         edge_count = require_nonnegative(result)
         return Path(tuple(nodes[: edge_count + 1]), tuple(labels[:edge_count]))
@@ -339,19 +343,12 @@ class QuiescenceCheck(Resource):
     ) -> None:
         self._search = search
         self._c = search._c
-        # C keeps pointers to both arrays.
-        self._recurring = make_words(pattern.recurring)
+        # C keeps pointers into both.
+        self._pattern = _encode_pattern(pattern)
         self._field_masks = make_words(field_masks)
 
-        trigger_facts = pattern.trigger or 0
         handle = search._run(
-            self._c.dsmc_cycles_open,
-            fair,
-            trigger_facts,
-            pattern.pending,
-            self._recurring,
-            len(self._recurring),
-            self._field_masks,
+            self._c.dsmc_acyclicity_open, fair, ctypes.byref(self._pattern), self._field_masks
         )
         self._handle = require_memory(handle)
         #: Whether the check has shown that no fair run matches the pattern.
@@ -362,14 +359,14 @@ class QuiescenceCheck(Resource):
         handle = self._handle
         self._handle = 0
         if handle:
-            self._c.dsmc_cycles_close(handle)
+            self._c.dsmc_acyclicity_close(handle)
 
     def advance(self, seconds: float) -> bool:
         """Scan states for a time slice, and return whether the check has ended."""
-        status = self._search._run(self._c.dsmc_cycles_go, self._handle, seconds)
-        self.is_proved = require_nonnegative(status) == _QUIESCENT
+        status = self._search._run(self._c.dsmc_acyclicity_advance, self._handle, seconds)
+        self.is_proved = require_nonnegative(status) == _FINISHED
         return status != _UNFINISHED
 
     def count_steps(self) -> int:
         """Return the number of transitions that the check has examined."""
-        return self._c.dsmc_cycles_steps(self._handle)
+        return self._c.dsmc_acyclicity_steps(self._handle)

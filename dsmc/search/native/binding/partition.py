@@ -1,4 +1,4 @@
-"""One worker's share of a distributed visited set (`runtime/search/partition.c`)."""
+"""One worker's share of a distributed visited set (`runtime/cluster/partition.h`)."""
 
 from __future__ import annotations
 

@@ -130,9 +130,9 @@ class Walk(Resource):
 
     def list_choices(self, prop: int) -> list[int]:
         """Return the run recorded for a property, if any: the indices of its initial state and steps."""
-        count = self._c.dsmc_walk_way(self._handle, prop, None)  # without a buffer, it counts
+        count = self._c.dsmc_walk_witness(self._handle, prop, None)  # without a buffer, it counts
         choices = (U32 * count)()
-        self._c.dsmc_walk_way(self._handle, prop, choices)
+        self._c.dsmc_walk_witness(self._handle, prop, choices)
         return list(choices)
 
 
@@ -142,10 +142,9 @@ def _make_counter(counts: Iterable[int]) -> Counter[int]:
 
 
 def _encode_plan(plan: Plan, system: System) -> list[int]:
-    """Return the words of a plan in the order in which `dsmc_walk_open` reads them."""
+    """Return the fields of a `walk_plan` of C."""
     scheduler_number = list(SCHEDULERS).index(plan.scheduler)
-    # C has no None, so the number is shifted by one.
-    postpone_from = 0 if plan.postpone_from is None else plan.postpone_from + 1
+    first_fault = MAX_WORD if plan.postpone_from is None else plan.postpone_from
     return [
         min(plan.runs, MAX_WORD),
         plan.depth,
@@ -154,7 +153,7 @@ def _encode_plan(plan: Plan, system: System) -> list[int]:
         len(system.actions),
         nodes(system),
         plan.first,
-        postpone_from,
+        first_fault,
     ]
 
 
@@ -180,7 +179,7 @@ class HashSet(Resource):
         handle = self._handle
         self._handle = 0
         if handle:
-            self._c.dsmc_walk_close(handle)
+            self._c.dsmc_union_close(handle)
 
     def add(self, hashes: bytes) -> int:
         """Add the result of `Walk.list_hashes`, and return the size of the set."""

@@ -1,355 +1,354 @@
-/* Which sets of nodes a fair run can stay in, visiting all of them again and again.
+/* Finds the fair components: the sets of nodes among which a fair run can stay forever while it matches a
+ * pattern (Emerson and Lei, 1987). The twin in Python is `engine/liveness/fairness.py`.
  *
- * The strongly connected components (Tarjan: Depth-first search and linear graph algorithms, SIAM J.
- * Comput. 1972) in which each weak obligation is fulfilled inside, or not possible somewhere. Where a
- * strong one is possible and never fulfilled inside, what is left without those nodes is looked at again
- * (Emerson and Lei, 1987). Parts of the graph have numbers; steps that leave a part are not followed.
- * A component is also looked at again without the steps that drain a supply which none of its steps feeds.
+ * The nodes that a run visits infinitely often lie in one strongly connected component. A single node counts
+ * too, since a run may stutter. Consider the cycle through all nodes and inner edges of a component:
+ *
+ * 1. If it lacks a recurring fact, so does every cycle of the component.
+ * 2. If it never takes a weak constraint that is enabled in all nodes, every cycle of the component is
+ *    unfair.
+ * 3. If it never takes a strong constraint that is enabled in some nodes, a fair cycle must avoid those
+ *    nodes. The constraint is *starved*, and the other nodes are decomposed again.
+ * 4. If it drains a supply that it never feeds, a real run takes the draining edges only finitely often. They
+ *    are removed, though they still enable their constraints, and the component is decomposed again.
+ * 5. Otherwise that cycle is fair.
+ *
+ * So no fair cycle is lost. Each repetition has fewer nodes or edges, so the search ends.
+ *
+ * A field whose name ends in `_in` holds the number of the latest component for which something was true.
+ * Numbers are never reused, so such a field needs no reset between components.
  */
-#include "liveness/liveness.h"
-#include "model/values.h"
+#include "liveness/components.h"
 
-/* What is known of a node, in one line of the cache: it is looked at for each step to it. */
-typedef struct visited {
-	u32 part;                /* in which it is; 0: in none */
-	u32 number, least;       /* in the order of the search; 0: not yet found; complete: `least` is DONE */
-	u32 component;           /* once it is complete */
-} visited;
+/* The distance in nodes between two stages of `prefetch_edges`. */
+#define EDGE_PREFETCH_DISTANCE 8
 
-typedef struct finder {
-	breaking *b;             /* none: only the components are wanted */
-	const graph *g;
-	visited *at;               /* of each node */
-	u32 *open, *path;        /* stacks: of nodes without a component; of those that are looked at */
-	u32 *step;               /* of each on the path: which of its steps is looked at next */
-	u32 opened, entered, parts, components, strict; /* is anything strong? */
-	list todo;               /* parts: how many nodes, then the nodes */
-	u64 todo_at;
-	u32 *count, *seen, *fulfilled, *refused; /* of each label */
-	list touched;            /* the labels of a component */
-	u32 *fed;                /* of each supply: the last component with a step that feeds it */
-} finder;
+/* How a fairness constraint is used in the component that is being examined. */
+typedef struct constraint_usage {
+	u32 enabling_nodes; /* how many nodes enable it */
+	u32 last_node;      /* the latest of those, so that a node with several such edges counts once */
+	u32 taken_in;
+	u32 starved_in;
+} constraint_usage;
 
-#define DONE_WITH (~0u)
-#define NODES_AHEAD 8
+typedef struct fairness_check {
+	pattern_search *result;
+	const graph *graph;
+	component_finder finder;
+	u32 has_strong_constraints;
+	list subgraphs;          /* the queue of subgraphs to decompose: the size of each, then its nodes */
+	constraint_usage *usage; /* for each constraint */
+	list enabled;            /* the constraints whose `enabling_nodes` is not 0 */
+	u32 *fed_in;             /* for each supply */
+} fairness_check;
 
-/* What it leads to is looked at soon, and is asked for. */
-static void enter(finder *f, u32 node, u32 depth)
+/* Return whether a cycle of a component can take an edge that leaves one of its nodes. */
+static int is_inner_edge(const fairness_check *check, const component *scc, u64 edge)
 {
-	f->at[node].number = f->at[node].least = ++f->entered;
-	f->open[f->opened++] = node;
-	f->path[depth] = node;
-	f->step[depth] = 0;
-	for (u64 e = f->g->first[node]; e < f->g->first[node + 1]; e++) {
-		PREFETCH(&f->at[f->g->target[e]]);
-		PREFETCH(&f->g->first[f->g->target[e]]);
-	}
+	const component_finder *finder = &check->finder;
+	if (finder->is_removed && finder->is_removed[edge])
+		return 0;
+	return finder->nodes[check->graph->targets[edge]].component == scc->number;
 }
 
-/* ---- a component */
-
-static int has_all_marks(const breaking *b, const u32 *nodes, u64 count)
+/* Return whether each recurring fact of the pattern is true in some node of a component. */
+static int is_accepting(const fairness_check *check, const component *scc)
 {
-	for (u32 m = 0; m < b->marks; m++) {
-		u64 i = 0;
-		while (i < count && !(b->g->facts[nodes[i]] & b->again[m]))
-			i++;
-		if (i == count)
+	const violation_pattern *pattern = &check->result->pattern;
+	for (u32 fact = 0; fact < pattern->recurring_count; fact++) {
+		int is_found = 0;
+		for (u32 i = 0; i < scc->size && !is_found; i++)
+			is_found = (check->graph->facts[scc->nodes[i]] & pattern->recurring[fact]) != 0;
+		if (!is_found)
 			return 0;
 	}
 	return 1;
 }
 
-/* Can a cycle of the component take this step of one of its nodes? */
-static int is_inner(const finder *f, u64 step, u32 own)
+/* ---- Fairness constraints */
+
+/* Prefetch what `count_constraints` will read for the next of `count` nodes. Each address depends on the load
+ * before it, so there are three stages: the position of a node's edges, those edges, and their targets. */
+static void prefetch_edges(const fairness_check *check, const u32 *nodes, u32 count)
 {
-	return f->at[f->g->target[step]].component == own && !is_removed(f->b, step);
+	const graph *g = check->graph;
+	if (count > 3 * EDGE_PREFETCH_DISTANCE)
+		PREFETCH(&g->first_edge[nodes[3 * EDGE_PREFETCH_DISTANCE]]);
+	if (count > 2 * EDGE_PREFETCH_DISTANCE) {
+		u64 edge = g->first_edge[nodes[2 * EDGE_PREFETCH_DISTANCE]];
+		PREFETCH(&g->labels[edge]);
+		PREFETCH(&g->targets[edge]);
+	}
+	if (count > EDGE_PREFETCH_DISTANCE) {
+		u32 node = nodes[EDGE_PREFETCH_DISTANCE];
+		for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++)
+			PREFETCH(&check->finder.nodes[g->targets[edge]]);
+	}
 }
 
-static int is_exhausted(const finder *f, u32 supply, u32 own)
+/* Record which constraints a node enables, and which it takes within its component.
+ * Return false if memory runs out. */
+static int count_constraints(fairness_check *check, const component *scc, u32 node)
 {
-	if (supply < SUPPLY_FIRST_BACKLOG)
-		return supply == SUPPLY_LOSSES;
-	return f->fed[supply] != own && f->fed[SUPPLY_ALL_BACKLOGS] != own;
-}
-
-/* Remove the steps of a component that drain a supply which it does not feed. Were there any? */
-static int remove_drains(finder *f, const u32 *nodes, u64 count, u32 own)
-{
-	const graph *g = f->g;
-	for (u64 i = 0; i < count; i++)
-		for (u64 e = g->first[nodes[i]]; e < g->first[nodes[i] + 1]; e++)
-			if (g->label[e] != NOBODY && is_inner(f, e, own))
-				f->fed[g->flows[g->label[e]].fed] = own;
-
-	int has_removed = 0;
-	for (u64 i = 0; i < count; i++)
-		for (u64 e = g->first[nodes[i]]; e < g->first[nodes[i] + 1]; e++) {
-			if (g->label[e] == NOBODY || !is_inner(f, e, own))
-				continue;
-			if (is_exhausted(f, g->flows[g->label[e]].drained, own))
-				has_removed = f->b->removed[e] = 1;
-		}
-	return has_removed;
-}
-
-/* Count where each label is possible, and note which are fulfilled inside. */
-static int count_labels(finder *f, u32 node, u32 own)
-{
-	const graph *g = f->g;
-	for (u64 e = g->first[node]; e < g->first[node + 1]; e++) {
-		u32 label = constraint_of(g, g->label[e]);
-		if (label == NOBODY)
+	const graph *g = check->graph;
+	for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++) {
+		u32 constraint = get_constraint(g, g->labels[edge]);
+		if (constraint == UNFAIR)
 			continue;
-		if (!f->count[label] && !list_add(&f->touched, label))
+
+		constraint_usage *usage = &check->usage[constraint];
+		int is_new = usage->enabling_nodes == 0;
+		if (is_new && !list_add(&check->enabled, constraint))
 			return 0;
-		if (!f->count[label] || f->seen[label] != node)
-			f->count[label]++;
-		f->seen[label] = node;
-		if (is_inner(f, e, own))
-			f->fulfilled[label] = own;
+		if (is_new || usage->last_node != node)
+			usage->enabling_nodes++;
+		usage->last_node = node;
+
+		if (is_inner_edge(check, scc, edge))
+			usage->taken_in = scc->number;
 	}
 	return 1;
 }
 
-/* Is each weak label of so many nodes fulfilled inside, or not possible in one of them? Then all weak ones are
- * met, whatever other nodes have. */
-static int are_met(const finder *f, u64 count, u32 own)
+/* Return whether each weak constraint is taken or disabled in one of the `counted` nodes so far.
+ * If so, the whole component is weakly fair, whatever its other nodes enable. */
+static int is_weakly_fair(const fairness_check *check, const component *scc, u32 counted)
 {
-	for (u64 i = 0; i < f->touched.count; i++) {
-		u32 label = (u32)f->touched.items[i];
-		if (!f->g->strong[label] && f->fulfilled[label] != own && f->count[label] == count)
+	for (u64 i = 0; i < check->enabled.count; i++) {
+		u64 constraint = check->enabled.items[i];
+		if (check->graph->is_strong[constraint])
+			continue;
+		const constraint_usage *usage = &check->usage[constraint];
+		if (usage->enabling_nodes == counted && usage->taken_in != scc->number)
 			return 0;
 	}
 	return 1;
 }
 
-enum { UNFAIR, FAIR, PARTLY, NO_SPACE_LEFT };
-
-/* What the labels of all nodes say. */
-static int judged(finder *f, u64 count, u32 own)
+/* Mark the strong constraints that a component enables but never takes. Return whether there are any. */
+static int mark_starved_constraints(fairness_check *check, const component *scc)
 {
-	int found = are_met(f, count, own) ? FAIR : UNFAIR;
-	for (u64 i = 0; i < f->touched.count; i++) {
-		u32 label = (u32)f->touched.items[i];
-		if (f->fulfilled[label] != own && f->g->strong[label]) {
-			f->refused[label] = own;
-			found = found == FAIR ? PARTLY : found;
+	int has_starved = 0;
+	for (u64 i = 0; i < check->enabled.count; i++) {
+		u64 constraint = check->enabled.items[i];
+		constraint_usage *usage = &check->usage[constraint];
+		if (check->graph->is_strong[constraint] && usage->taken_in != scc->number) {
+			usage->starved_in = scc->number;
+			has_starved = 1;
 		}
 	}
-	return found;
+	return has_starved;
 }
 
-/* Some nodes ahead: where the steps of one are, of a nearer one the steps, of a still nearer one where they
- * lead. */
-static void ask_for_steps(const finder *f, const u32 *nodes, u64 left)
+typedef enum fairness_verdict {
+	FAIRNESS_SATISFIED,
+	FAIRNESS_VIOLATES_WEAK,
+	FAIRNESS_VIOLATES_ONLY_STRONG,
+	FAIRNESS_NO_MEMORY,
+} fairness_verdict;
+
+/* Decide whether the cycle through all of a component satisfies the fairness constraints. */
+static fairness_verdict check_constraints(fairness_check *check, const component *scc)
 {
-	const graph *g = f->g;
-	if (left > 3 * NODES_AHEAD)
-		PREFETCH(&g->first[nodes[3 * NODES_AHEAD]]);
-	if (left > 2 * NODES_AHEAD) {
-		PREFETCH(&g->label[g->first[nodes[2 * NODES_AHEAD]]]);
-		PREFETCH(&g->target[g->first[nodes[2 * NODES_AHEAD]]]);
+	/* Forget the counts of the previous component. */
+	for (u64 i = 0; i < check->enabled.count; i++)
+		check->usage[check->enabled.items[i]].enabling_nodes = 0;
+	check->enabled.count = 0;
+
+	u64 next_early_test = 1;
+	for (u32 counted = 0; counted < scc->size; counted++) {
+		/* A few nodes often show weak fairness, but strong fairness depends on all of them. */
+		if (counted == next_early_test && !check->has_strong_constraints) {
+			if (is_weakly_fair(check, scc, counted))
+				return FAIRNESS_SATISFIED;
+			next_early_test *= 2;
+		}
+		prefetch_edges(check, scc->nodes + counted, scc->size - counted);
+		if (!count_constraints(check, scc, scc->nodes[counted]))
+			return FAIRNESS_NO_MEMORY;
 	}
-	if (left > NODES_AHEAD)
-		for (u64 e = g->first[nodes[NODES_AHEAD]]; e < g->first[nodes[NODES_AHEAD] + 1]; e++)
-			PREFETCH(&f->at[g->target[e]]);
+
+	if (!is_weakly_fair(check, scc, scc->size))
+		return FAIRNESS_VIOLATES_WEAK;
+	return mark_starved_constraints(check, scc) ? FAIRNESS_VIOLATES_ONLY_STRONG : FAIRNESS_SATISFIED;
 }
 
-static int judge(finder *f, const u32 *nodes, u64 count, u32 own)
+/* Return whether a node enables a constraint that is starved in its component. */
+static int enables_starved_constraint(const fairness_check *check, const component *scc, u32 node)
 {
-	u64 seen = 0;
-	do {
-		ask_for_steps(f, nodes + seen, count - seen);
-		if (!count_labels(f, nodes[seen++], own))
-			return NO_SPACE_LEFT;
-	} while (seen < count && (f->strict || (seen & (seen - 1)) || !are_met(f, seen, own)));
-	int found = judged(f, seen, own);
-	for (u64 i = 0; i < f->touched.count; i++)
-		f->count[f->touched.items[i]] = 0;
-	f->touched.count = 0;
-	return found;
-}
-
-static int is_refused(const finder *f, u32 node, u32 own)
-{
-	for (u64 e = f->g->first[node]; e < f->g->first[node + 1]; e++) {
-		u32 label = constraint_of(f->g, f->g->label[e]);
-		if (label != NOBODY && f->refused[label] == own)
+	const graph *g = check->graph;
+	for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++) {
+		u32 constraint = get_constraint(g, g->labels[edge]);
+		if (constraint != UNFAIR && check->usage[constraint].starved_in == scc->number)
 			return 1;
 	}
 	return 0;
 }
 
-/* What is left without the nodes where something strong is possible is a part of its own. */
-static int look_again(finder *f, const u32 *nodes, u64 count, u32 own)
+/* ---- Supplies */
+
+/* Mark the supplies that the inner edges of a component feed. */
+static void mark_fed_supplies(fairness_check *check, const component *scc)
 {
-	u64 place = f->todo.count, left = 0;
-	if (!list_add(&f->todo, 0))
-		return 0;
-	for (u64 i = 0; i < count; i++)
-		if (!is_refused(f, nodes[i], own)) {
-			left++;
-			if (!list_add(&f->todo, nodes[i]))
-				return 0;
+	const graph *g = check->graph;
+	for (u32 i = 0; i < scc->size; i++) {
+		u32 node = scc->nodes[i];
+		for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++) {
+			u32 label = g->labels[edge];
+			if (label != UNFAIR && is_inner_edge(check, scc, edge))
+				check->fed_in[g->flows[label].fed] = scc->number;
 		}
-	f->todo.items[place] = left;
+	}
+}
+
+/* Return whether a supply runs out if a run keeps draining it within a component. */
+static int runs_out(const fairness_check *check, const component *scc, u32 supply)
+{
+	if (supply < SUPPLY_FIRST_BACKLOG)
+		return supply == SUPPLY_LOSSES; /* no step refills the budget of losses */
+	return check->fed_in[supply] != scc->number && check->fed_in[SUPPLY_ALL_BACKLOGS] != scc->number;
+}
+
+/* Remove the inner edges of a component that drain a supply which runs out. Return whether there were any. */
+static int remove_draining_edges(fairness_check *check, const component *scc)
+{
+	const graph *g = check->graph;
+	mark_fed_supplies(check, scc);
+
+	int has_removed = 0;
+	for (u32 i = 0; i < scc->size; i++) {
+		u32 node = scc->nodes[i];
+		for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++) {
+			u32 label = g->labels[edge];
+			if (label == UNFAIR || !is_inner_edge(check, scc, edge))
+				continue;
+			if (runs_out(check, scc, g->flows[label].drained)) {
+				check->result->is_removed[edge] = 1;
+				has_removed = 1;
+			}
+		}
+	}
+	return has_removed;
+}
+
+/* ---- The repeated decomposition */
+
+/* Queue the first subgraph: the pending nodes whose successors are all known.
+ * Return false if memory runs out. */
+static int queue_pending_nodes(fairness_check *check)
+{
+	const bfs_tree *pending = &check->result->pending;
+	list *queue = &check->subgraphs;
+	if (!list_reserve(queue, 1 + pending->count))
+		return 0;
+
+	u64 *size = &queue->items[queue->count++];
+	*size = 0;
+	for (u64 i = 0; i < pending->count; i++) {
+		if (check->graph->is_unexpanded[pending->nodes[i]])
+			continue;
+		queue->items[queue->count++] = pending->nodes[i];
+		*size += 1;
+	}
 	return 1;
 }
 
-static int complete(finder *f, u32 node)
+/* Queue a component for another decomposition, without the nodes that enable a starved constraint.
+ * Return false if memory runs out. */
+static int queue_remainder(fairness_check *check, const component *scc)
 {
-	breaking *b = f->b;
-	u32 end = f->opened, own = ++f->components;
-	do {
-		u32 one = f->open[--f->opened];
-		f->at[one].least = DONE_WITH;
-		f->at[one].component = own;
-	} while (f->open[f->opened] != node);
-	const u32 *nodes = f->open + f->opened;
-	u64 count = end - f->opened;
-	if (!b || !has_all_marks(b, nodes, count))
-		return 1;
-	switch (judge(f, nodes, count, own)) {
-	case UNFAIR:
-		return 1;
-	case PARTLY:
-		return look_again(f, nodes, count, own);
-	case FAIR:
-		if (f->g->flows && remove_drains(f, nodes, count, own))
-			return look_again(f, nodes, count, own);
-		b->sets++;
-		for (u64 i = 0; i < count; i++)
-			b->set[nodes[i]] = b->sets;
-		return 1;
-	default:
+	list *queue = &check->subgraphs;
+	if (!list_reserve(queue, queue->count + 1 + scc->size))
 		return 0;
-	}
-}
 
-/* ---- a part */
-
-/* The next node of the part that was not found before; NONE: there is none. */
-static u32 next_new(finder *f, u32 depth)
-{
-	const graph *g = f->g;
-	u32 node = f->path[depth];
-	for (u64 e = g->first[node] + f->step[depth]; e < g->first[node + 1]; e++) {
-		u32 target = g->target[e];
-		f->step[depth]++;
-		if (f->at[target].part != f->at[node].part || is_removed(f->b, e))
+	u64 *size = &queue->items[queue->count++];
+	*size = 0;
+	for (u32 i = 0; i < scc->size; i++) {
+		if (enables_starved_constraint(check, scc, scc->nodes[i]))
 			continue;
-		if (!f->at[target].number)
-			return target;
-		if (f->at[target].least != DONE_WITH && f->at[target].number < f->at[node].least)
-			f->at[node].least = f->at[target].number;
+		queue->items[queue->count++] = scc->nodes[i];
+		*size += 1;
 	}
-	return NONE;
-}
-
-static int search_from(finder *f, u32 root)
-{
-	u32 depth = 0;
-	enter(f, root, 0);
-	for (;;) {
-		u32 node = f->path[depth], found = next_new(f, depth);
-		if (found != NONE) {
-			enter(f, found, ++depth);
-			continue;
-		}
-		u32 least = f->at[node].least;
-		if (least == f->at[node].number && !complete(f, node))
-			return 0;
-		if (!depth--)
-			return 1;
-		if (least < f->at[f->path[depth]].least)
-			f->at[f->path[depth]].least = least;
-	}
-}
-
-/* The next of the parts that are to be looked at. */
-static int search_part(finder *f)
-{
-	u64 count = f->todo.items[f->todo_at++], from = f->todo_at;
-	f->todo_at += count;
-	f->parts++;
-	f->entered = 0;
-	for (u64 i = 0; i < count; i++) {
-		u32 node = (u32)f->todo.items[from + i];
-		f->at[node].part = f->parts;
-		f->at[node].number = f->at[node].component = 0;
-	}
-	for (u64 i = 0; i < count; i++)
-		if (!f->at[f->todo.items[from + i]].number && !search_from(f, (u32)f->todo.items[from + i]))
-			return 0;
 	return 1;
 }
 
-static int open_finder(finder *f)
+/* Discard a component, queue a part of it, or record it as fair, by the rules at the head of this file.
+ * Return false if memory runs out. */
+static int examine_component(void *context, const component *scc)
 {
-	u64 n = f->g->states + 1, labels = f->g->tag.count + 1;
-	u32 **of_nodes[] = {&f->open, &f->path, &f->step};
-	u32 **of_labels[] = {&f->count, &f->seen, &f->fulfilled, &f->refused};
-	int good = 1;
-	for (u32 i = 0; i < 3; i++)
-		good &= (*of_nodes[i] = zeroed(n, sizeof(u32))) != NULL;
-	for (u32 i = 0; i < 4; i++)
-		good &= (*of_labels[i] = allocate_zeroed(labels, sizeof(u32))) != NULL;
-	f->at = zeroed(n, sizeof(visited));
-	for (u64 label = 0; f->b && label < f->g->tag.count; label++)
-		f->strict |= f->g->strong[label];
-	if (f->b && f->g->flows) {
-		f->fed = allocate_zeroed(SUPPLY_FIRST_BACKLOG + 2 * labels, sizeof(u32));
-		f->b->removed = zeroed(f->g->steps + 1, 1);
-		good &= f->fed && f->b->removed;
+	fairness_check *check = context;
+	if (!is_accepting(check, scc))
+		return 1;
+
+	fairness_verdict verdict = check_constraints(check, scc);
+	if (verdict == FAIRNESS_NO_MEMORY)
+		return 0;
+	if (verdict == FAIRNESS_VIOLATES_WEAK)
+		return 1;
+	if (verdict == FAIRNESS_VIOLATES_ONLY_STRONG)
+		return queue_remainder(check, scc);
+	if (check->graph->flows && remove_draining_edges(check, scc))
+		return queue_remainder(check, scc);
+
+	for (u32 i = 0; i < scc->size; i++)
+		check->result->fair_components[scc->nodes[i]] = scc->number;
+	return 1;
+}
+
+/* Decompose the queued subgraphs, including those that are queued meanwhile.
+ * Return false if memory runs out. */
+static int decompose_queued_subgraphs(fairness_check *check)
+{
+	const list *queue = &check->subgraphs;
+	u64 position = 0;
+	while (position < queue->count) {
+		u64 size = queue->items[position++];
+		if (!decompose_subgraph(&check->finder, queue, position, position + size))
+			return 0;
+		position += size;
 	}
-	return good && f->at;
+	return 1;
 }
 
-static void close_finder(finder *f)
+/* Prepare a zeroed check. Return false if memory runs out. It must be closed in either case. */
+static int open_fairness_check(fairness_check *check, pattern_search *result)
 {
-	u32 *all[] = {f->open, f->path, f->step, f->count, f->seen, f->fulfilled, f->refused};
-	for (u32 i = 0; i < 7; i++)
-		deallocate(all[i]);
-	deallocate(f->at);
-	deallocate(f->fed);
-	list_free(&f->todo);
-	list_free(&f->touched);
+	const graph *g = result->graph;
+	u64 label_count = g->tags.count;
+	check->result = result;
+	check->graph = g;
+	for (u64 label = 0; label < label_count; label++)
+		check->has_strong_constraints |= g->is_strong[label];
+
+	if (!open_component_finder(&check->finder, g))
+		return 0;
+	check->finder.is_removed = result->is_removed;
+	check->finder.on_component = examine_component;
+	check->finder.context = check;
+
+	u64 max_supplies = SUPPLY_FIRST_BACKLOG + 2 * label_count; /* a label drains one, and feeds one */
+	check->fed_in = allocate_zeroed(max_supplies, sizeof(u32));
+	check->usage = allocate_zeroed(label_count + 1, sizeof(constraint_usage));
+	return check->fed_in && check->usage;
 }
 
-/* False: no memory. */
-int find_fair_sets(breaking *b)
+/* Free the working memory of a check, but not its result. */
+static void close_fairness_check(fairness_check *check)
 {
-	finder f;
-	memset(&f, 0, sizeof f);
-	f.b = b;
-	f.g = b->g;
-	u64 known = 0;
-	int good = open_finder(&f) && list_add(&f.todo, 0);
-	for (u64 i = 0; good && i < b->inside.count; i++)
-		if (!b->g->unexpanded[b->inside.nodes[i]]) {
-			known++;
-			good = list_add(&f.todo, b->inside.nodes[i]);
-		}
-	if (good)
-		f.todo.items[0] = known;
-	while (good && f.todo_at < f.todo.count)
-		good = search_part(&f);
-	close_finder(&f);
-	return good;
+	close_component_finder(&check->finder);
+	list_free(&check->subgraphs);
+	list_free(&check->enabled);
+	deallocate(check->usage);
+	deallocate(check->fed_in);
 }
 
-u32 *number_components(const graph *g)
+/* Fill `fair_components` and `is_removed`, given the pending nodes. Return false if memory runs out. */
+int find_fair_components(pattern_search *result)
 {
-	finder f;
-	memset(&f, 0, sizeof f);
-	f.g = g;
-	u32 *component = open_finder(&f) ? zeroed(g->states + 1, sizeof(u32)) : NULL;
-	for (u32 node = 0; component && node < g->states; node++) {
-		if (!f.at[node].number)
-			search_from(&f, node);
-		component[node] = f.at[node].component;
-	}
-	close_finder(&f);
-	return component;
+	fairness_check check = {0};
+	int is_complete = 0;
+	if (open_fairness_check(&check, result) && queue_pending_nodes(&check))
+		is_complete = decompose_queued_subgraphs(&check);
+	close_fairness_check(&check);
+	return is_complete;
 }

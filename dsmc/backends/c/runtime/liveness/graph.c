@@ -1,404 +1,275 @@
-/* The graph of the states that were found: each is expanded once more, by code that says of each step to
- * whom it is owed. */
+/* The storage of a state graph: its nodes, labels and edges, and the views that Python gets of them.
+ *
+ * `full_graph.c`, `prefix.c`, `subgraph.c` and `unfolding.c` each build one kind of graph. All of them *link*
+ * the nodes in order: they append the edges of node `linked_count`, and then record where those end.
+ *
+ * A missing edge could hide a cycle. So a failed allocation fails the whole construction, and each node that
+ * a limit leaves without its edges is marked as unexpanded.
+ */
 #include "liveness/liveness.h"
-#include "model/values.h"
 
-void dsmc_graph_close(graph *g)
+/* The entries for which a graph has room beyond its estimate, so that none of its arrays starts empty. */
+#define SPARE_ENTRIES 16
+
+/* ---- Opening and closing */
+
+/* Open a table from 64-bit keys to numbers, for one writer. Return false if memory runs out. */
+int open_numbering(table *numbers, u64 expected)
 {
-	deallocate(g->first);
-	deallocate(g->target);
-	deallocate(g->label);
-	deallocate(g->facts);
-	deallocate(g->unexpanded);
-	deallocate(g->strong);
-	deallocate(g->flows);
-	deallocate(g->seen);
-	deallocate(g->key);
-	deallocate(g->component);
-	close_unfolding(g);
-	list_free(&g->tag);
-	table_close(&g->numbers);
-	table_close(&g->labels);
-	deallocate(g);
+	const u32 key_bits = 64;
+	const int has_values = 1;
+	const u32 concurrent_insertions = 0;
+	return table_open(numbers, expected + SPARE_ENTRIES, key_bits, has_values, concurrent_insertions);
 }
 
-/* Enter the next states in `numbers`: under symmetry, by their canonical forms. */
-static int number_some(search *s, graph *g)
+/* Return an empty graph, whose `node_by_key` the caller must open. Return NULL if memory runs out, or if the
+ * nodes cannot be numbered in 32 bits. A large capacity is cheap, since untouched pages take no memory. */
+graph *open_graph(u64 node_capacity, u32 has_fairness)
 {
-	worker *w = &s->workers[0];
-	u64 count = g->states - g->scanned < KEY_GROUP_SIZE ? g->states - g->scanned : KEY_GROUP_SIZE;
-	const u64 *keys = s->states.items + g->scanned;
-	if (s->model->canonical) {
-		reset_buffers(w);
-		for (u64 i = 0; i < count; i++) {
-			load_state(w, keys[i]);
-			begin_canonical_key(w, w->state);
-		}
-		finish_keys(w);
-		keys = w->keys;
-	}
-	for (u64 i = 0; i < count; i++)
-		table_prefetch(&g->numbers, hash_key(keys[i], 64));
-	for (u64 i = 0; i < count; i++)
-		if (!table_add(&g->numbers, keys[i], (u32)g->scanned++))
-			return 0;
-	return 1;
-}
-
-/* Room for so many states; pages of it come when they are written. NULL: no memory. */
-graph *open_graph(u64 states)
-{
+	if (node_capacity >= NO_NODE)
+		return NULL;
 	graph *g = allocate_zeroed(1, sizeof *g);
 	if (!g)
 		return NULL;
-	g->room = FIRST_STEPS * (states + 16) + 1;
-	g->most = ~0ull;
-	g->first = zeroed(states + 1, sizeof(u64));
-	g->target = zeroed(g->room, sizeof(u32));
-	g->label = zeroed(g->room, sizeof(u32));
-	g->facts = zeroed(states + 1, sizeof(u64));
-	g->unexpanded = zeroed(states + 1, 1);
-	g->seen = zeroed(states + 1, sizeof(u32));
-	if (states < NONE && g->first && g->target && g->label && g->facts && g->unexpanded && g->seen
-	    && table_open(&g->labels, 64, 64, 1, 0))
-		return g;
-	dsmc_graph_close(g);
-	return NULL;
-}
+	g->has_fairness = has_fairness;
 
-/* The graph of all states; what follows on those of the last level is not known. NULL: no memory. */
-graph *dsmc_graph_open(const search *s, u32 fair)
-{
-	graph *g = open_graph(s->stored_count);
-	if (!g)
-		return NULL;
-	g->states = s->stored_count;
-	g->initial = s->initial_count;
-	g->fair = fair;
-	if (!table_open(&g->numbers, g->states, 64, 1, 0)) {
+	g->node_capacity = node_capacity;
+	g->first_edge = zeroed(node_capacity + 1, sizeof(u64));
+	g->facts = zeroed(node_capacity + 1, sizeof(u64));
+	g->is_unexpanded = zeroed(node_capacity + 1, 1);
+	g->last_source = zeroed(node_capacity + 1, sizeof(u32));
+
+	g->edge_capacity = FIRST_EDGES_PER_NODE * node_capacity + SPARE_ENTRIES;
+	g->targets = zeroed(g->edge_capacity, sizeof(u32));
+	g->labels = zeroed(g->edge_capacity, sizeof(u32));
+
+	int has_arrays = g->first_edge && g->facts && g->is_unexpanded && g->last_source && g->targets && g->labels;
+	if (!has_arrays || !open_numbering(&g->label_by_tag, 0)) {
 		dsmc_graph_close(g);
 		return NULL;
 	}
-	for (u64 i = s->count_before_frontier; i < g->states; i++)
-		g->unexpanded[i] = 1;
 	return g;
 }
 
-u32 label_of(graph *g, u64 tag)
+/* Return an empty graph that numbers its nodes as it discovers them, or NULL if memory runs out. */
+graph *open_partial_graph(u64 node_capacity, u32 has_fairness)
 {
-	if (!g->fair || tag == ~0ull)
-		return NOBODY;
-	u32 *memo = &g->memo[tag % MEMO];
-	if (*memo < g->tag.count && g->tag.items[*memo] == tag)
-		return *memo;
-	const u32 *known = table_find(&g->labels, tag);
-	u32 label = *memo = known ? *known : (u32)g->tag.count;
+	graph *g = open_graph(node_capacity, has_fairness);
+	if (!g)
+		return NULL;
+	g->keys = allocate((node_capacity + 1) * sizeof(u64));
+	if (!g->keys || !open_numbering(&g->node_by_key, 0)) {
+		dsmc_graph_close(g);
+		return NULL;
+	}
+	return g;
+}
+
+/* Free a graph, at any stage of its construction. */
+void dsmc_graph_close(graph *g)
+{
+	deallocate(g->first_edge);
+	deallocate(g->facts);
+	deallocate(g->is_unexpanded);
+	deallocate(g->keys);
+	deallocate(g->components);
+	deallocate(g->targets);
+	deallocate(g->labels);
+	list_free(&g->tags);
+	deallocate(g->is_strong);
+	deallocate(g->flows);
+	table_close(&g->node_by_key);
+	table_close(&g->label_by_tag);
+	deallocate(g->last_source);
+	close_unfolding(g);
+	deallocate(g);
+}
+
+/* ---- Nodes and labels */
+
+/* Return the node of a state in a partial graph, adding it if it is new. Return NO_NODE if there is
+ * no room. */
+u32 find_or_add_node(graph *g, u64 key, u64 facts)
+{
+	const u32 *known = table_find(&g->node_by_key, key);
 	if (known)
-		return label;
-	return table_add(&g->labels, tag, label) && list_add(&g->tag, tag) ? label : NONE - 1;
+		return *known;
+
+	u32 node = (u32)g->node_count;
+	if (node == g->node_capacity || !table_add(&g->node_by_key, key, node))
+		return NO_NODE;
+	g->keys[node] = key;
+	g->facts[node] = facts;
+	g->node_count++;
+	return node;
 }
 
-/* Where there are many steps, it is remembered which states are the targets of some. */
-static int is_there(const graph *g, u64 from, u32 target, u32 label)
+/* Return the label of a tag, adding it if it is new. Return LABEL_NO_MEMORY if that fails. */
+u32 find_or_add_label(graph *g, u64 tag)
 {
-	u64 first = g->first[from];
-	if (g->steps - first > FEW && g->seen[target] != from + 1)
+	if (!g->has_fairness || tag == UNFAIR_TAG)
+		return UNFAIR;
+
+	u32 *cached = &g->recent_labels[tag % LABEL_CACHE_SIZE];
+	if (*cached < g->tags.count && g->tags.items[*cached] == tag)
+		return *cached;
+
+	const u32 *known = table_find(&g->label_by_tag, tag);
+	if (known) {
+		*cached = *known;
+		return *known;
+	}
+
+	u32 label = (u32)g->tags.count;
+	if (!table_add(&g->label_by_tag, tag, label) || !list_add(&g->tags, tag))
+		return LABEL_NO_MEMORY;
+	*cached = label;
+	return label;
+}
+
+/* ---- Edges */
+
+/* Double the capacity for edges. Return false if memory runs out; the graph can then still be closed. */
+static int grow_edge_arrays(graph *g)
+{
+	u64 capacity = 2 * g->edge_capacity;
+	u64 bytes = capacity * sizeof(u32);
+
+	u32 *targets = reallocate(g->targets, bytes);
+	if (!targets)
 		return 0;
-	for (u64 i = first; i < g->steps; i++)
-		if (g->target[i] == target && g->label[i] == label)
-			return 1;
-	return 0;
-}
+	g->targets = in_large_pages(targets, bytes);
 
-/* From here on they are remembered. */
-static void remember(graph *g, u64 from)
-{
-	for (u64 i = g->first[from]; i < g->steps; i++)
-		g->seen[g->target[i]] = (u32)from + 1;
-}
-
-static int more_steps(graph *g)
-{
-	u64 room = g->room * 2;
-	u64 bytes = room * sizeof(u32);
-	u32 *target = in_large_pages(reallocate(g->target, bytes), bytes);
-	g->target = target ? target : g->target;
-	u32 *label = target ? in_large_pages(reallocate(g->label, bytes), bytes) : NULL;
-	g->label = label ? label : g->label;
-	g->room = label ? room : g->room;
-	return label != NULL;
-}
-
-int append_step(graph *g, u32 target, u32 label)
-{
-	if (label == NONE - 1 || (g->steps == g->room && !more_steps(g)))
+	u32 *labels = reallocate(g->labels, bytes);
+	if (!labels)
 		return 0;
-	g->target[g->steps] = target;
-	g->label[g->steps++] = label;
+	g->labels = in_large_pages(labels, bytes);
+
+	g->edge_capacity = capacity;
 	return 1;
 }
 
-int add_step(graph *g, u64 from, u32 target, u32 label)
+/* Give the node that is being linked an edge, even if it has an equal one.
+ * Return false if memory runs out. */
+int append_edge(graph *g, u32 target, u32 label)
 {
-	if (is_there(g, from, target, label))
-		return 1;
-	if (!append_step(g, target, label))
+	if (label == LABEL_NO_MEMORY)
 		return 0;
-	u64 count = g->steps - g->first[from];
-	if (count > FEW + 1)
-		g->seen[target] = (u32)from + 1;
-	else if (count == FEW + 1)
-		remember(g, from);
+	if (g->edge_count == g->edge_capacity && !grow_edge_arrays(g))
+		return 0;
+	g->targets[g->edge_count] = target;
+	g->labels[g->edge_count] = label;
+	g->edge_count++;
 	return 1;
 }
 
-/* The successors of a node come behind those of others; the places of those inside are asked for. */
-static void expand_node(worker *w, graph *g, u32 node)
+/* Give `source`, the node that is being linked, an edge unless it has an equal one.
+ * Return false if memory runs out.
+ *
+ * Duplicates are found by a linear scan. To avoid quadratic time, a node with many edges stamps their targets
+ * in `last_source`. An edge to a target without the stamp is new, and needs no scan. */
+int add_edge(graph *g, u32 source, u32 target, u32 label)
 {
-	search *s = w->search;
-	u64 stride = s->model->words + 1, i = (u64)(w->ctx.out - w->successors) / stride;
-	load_state(w, g->key ? g->key[node] : s->states.items[node]);
-	if (!g->key)
-		g->facts[node] = s->model->facts(&w->ctx, w->state);
-	w->ctx.failed = 0;
-	if (!g->unexpanded[node])
-		s->model->owing(&w->ctx, w->state);
-	if (w->ctx.failed) {
-		g->unexpanded[node] = 1;
-		STORE(&g->cuts_off, 1);
+	u64 first = g->first_edge[source];
+	u64 old_degree = g->edge_count - first;
+	u32 stamp = source + 1; /* 0 means that there is none */
+	int uses_stamps = old_degree > MAX_SCANNED_EDGES;
+
+	if (!uses_stamps || g->last_source[target] == stamp) {
+		for (u64 edge = first; edge < g->edge_count; edge++)
+			if (g->targets[edge] == target && g->labels[edge] == label)
+				return 1;
 	}
-	for (const u64 *at = w->successors + i * stride; at < w->ctx.out; at += stride, i++) {
-		if (!g->key) {
-			begin_canonical_key(w, at);
-			continue;
-		}
-		w->orbit_sizes[i] = s->model->facts(&w->ctx, at);
-		if (!has_all(w->orbit_sizes[i], g->stay))
-			continue;
-		w->keys[i] = compute_key(w, at);
-		table_prefetch(&g->numbers, hash_key(w->keys[i], 64));
-	}
-}
-
-/* The number of a successor; NONE: there is none, or no memory. */
-static u32 target_of(const worker *w, graph *g, u64 i)
-{
-	if (g->key)
-		return has_all(w->orbit_sizes[i], g->stay) ? number_inside(g, w->keys[i], w->orbit_sizes[i]) : REST;
-	const u32 *known = table_find(&g->numbers, w->keys[i]);
-	return known ? *known : NONE;
-}
-
-/* Expand up to TOGETHER nodes at once, so that none waits for the places of its successors. `end` receives
- * the number of successors up to each node. Returns the number of nodes. */
-static u32 expand_group(worker *w, graph *g, u64 first, u64 last, u64 *end)
-{
-	u64 stride = w->search->model->words + 1;
-	u32 count = 0;
-	reset_buffers(w);
-	for (; count < TOGETHER && first + count < last; count++) {
-		expand_node(w, g, (u32)first + count);
-		end[count] = (u64)(w->ctx.out - w->successors) / stride;
-	}
-	finish_keys(w);
-	for (u64 i = 0; i < w->keys_finished; i++)
-		table_prefetch(&g->numbers, hash_key(w->keys[i], 64));
-	return count;
-}
-
-static u64 successor_tag(const worker *w, u64 successor)
-{
-	u64 words = w->search->model->words;
-	return w->successors[successor * (words + 1) + words];
-}
-
-static int link_step(graph *g, u32 node, u32 target, u64 tag)
-{
-	if (target != NONE)
-		return add_step(g, node, target, label_of(g, tag));
-	g->unexpanded[node] = 1; /* the search has not come so far */
-	return !g->key;
-}
-
-int expand_some(search *s, graph *g)
-{
-	worker *w = &s->workers[0];
-	u64 end[TOGETHER], step = 0;
-	u32 count = expand_group(w, g, g->done, g->most < g->states ? g->most : g->states, end);
-	for (u32 i = 0; i < count; i++) {
-		u32 node = (u32)g->done + i;
-		for (; step < end[i]; step++)
-			if (!link_step(g, node, target_of(w, g, step), successor_tag(w, step)))
-				return 0;
-		g->first[node + 1] = g->steps;
-	}
-	g->done += count;
-	return !s->is_out_of_memory;
-}
-
-int grow_graph(search *s, graph *g, double seconds, int (*ends)(const search *, const graph *),
-	       int (*grow)(search *, graph *))
-{
-	double deadline = seconds_now() + seconds;
-	u64 count = s->workers[0].ctx.count;
-	if (AGAIN(&s->workers[0].abort_point))
+	if (!append_edge(g, target, label))
 		return 0;
-	int good = 1;
-	for (u32 n = 1; good && !ends(s, g); n++) {
-		good = grow(s, g);
-		if (n % WORTH_A_LOOK == 0 && seconds_now() > deadline)
-			break;
-	}
-	s->workers[0].ctx.count = count;
-	reset_buffers(&s->workers[0]);
-	return good;
-}
 
-/* ---- The whole graph. Its nodes have their numbers beforehand, so threads can expand them. The steps are
- * then linked in the order of the nodes, and the graph does not depend on the threads. */
-
-typedef struct expansion {
-	graph *g;
-	/* For each node of a thread: its number of steps, then the target and the tag of each. */
-	list steps[MAX_THREADS];
-	u32 is_done[MAX_THREADS];
-} expansion;
-
-static u64 share_begin(const graph *g, u32 thread)
-{
-	u64 node = g->done + (u64)thread * SHARE;
-	return node < g->states ? node : g->states;
-}
-
-static void expand_share(worker *w, void *argument)
-{
-	expansion *all = argument;
-	graph *g = all->g;
-	u32 thread = (u32)(w - w->search->workers);
-	if (AGAIN(&w->abort_point))
-		return;
-	list *steps = &all->steps[thread];
-	for (u64 node = share_begin(g, thread), last = share_begin(g, thread + 1); node < last;) {
-		u64 end[TOGETHER], step = 0;
-		u32 count = expand_group(w, g, node, last, end);
-		if (!list_reserve(steps, steps->count + count + 2 * end[count - 1]))
-			abort_out_of_memory(w);
-		for (u32 i = 0; i < count; i++, node++) {
-			steps->items[steps->count++] = end[i] - step;
-			for (; step < end[i]; step++) {
-				steps->items[steps->count++] = target_of(w, g, step);
-				steps->items[steps->count++] = successor_tag(w, step);
-			}
-		}
-	}
-	all->is_done[thread] = 1;
-}
-
-static int link_share(graph *g, const list *steps)
-{
-	for (const u64 *at = steps->items, *end = at + steps->count; at < end; g->done++) {
-		for (u64 left = *at++; left; left--, at += 2)
-			if (!link_step(g, (u32)g->done, (u32)at[0], at[1]))
-				return 0;
-		g->first[g->done + 1] = g->steps;
+	if (uses_stamps) {
+		g->last_source[target] = stamp;
+	} else if (old_degree == MAX_SCANNED_EDGES) {
+		/* The next call will rely on stamps, so all targets so far need one. */
+		for (u64 edge = first; edge < g->edge_count; edge++)
+			g->last_source[g->targets[edge]] = stamp;
 	}
 	return 1;
 }
 
-/* Expand one round of nodes. If a thread could not be started, the next round takes its share. */
-static int expand_round(search *s, expansion *all)
+/* ---- Ending the construction */
+
+/* Give the nodes that are not yet linked no edges, and mark them as unexpanded. */
+void leave_rest_unexpanded(graph *g)
 {
-	graph *g = all->g;
-	u64 counts[MAX_THREADS];
-	for (u32 i = 0; i < s->worker_count; i++) {
-		all->steps[i].count = all->is_done[i] = 0;
-		counts[i] = s->workers[i].ctx.count;
+	for (u64 node = g->linked_count; node < g->node_count; node++) {
+		g->is_unexpanded[node] = 1;
+		g->first_edge[node + 1] = g->edge_count;
 	}
-	run_workers(s, expand_share, all, g->states - g->done > SHARE);
-	int good = all->is_done[0] && !s->is_out_of_memory;
-	for (u32 i = 0; i < s->worker_count; i++) {
-		s->workers[i].ctx.count = counts[i];
-		reset_buffers(&s->workers[i]);
-	}
-	for (u32 i = 0; good && i < s->worker_count && all->is_done[i]; i++)
-		good = link_share(g, &all->steps[i]);
-	return good;
+	g->linked_count = g->node_count;
 }
 
-static int is_numbered(const search *s, const graph *g)
+/* Stop building a graph because of a limit. The facts of the remaining nodes may not have been evaluated,
+ * so all count as possible. Otherwise a violating run would seem unable to enter those nodes. */
+void dsmc_graph_truncate(graph *g)
 {
-	(void)s;
-	return g->scanned == g->states;
+	for (u64 node = g->linked_count; node < g->node_count; node++)
+		g->facts[node] = ~0ull;
+	leave_rest_unexpanded(g);
 }
 
-/* Go on until the deadline: 1 if all is there, 0 if not; -1: no memory. */
-int dsmc_graph_go(search *s, graph *g, double seconds)
+/* Free the large tables of the construction, and allocate `is_strong`. Return false if memory runs out. */
+int dsmc_graph_finish(graph *g)
 {
-	double deadline = seconds_now() + seconds;
-	expansion all = {0};
-	all.g = g;
-	int good = grow_graph(s, g, seconds, is_numbered, number_some);
-	while (good && is_numbered(s, g) && g->done < g->states) {
-		good = expand_round(s, &all);
-		if (seconds_now() > deadline)
-			break;
-	}
-	for (u32 i = 0; i < s->worker_count; i++)
-		list_free(&all.steps[i]);
-	return good ? g->done == g->states : -1;
+	table_close(&g->node_by_key);
+	deallocate(g->last_source);
+	g->last_source = NULL;
+
+	g->is_strong = allocate_zeroed(g->tags.count + 1, 1);
+	return g->is_strong != NULL;
 }
 
-/* All there is to be known, with room for what is strong. False: no memory. */
-int dsmc_graph_end(graph *g)
+/* Copy the meaning of each label of a system with backlogs. Return false if memory runs out. */
+int dsmc_graph_set_flows(graph *g, const label_flow *flows)
 {
-	table_close(&g->numbers);
-	deallocate(g->seen);
-	g->seen = NULL;
-	g->strong = allocate_zeroed(g->tag.count + 1, 1);
-	return g->strong != NULL;
+	u64 bytes = g->tags.count * sizeof *flows;
+	g->flows = allocate(bytes);
+	if (!g->flows)
+		return 0;
+	memcpy(g->flows, flows, bytes);
+	return 1;
 }
 
-/* Copy the meanings of all labels. False: no memory. */
-int dsmc_set_flows(graph *g, const label_flow *flows)
+/* ---- Views for `binding/graph.py`, which reads the fields in this order */
+
+typedef struct graph_counts {
+	u64 nodes, edges, labels, initial, has_range_error;
+} graph_counts;
+
+typedef struct graph_arrays {
+	const void *first_edge, *targets, *labels, *facts, *tags, *is_strong, *is_unexpanded;
+} graph_arrays;
+
+/* Report the size of a graph so far. */
+void dsmc_graph_counts(const graph *g, graph_counts *counts)
 {
-	g->flows = allocate(g->tag.count * sizeof *flows);
-	if (g->flows)
-		memcpy(g->flows, flows, g->tag.count * sizeof *flows);
-	return g->flows != NULL;
+	counts->nodes = g->node_count;
+	counts->edges = g->edge_count;
+	counts->labels = g->tags.count;
+	counts->initial = g->initial_count;
+	counts->has_range_error = g->has_range_error;
 }
 
-void leave_unexpanded(graph *g)
+/* Report the addresses of a finished graph's arrays, which are valid until it is closed. */
+void dsmc_graph_arrays(const graph *g, graph_arrays *arrays)
 {
-	for (; g->done < g->states; g->done++) {
-		g->unexpanded[g->done] = 1;
-		g->first[g->done + 1] = g->steps;
-	}
+	arrays->first_edge = g->first_edge;
+	arrays->targets = g->targets;
+	arrays->labels = g->labels;
+	arrays->facts = g->facts;
+	arrays->tags = g->tags.items;
+	arrays->is_strong = g->is_strong;
+	arrays->is_unexpanded = g->is_unexpanded;
 }
 
-/* The rest is not looked at. */
-void dsmc_graph_cut(graph *g)
+/* Return the key of a node's state. For a full graph, ask the search instead. */
+u64 dsmc_graph_key(const graph *g, u64 node)
 {
-	for (u64 node = g->done; node < g->states; node++)
-		g->facts[node] = ~0ull; /* anything may be true */
-	leave_unexpanded(g);
-}
-
-void dsmc_graph_numbers(const graph *g, u64 *numbers)
-{
-	numbers[0] = g->states;
-	numbers[1] = g->steps;
-	numbers[2] = g->tag.count;
-	numbers[3] = g->initial;
-	numbers[4] = g->cuts_off;
-}
-
-void dsmc_graph_arrays(const graph *g, const void **at)
-{
-	at[0] = g->first;
-	at[1] = g->target;
-	at[2] = g->label;
-	at[3] = g->facts;
-	at[4] = g->tag.items;
-	at[5] = g->strong;
-	at[6] = g->unexpanded;
+	return g->keys[node];
 }

@@ -1,57 +1,55 @@
-/* The part of the graph near the start: it is grown breadth first from some of the initial states. It has
- * the same node numbers as in engine/liveness/prefixes.py. */
+/* Builds a prefix: the part of a large graph near some initial states, in which most violations already show.
+ *
+ * Data: a partial graph (`expansion.c`), whose roots are `scan_limit` of the initial states. Only its first
+ * `max_expanded` nodes get edges. The nodes have the same numbers as in `engine/liveness/prefixes.py`.
+ *
+ * Correctness: an expanded node has all its edges, so it enables the same constraints as in the full graph.
+ * A fair cycle among such nodes is therefore real. A prefix without one proves nothing.
+ */
 #include "liveness/liveness.h"
-#include "model/values.h"
 
-/* So many initial states, and so many nodes that are expanded. NULL: no memory. */
-graph *dsmc_near_open(const search *s, u32 fair, u64 starts, u64 most)
+/* Return an empty prefix of a complete search's graph, or NULL if memory runs out. */
+graph *dsmc_prefix_open(const search *s, u32 has_fairness, u64 root_count, u64 max_expanded)
 {
-	graph *g = open_graph(s->stored_count);
+	graph *g = open_partial_graph(s->stored_count, has_fairness);
 	if (!g)
 		return NULL;
-	g->fair = fair;
-	g->starts = starts;
-	g->most = most;
-	g->key = allocate((s->stored_count + 1) * sizeof(u64));
-	if (g->key && table_open(&g->numbers, 64, 64, 1, 0))
-		return g;
-	dsmc_graph_close(g);
-	return NULL;
+	g->scan_limit = root_count;
+	g->max_expanded = max_expanded;
+	return g;
 }
 
-static int add_start(search *s, graph *g)
+/* Add the next root. The roots are spread evenly over the initial states, since adjacent ones are similar. */
+static job_status add_prefix_root(search *s, graph *g)
 {
-	worker *w = &s->workers[0];
-	u64 at = g->scanned++ * s->initial_count / g->starts;
-	reset_buffers(w);
-	load_state(w, s->states.items[at]);
-	g->initial++;
-	return number_inside(g, s->states.items[at], s->model->facts(&w->ctx, w->state)) != NONE;
+	u64 position = g->scanned_count * s->initial_count / g->scan_limit;
+	u64 key = s->states.items[position];
+	u64 facts = load_state_facts(&s->workers[0], key);
+	if (find_or_add_node(g, key, facts) == NO_NODE)
+		return JOB_NO_MEMORY;
+
+	g->scanned_count++;
+	g->initial_count++;
+	return JOB_UNFINISHED;
 }
 
-static int is_near(const search *s, const graph *g)
+/* Do the next piece of work on a prefix: add a root, expand a few nodes, or finish it. */
+static job_status advance_prefix(search *s, void *job)
 {
-	(void)s;
-	return g->scanned == g->starts && (g->done == g->states || g->done == g->most);
+	graph *g = job;
+	if (g->scanned_count < g->scan_limit)
+		return add_prefix_root(s, g);
+
+	u64 limit = g->node_count < g->max_expanded ? g->node_count : g->max_expanded;
+	if (g->linked_count < limit)
+		return grow_partial_graph(s, g, limit);
+
+	leave_rest_unexpanded(g);
+	return JOB_FINISHED;
 }
 
-static int grow_near(search *s, graph *g)
+/* Continue building a prefix for a time slice. */
+job_status dsmc_prefix_grow(search *s, graph *g, double seconds)
 {
-	return g->scanned < g->starts ? add_start(s, g) : expand_some(s, g);
-}
-
-/* Go on until the deadline: 1 if all is there, 0 if not; -1: no memory. */
-int dsmc_near_go(search *s, graph *g, double seconds)
-{
-	if (!grow_graph(s, g, seconds, is_near, grow_near))
-		return -1;
-	if (g->done == g->most)
-		leave_unexpanded(g);
-	return g->scanned == g->starts && g->done == g->states;
-}
-
-/* The key of a node. */
-u64 dsmc_near_key(const graph *g, u64 node)
-{
-	return g->key[node];
+	return run_time_slice(s, seconds, advance_prefix, g);
 }

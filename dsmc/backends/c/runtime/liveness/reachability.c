@@ -1,164 +1,182 @@
 /* Reachability along the edges with certain labels: the twin of `dsmc/engine/stuck/reachability.py`.
  *
- * A set of nodes, or of labels, has one byte for each. Every function takes linear time. */
+ * Data: a set of nodes, or of labels, has one byte for each. Paths use only edges with `allowed` labels.
+ *
+ * Correctness: each query puts a node in its queue at most once. So the queue cannot overflow, and a query
+ * takes linear time. The caller must take account of unexpanded nodes.
+ */
 #include "liveness/liveness.h"
 
 typedef unsigned char flag;
 
-/* The edges of a graph by their targets: those into node `n` are at `first[n]` up to `first[n + 1]`. */
-typedef struct reachability {
-	const graph *g;
-	u64 *first;
-	u32 *source, *label;
-	u32 *queue, *scratch; /* one entry for each node */
-} reachability;
+/* The edges of a graph by their targets: those into node `n` are at the positions from `first_edge[n]` up to
+ * `first_edge[n + 1]`. */
+typedef struct reverse_graph {
+	const graph *graph;
+	u64 *first_edge;
+	u32 *sources;
+	u32 *labels;
+	/* Working memory of the queries, with an entry for each node */
+	u32 *queue;
+	u32 *scratch;
+} reverse_graph;
 
-void dsmc_reach_close(reachability *r)
+/* Free the reversed edges, but not their graph. */
+void dsmc_reach_close(reverse_graph *reverse)
 {
-	deallocate(r->first);
-	deallocate(r->source);
-	deallocate(r->label);
-	deallocate(r->queue);
-	deallocate(r->scratch);
-	deallocate(r);
+	deallocate(reverse->first_edge);
+	deallocate(reverse->sources);
+	deallocate(reverse->labels);
+	deallocate(reverse->queue);
+	deallocate(reverse->scratch);
+	deallocate(reverse);
 }
 
-/* A counting sort. Each `first[n]` starts at the end of its range, and moves down as that is filled. */
-static void reverse_edges(reachability *r)
+/* Sort the edges by target, with a counting sort. Each `first_edge[n]` starts at the end of its range, and
+ * moves down as that is filled. */
+static void reverse_edges(reverse_graph *reverse)
 {
-	const graph *g = r->g;
-	for (u64 edge = 0; edge < g->first[g->states]; edge++)
-		r->first[g->target[edge]]++;
-	for (u64 node = 0; node < g->states; node++)
-		r->first[node + 1] += r->first[node];
+	const graph *g = reverse->graph;
+	for (u64 edge = 0; edge < g->first_edge[g->node_count]; edge++)
+		reverse->first_edge[g->targets[edge]]++;
+	for (u64 node = 0; node < g->node_count; node++)
+		reverse->first_edge[node + 1] += reverse->first_edge[node];
 
-	for (u64 node = 0; node < g->states; node++)
-		for (u64 edge = g->first[node]; edge < g->first[node + 1]; edge++) {
-			u64 place = --r->first[g->target[edge]];
-			r->source[place] = (u32)node;
-			r->label[place] = g->label[edge];
+	for (u64 node = 0; node < g->node_count; node++)
+		for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++) {
+			u64 position = --reverse->first_edge[g->targets[edge]];
+			reverse->sources[position] = (u32)node;
+			reverse->labels[position] = g->labels[edge];
 		}
 }
 
-/* NULL: no memory. */
-reachability *dsmc_reach_open(const graph *g)
+/* Return the reverse of a finished graph, which must outlive it. Return NULL if memory runs out. */
+reverse_graph *dsmc_reach_open(const graph *g)
 {
-	reachability *r = allocate_zeroed(1, sizeof *r);
-	if (!r)
+	reverse_graph *reverse = allocate_zeroed(1, sizeof *reverse);
+	if (!reverse)
 		return NULL;
-	r->g = g;
-	r->first = zeroed(g->states + 1, sizeof(u64));
-	r->source = zeroed(g->steps + 1, sizeof(u32));
-	r->label = zeroed(g->steps + 1, sizeof(u32));
-	r->queue = zeroed(g->states + 1, sizeof(u32));
-	r->scratch = zeroed(g->states + 1, sizeof(u32));
-	if (!(r->first && r->source && r->label && r->queue && r->scratch)) {
-		dsmc_reach_close(r);
+	reverse->graph = g;
+	reverse->first_edge = zeroed(g->node_count + 1, sizeof(u64));
+	reverse->sources = zeroed(g->edge_count + 1, sizeof(u32));
+	reverse->labels = zeroed(g->edge_count + 1, sizeof(u32));
+	reverse->queue = zeroed(g->node_count + 1, sizeof(u32));
+	reverse->scratch = zeroed(g->node_count + 1, sizeof(u32));
+	if (!(reverse->first_edge && reverse->sources && reverse->labels && reverse->queue && reverse->scratch)) {
+		dsmc_reach_close(reverse);
 		return NULL;
 	}
-	reverse_edges(r);
-	return r;
+	reverse_edges(reverse);
+	return reverse;
 }
 
-static int is_allowed(const flag *labels, u32 label)
+/* Return whether a path may use an edge with this label. */
+static int is_allowed(const flag *allowed, u32 label)
 {
-	return label != NOBODY && labels[label];
+	return label != UNFAIR && allowed[label];
 }
 
 /* Set `nodes` to those that have a fact. */
-void dsmc_reach_select(const reachability *r, u64 fact, flag *nodes)
+void dsmc_reach_select(const reverse_graph *reverse, u64 fact, flag *nodes)
 {
-	for (u64 node = 0; node < r->g->states; node++)
-		nodes[node] = (r->g->facts[node] & fact) != 0;
+	for (u64 node = 0; node < reverse->graph->node_count; node++)
+		nodes[node] = (reverse->graph->facts[node] & fact) != 0;
 }
 
 /* Add to `nodes` all from which a path leads to one of them. */
-void dsmc_reach_backward(reachability *r, const flag *labels, flag *nodes)
+void dsmc_reach_backward(reverse_graph *reverse, const flag *allowed, flag *nodes)
 {
 	u64 count = 0;
-	for (u64 node = 0; node < r->g->states; node++)
+	for (u64 node = 0; node < reverse->graph->node_count; node++)
 		if (nodes[node])
-			r->queue[count++] = (u32)node;
+			reverse->queue[count++] = (u32)node;
 
 	for (u64 next = 0; next < count; next++) {
-		u32 node = r->queue[next];
-		for (u64 edge = r->first[node]; edge < r->first[node + 1]; edge++) {
-			u32 source = r->source[edge];
-			if (!nodes[source] && is_allowed(labels, r->label[edge])) {
+		u32 node = reverse->queue[next];
+		for (u64 edge = reverse->first_edge[node]; edge < reverse->first_edge[node + 1]; edge++) {
+			u32 source = reverse->sources[edge];
+			if (!nodes[source] && is_allowed(allowed, reverse->labels[edge])) {
 				nodes[source] = 1;
-				r->queue[count++] = source;
+				reverse->queue[count++] = source;
 			}
 		}
 	}
 }
 
-/* Keep those of `nodes` from which a path can stay among them forever. */
-void dsmc_reach_endless(reachability *r, const flag *labels, flag *nodes)
+/* Keep those of `nodes` from which a path can stay among them forever. A node without an edge to the
+ * remaining ones is a dead end. Removing it may turn its predecessors into dead ends. */
+void dsmc_reach_endless(reverse_graph *reverse, const flag *allowed, flag *nodes)
 {
-	const graph *g = r->g;
-	u32 *edges_left = r->scratch;
+	const graph *g = reverse->graph;
+	u32 *edges_left = reverse->scratch;
 	u64 count = 0;
-	for (u64 node = 0; node < g->states; node++) {
+	for (u64 node = 0; node < g->node_count; node++) {
 		if (!nodes[node])
 			continue;
 		edges_left[node] = 0;
-		for (u64 edge = g->first[node]; edge < g->first[node + 1]; edge++)
-			if (nodes[g->target[edge]] && is_allowed(labels, g->label[edge]))
+		for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++)
+			if (nodes[g->targets[edge]] && is_allowed(allowed, g->labels[edge]))
 				edges_left[node]++;
 		if (!edges_left[node])
-			r->queue[count++] = (u32)node;
+			reverse->queue[count++] = (u32)node;
 	}
 
 	for (u64 next = 0; next < count; next++) {
-		u32 dead_end = r->queue[next];
+		u32 dead_end = reverse->queue[next];
 		nodes[dead_end] = 0;
-		for (u64 edge = r->first[dead_end]; edge < r->first[dead_end + 1]; edge++) {
-			u32 source = r->source[edge];
-			if (nodes[source] && is_allowed(labels, r->label[edge]) && !--edges_left[source])
-				r->queue[count++] = source;
+		for (u64 edge = reverse->first_edge[dead_end]; edge < reverse->first_edge[dead_end + 1]; edge++) {
+			u32 source = reverse->sources[edge];
+			if (!nodes[source] || !is_allowed(allowed, reverse->labels[edge]))
+				continue;
+			edges_left[source]--;
+			if (!edges_left[source])
+				reverse->queue[count++] = source;
 		}
 	}
 }
 
-/* Search breadth-first, and record each node's parent in `scratch`. NONE: no goal is reached. */
-static u32 find_nearest_goal(reachability *r, const flag *labels, const flag *goals)
+/* Return the goal that is nearest to an initial node, or NO_NODE. Leave the parents of the breadth-first
+ * search in `scratch`, where an initial node is its own parent. */
+static u32 find_nearest_goal(reverse_graph *reverse, const flag *allowed, const flag *goals)
 {
-	const graph *g = r->g;
-	u32 *parent = r->scratch;
+	const graph *g = reverse->graph;
+	u32 *parent = reverse->scratch;
 	u64 count = 0;
-	for (u64 node = 0; node < g->states; node++)
-		parent[node] = NONE;
-	for (u32 node = 0; node < g->initial; node++)
-		r->queue[count++] = parent[node] = node;
+	for (u64 node = 0; node < g->node_count; node++)
+		parent[node] = NO_NODE;
+	for (u32 node = 0; node < g->initial_count; node++) {
+		parent[node] = node;
+		reverse->queue[count++] = node;
+	}
 
 	for (u64 next = 0; next < count; next++) {
-		u32 node = r->queue[next];
+		u32 node = reverse->queue[next];
 		if (goals[node])
 			return node;
-		for (u64 edge = g->first[node]; edge < g->first[node + 1]; edge++) {
-			u32 target = g->target[edge];
-			if (parent[target] == NONE && is_allowed(labels, g->label[edge])) {
+		for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++) {
+			u32 target = g->targets[edge];
+			if (parent[target] == NO_NODE && is_allowed(allowed, g->labels[edge])) {
 				parent[target] = node;
-				r->queue[count++] = target;
+				reverse->queue[count++] = target;
 			}
 		}
 	}
-	return NONE;
+	return NO_NODE;
 }
 
 /* Find a shortest path from an initial node to a goal, and return its number of nodes, or 0. `path` then
  * points to these nodes, from the last to the first, until the next call. */
-u64 dsmc_reach_path(reachability *r, const flag *labels, const flag *goals, const u32 **path)
+u64 dsmc_reach_path(reverse_graph *reverse, const flag *allowed, const flag *goals, const u32 **path)
 {
-	const u32 *parent = r->scratch;
-	u32 node = find_nearest_goal(r, labels, goals);
-	if (node == NONE)
+	const u32 *parent = reverse->scratch;
+	u32 node = find_nearest_goal(reverse, allowed, goals);
+	if (node == NO_NODE)
 		return 0;
 
 	u64 count = 0;
 	for (; parent[node] != node; node = parent[node])
-		r->queue[count++] = node;
-	r->queue[count++] = node;
-	*path = r->queue;
+		reverse->queue[count++] = node;
+	reverse->queue[count++] = node;
+	*path = reverse->queue;
 	return count;
 }

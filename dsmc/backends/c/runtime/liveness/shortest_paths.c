@@ -1,274 +1,139 @@
-/* Shortest ways in a graph, and runs that break a property: where they begin, where they can stay. */
+/* Breadth-first trees, which give the shortest paths of a lasso.
+ *
+ * The array `nodes` of a tree is also the queue of its search. A node enters it at most once, so it cannot
+ * overflow. Nodes are visited in the same order as in `engine/liveness/paths.py`, so that both engines
+ * find the same paths.
+ */
 #include "liveness/liveness.h"
-#include "model/values.h"
 
-int open_ways(const graph *g, ways *t)
+/* Prepare an empty tree for a graph. Return false if memory runs out. It must be closed in either case. */
+int open_bfs_tree(bfs_tree *tree, const graph *g)
 {
-	t->nodes = zeroed(g->states + 1, sizeof(u32));
-	t->depth = zeroed(g->states + 1, sizeof(u32));
-	t->before = zeroed(g->states + 1, sizeof(u32));
-	t->by = zeroed(g->states + 1, sizeof(u32));
-	if (t->before)
-		memset(t->before, 0xff, (g->states + 1) * sizeof(u32));
-	return t->nodes && t->depth && t->before && t->by;
-}
-
-void close_ways(ways *t)
-{
-	deallocate(t->nodes);
-	deallocate(t->depth);
-	deallocate(t->before);
-	deallocate(t->by);
-}
-
-static void reach(ways *t, u32 node, u32 before, u32 by, u32 depth)
-{
-	if (t->before[node] != NONE)
-		return;
-	t->before[node] = before;
-	t->by[node] = by;
-	t->depth[t->count] = depth;
-	t->nodes[t->count++] = node;
-}
-
-/* Reach what can be reached by steps to states with all facts of `stay`. Each start counts as if it were
- * reached after so many steps; they come in this order. */
-int grow_ways(const graph *g, u64 stay, const u32 *starts, const u32 *depths, u64 count, ways *t)
-{
-	if (!open_ways(g, t))
+	u64 capacity = g->node_count + 1;
+	tree->count = 0;
+	tree->nodes = zeroed(capacity, sizeof(u32));
+	tree->depths = zeroed(capacity, sizeof(u32));
+	tree->parents = zeroed(capacity, sizeof(u32));
+	tree->parent_labels = zeroed(capacity, sizeof(u32));
+	if (!tree->nodes || !tree->depths || !tree->parents || !tree->parent_labels)
 		return 0;
-	u64 level = 0, next = 0, used = 0;
-	while (used < count || level < t->count) {
-		u32 depth = level < t->count ? t->depth[level] + 1 : depths ? depths[used] : 0;
-		next = t->count;
-		for (u64 i = level; i < next; i++)
-			for (u64 e = g->first[t->nodes[i]]; e < g->first[t->nodes[i] + 1]; e++)
-				if ((g->facts[g->target[e]] & stay) == stay)
-					reach(t, g->target[e], t->nodes[i], g->label[e], depth);
-		for (; used < count && (depths ? depths[used] : 0) <= depth; used++)
-			reach(t, starts[used], starts[used], NONE, depth);
-		level = next;
-	}
+
+	memset(tree->parents, 0xff, capacity * sizeof(u32)); /* each becomes NO_NODE */
 	return 1;
 }
 
-/* All that is reached from the initial states. NULL: no memory. */
-ways *dsmc_reached(const graph *g)
+/* Free the arrays of a tree. */
+void close_bfs_tree(bfs_tree *tree)
 {
-	ways *t = allocate_zeroed(1, sizeof *t);
-	u32 *starts = allocate((g->initial + 1) * sizeof(u32));
-	for (u32 i = 0; starts && i < g->initial; i++)
-		starts[i] = i;
-	int good = t && starts && grow_ways(g, 0, starts, NULL, g->initial, t);
-	deallocate(starts);
-	if (good || !t)
-		return t;
-	close_ways(t);
-	deallocate(t);
-	return NULL;
+	deallocate(tree->nodes);
+	deallocate(tree->depths);
+	deallocate(tree->parents);
+	deallocate(tree->parent_labels);
 }
 
-void dsmc_close_ways(ways *t)
+/* Free a tree that `create_bfs_tree` has allocated. */
+void dsmc_tree_close(bfs_tree *tree)
 {
-	close_ways(t);
-	deallocate(t);
+	close_bfs_tree(tree);
+	deallocate(tree);
 }
 
-static int look_inside(breaking *b, const ways *reached)
+/* Allocate an empty tree for a graph. Return NULL if memory runs out. */
+bfs_tree *create_bfs_tree(const graph *g)
 {
-	const graph *g = b->g;
-	u64 all = b->begin | b->stay, count = 0;
-	u32 *starts = allocate((reached->count + 1) * sizeof(u32));
-	u32 *depths = allocate((reached->count + 1) * sizeof(u32));
-	for (u64 i = 0; starts && depths && i < reached->count; i++)
-		if ((g->facts[reached->nodes[i]] & all) == all && (!b->from_start || !reached->depth[i])) {
-			starts[count] = reached->nodes[i];
-			depths[count++] = reached->depth[i];
-		}
-	int good = starts && depths && grow_ways(g, b->stay, starts, depths, count, &b->inside);
-	deallocate(starts);
-	deallocate(depths);
-	return good;
-}
-
-/* Can a run end in a state: is nothing owed there, and all true that must be again and again? */
-static int can_end(const breaking *b, u32 node)
-{
-	const graph *g = b->g;
-	for (u64 e = g->first[node]; e < g->first[node + 1]; e++)
-		if (constraint_of(g, g->label[e]) != NOBODY)
-			return 0;
-	for (u32 i = 0; i < b->marks; i++)
-		if (!(g->facts[node] & b->again[i]))
-			return 0;
-	return 1;
-}
-
-static void find_nearest(breaking *b, const ways *reached)
-{
-	const ways *open = b->from_start ? &b->inside : reached;
-	b->nearest = b->nearest_end = ~0ull;
-	for (u64 i = 0; i < b->inside.count && b->nearest_end == ~0ull; i++) {
-		u32 node = b->inside.nodes[i];
-		if (!b->set[node])
-			continue;
-		if (b->nearest == ~0ull)
-			b->nearest = node;
-		if (can_end(b, node))
-			b->nearest_end = node;
-	}
-	for (u64 i = 0; i < open->count; i++)
-		b->open |= b->g->unexpanded[open->nodes[i]];
-}
-
-void dsmc_breaking_close(breaking *b)
-{
-	close_ways(&b->inside);
-	deallocate(b->set);
-	deallocate(b->removed);
-	deallocate(b);
-}
-
-/* Look for runs that break a property. NULL: no memory. */
-breaking *dsmc_breaking(const graph *g, const ways *reached, u32 from_start, u64 begin, u64 stay,
-    const u64 *again, u32 marks)
-{
-	breaking *b = allocate_zeroed(1, sizeof *b);
-	if (!b)
-		return NULL;
-	b->g = g;
-	b->from_start = from_start;
-	b->begin = begin;
-	b->stay = stay;
-	b->again = again;
-	b->marks = marks;
-	b->set = zeroed(g->states + 1, sizeof(u32));
-	if (!b->set || !look_inside(b, reached) || !find_fair_sets(b)) {
-		dsmc_breaking_close(b);
+	bfs_tree *tree = allocate(sizeof *tree);
+	if (tree && !open_bfs_tree(tree, g)) {
+		dsmc_tree_close(tree);
 		return NULL;
 	}
-	find_nearest(b, reached);
-	return b;
+	return tree;
 }
 
-void dsmc_breaking_found(const breaking *b, u64 *numbers)
+/* Add a node with the edge that leads to it, unless the tree has that node. A root is its own parent. */
+void add_to_bfs_tree(bfs_tree *tree, u32 node, u32 parent, u32 label, u32 depth)
 {
-	numbers[0] = b->nearest;
-	numbers[1] = b->nearest_end;
-	numbers[2] = b->open;
-	numbers[3] = b->sets;
+	if (tree->parents[node] != NO_NODE)
+		return;
+	tree->parents[node] = parent;
+	tree->parent_labels[node] = label;
+	tree->nodes[tree->count] = node;
+	tree->depths[tree->count] = depth;
+	tree->count++;
 }
 
-const ways *dsmc_inside(const breaking *b)
+/* Add the next level to a tree whose last level begins at `level_start`. Only nodes with all required facts
+ * are added. Return the position at which the new level begins. */
+static u64 add_bfs_level(bfs_tree *tree, const graph *g, u64 level_start, u64 required_facts)
 {
-	return &b->inside;
-}
-
-/* The way to a node, backwards; how many nodes it has. */
-u64 dsmc_way_back(const ways *t, u64 node, u32 *nodes, u32 *labels)
-{
-	u64 count = 0;
-	for (u32 at = (u32)node;; at = t->before[at]) {
-		if (nodes) {
-			nodes[count] = at;
-			labels[count] = t->by[at];
-		}
-		count++;
-		if (t->before[at] == at)
-			return count;
-	}
-}
-
-/* ---- ways inside a fair set */
-
-/* What a step can be good for: VISIT a node with one of some facts, FULFIL a label, AVOID one (by fulfilling
- * it, or where it is not possible), RETURN to a node, FEED a backlog. */
-enum { VISIT, FULFIL, AVOID, RETURN, FEED };
-
-typedef struct need {
-	u64 kind, of;
-} need;
-
-static int is_possible(const graph *g, u32 node, u32 label)
-{
-	for (u64 e = g->first[node]; e < g->first[node + 1]; e++)
-		if (constraint_of(g, g->label[e]) == label)
-			return 1;
-	return 0;
-}
-
-static int is_met(const graph *g, const need *n, u32 target, u32 label)
-{
-	switch (n->kind) {
-	case VISIT:
-		return (g->facts[target] & n->of) != 0;
-	case FULFIL:
-		return constraint_of(g, label) == n->of;
-	case AVOID:
-		return constraint_of(g, label) == n->of || !is_possible(g, target, (u32)n->of);
-	case FEED:
-		if (label == NOBODY)
-			return 0;
-		return g->flows[label].fed == n->of || g->flows[label].fed == SUPPLY_ALL_BACKLOGS;
-	default:
-		return target == n->of;
-	}
-}
-
-static int is_any_met(const graph *g, const need *needs, u32 count, u32 target, u32 label)
-{
-	for (u32 i = 0; i < count; i++)
-		if (is_met(g, &needs[i], target, label))
-			return 1;
-	return 0;
-}
-
-/* Go on from a state inside its set, breadth first, to the first step that meets a need. A run can also
- * stay where it is. The last node of the way before that step is in `t`; the step is `*target`. */
-static int go_on_inside(const breaking *b, u32 start, const need *needs, u32 count, ways *t, u32 *last,
-    u32 *target, u32 *label)
-{
-	const graph *g = b->g;
-	reach(t, start, start, NONE, 0);
-	for (u64 i = 0; i < t->count; i++) {
-		u32 node = t->nodes[i];
-		u64 end = g->first[node + 1];
-		for (u64 e = g->first[node]; e <= end; e++) {
-			*last = node;
-			*target = e < end ? g->target[e] : node;
-			*label = e < end ? g->label[e] : NOBODY;
-			if (b->set[*target] != b->set[start] || (e < end && is_removed(b, e)))
-				continue;
-			if (is_any_met(g, needs, count, *target, *label))
-				return 1;
-			reach(t, *target, node, *label, 0);
+	u64 level_end = tree->count;
+	for (u64 i = level_start; i < level_end; i++) {
+		u32 node = tree->nodes[i];
+		u32 next_depth = tree->depths[i] + 1;
+		for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++) {
+			u32 target = g->targets[edge];
+			if (!required_facts || HAS_ALL_FACTS(g->facts[target], required_facts))
+				add_to_bfs_tree(tree, target, node, g->labels[edge], next_depth);
 		}
 	}
-	return 0;
+	return level_end;
 }
 
-/* A shortest way inside the fair set of a state whose last step meets one of some needs: how many steps;
- * -1: no memory, or there is none. Room is for one more than there are states. */
-i64 dsmc_way_inside(const breaking *b, u64 start, const need *needs, u32 count, u32 *nodes, u32 *labels)
+/* Return the tree of all nodes that the initial nodes reach, or NULL if memory runs out. */
+bfs_tree *dsmc_tree_from_initial(const graph *g)
 {
-	ways t;
-	u32 last, target, label;
-	i64 steps = -1;
-	memset(&t, 0, sizeof t);
-	if (open_ways(b->g, &t) && go_on_inside(b, (u32)start, needs, count, &t, &last, &target, &label)) {
-		steps = 1;
-		for (u32 at = last; t.before[at] != at; at = t.before[at])
-			steps++;
-		nodes[steps] = target;
-		labels[steps - 1] = label;
-		i64 place = steps - 1;
-		for (u32 at = last;; at = t.before[at]) {
-			nodes[place] = at;
-			if (t.before[at] == at)
-				break;
-			labels[--place] = t.by[at];
+	bfs_tree *tree = create_bfs_tree(g);
+	if (!tree)
+		return NULL;
+	for (u32 node = 0; node < g->initial_count; node++)
+		add_to_bfs_tree(tree, node, node, UNFAIR, 0);
+
+	u64 level_start = 0;
+	while (level_start < tree->count)
+		level_start = add_bfs_level(tree, g, level_start, 0);
+	return tree;
+}
+
+/* Fill an empty tree with the nodes that a run reaches from a trigger while the pending facts stay true.
+ *
+ * Each trigger becomes a root at the depth that it has in `reachable`. So a depth in the new tree is the
+ * length of a whole stem, from an initial node through a trigger. */
+void find_pending_nodes(bfs_tree *tree, const graph *g, const bfs_tree *reachable,
+			const violation_pattern *pattern)
+{
+	u64 root_facts = pattern->trigger | pattern->pending;
+	u64 candidate = 0; /* the next position in `reachable`, which is sorted by depth */
+	u64 level_start = 0;
+
+	for (u32 depth = 0; candidate < reachable->count || level_start < tree->count; depth++) {
+		for (; candidate < reachable->count && reachable->depths[candidate] == depth; candidate++) {
+			u32 node = reachable->nodes[candidate];
+			if (HAS_ALL_FACTS(g->facts[node], root_facts))
+				add_to_bfs_tree(tree, node, node, UNFAIR, depth);
 		}
+		if (pattern->starts_initially)
+			candidate = reachable->count; /* there are no roots beyond depth 0 */
+		level_start = add_bfs_level(tree, g, level_start, pattern->pending);
 	}
-	close_ways(&t);
-	return steps;
+}
+
+/* Return the number of edges on the path from a root to a node of a tree. */
+u64 dsmc_tree_path_length(const bfs_tree *tree, u32 last)
+{
+	u64 length = 0;
+	for (u32 node = last; tree->parents[node] != node; node = tree->parents[node])
+		length++;
+	return length;
+}
+
+/* Write the path from a root to a node of a tree, and return its number of edges.
+ * `labels[i]` belongs to the edge from `nodes[i]` to `nodes[i + 1]`. */
+u64 dsmc_tree_path(const bfs_tree *tree, u32 last, u32 *nodes, u32 *labels)
+{
+	u64 length = dsmc_tree_path_length(tree, last);
+	nodes[length] = last;
+	for (u64 i = length; i > 0; i--) {
+		nodes[i - 1] = tree->parents[nodes[i]];
+		labels[i - 1] = tree->parent_labels[nodes[i]];
+	}
+	return length;
 }

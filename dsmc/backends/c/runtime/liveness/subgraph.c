@@ -1,85 +1,70 @@
-/* The part of the graph that matters to one property: the states that are reached from where it begins to be
- * broken, by steps that leave it so. Node 0 is all the rest. Most properties hold, and what is in this part
- * shows it; it is often small. Where a run can stay inside, the graph of all states is asked for it.
+/* Builds the pending subgraph of a pattern: the states that a run reaches from a trigger while the pending
+ * facts stay true. It is often small, and suffices to prove a property (`search/temporal/shortcuts.py`).
+ *
+ * Data: a partial graph (`expansion.c`). Its roots are the triggers, which a scan of the stored states finds.
+ * SINK_NODE stands for all states that are not pending. It has no facts and no edges.
+ *
+ * Correctness: the search must be complete, so that the scan finds every trigger. The cycle of a violating
+ * run then lies in the subgraph. The edges to the sink are kept, so each node enables the same constraints as
+ * in the full graph, and both graphs have the same fair components among these nodes.
  */
 #include "liveness/liveness.h"
-#include "model/values.h"
 
-u32 number_inside(graph *g, u64 key, u64 facts)
+/* Return a pending subgraph that has only its sink, or NULL if memory runs out. */
+graph *dsmc_subgraph_open(const search *s, u32 has_fairness, const violation_pattern *pattern)
 {
-	const u32 *known = table_find(&g->numbers, key);
-	if (known)
-		return *known;
-	u32 number = (u32)g->states++;
-	g->key[number] = key;
-	g->facts[number] = facts;
-	return table_add(&g->numbers, key, number) ? number : NONE;
-}
-
-/* All states have been expanded. NULL: no memory. */
-graph *dsmc_inside_open(const search *s, u32 fair, u32 from_start, u64 begin, u64 stay)
-{
-	graph *g = open_graph(s->stored_count + 1);
+	graph *g = open_partial_graph(s->stored_count + 1, has_fairness);
 	if (!g)
 		return NULL;
-	g->fair = fair;
-	g->begin = begin;
-	g->stay = stay;
-	g->starts = from_start ? s->initial_count : s->stored_count;
-	g->states = g->done = 1;
-	g->key = allocate((s->stored_count + 1) * sizeof(u64));
-	g->facts[REST] = 0;
-	if (g->key && table_open(&g->numbers, 64, 64, 1, 0))
-		return g;
-	dsmc_graph_close(g);
-	return NULL;
+	g->trigger = pattern->trigger;
+	g->pending = pattern->pending;
+	/* The search stores its initial states first. */
+	g->scan_limit = pattern->starts_initially ? s->initial_count : s->stored_count;
+	g->node_count = SINK_NODE + 1;
+	g->linked_count = SINK_NODE + 1;
+	return g;
 }
 
-static int look_for_start(search *s, graph *g, u64 at)
+/* Add the next stored state as a root, if it triggers the pattern. Give up if more than about half of all
+ * states do, since the full graph is then hardly larger. */
+static job_status scan_for_trigger(search *s, graph *g)
 {
-	worker *w = &s->workers[0];
-	reset_buffers(w);
-	load_state(w, s->states.items[at]);
-	u64 facts = s->model->facts(&w->ctx, w->state);
-	return !has_all(facts, g->begin | g->stay) || number_inside(g, s->states.items[at], facts) != NONE;
+	u64 key = s->states.items[g->scanned_count++];
+	u64 facts = load_state_facts(&s->workers[0], key);
+	if (!HAS_ALL_FACTS(facts, g->trigger | g->pending))
+		return JOB_UNFINISHED;
+
+	if (find_or_add_node(g, key, facts) == NO_NODE)
+		return JOB_NO_MEMORY;
+	u64 max_roots = s->stored_count / 2 + EXTRA_ROOTS;
+	return g->node_count > max_roots ? JOB_GAVE_UP : JOB_UNFINISHED;
 }
 
-/* Does so much begin there that all of the graph is hardly larger? */
-static int is_large(const search *s, const graph *g)
+/* Do the next piece of work on a pending subgraph: scan a state, or else expand a few nodes. */
+static job_status advance_subgraph(search *s, void *job)
 {
-	return g->done == 1 && g->states > s->stored_count / 2 + FEW;
+	graph *g = job;
+	if (g->scanned_count < g->scan_limit)
+		return scan_for_trigger(s, g);
+	if (g->linked_count < g->node_count)
+		return grow_partial_graph(s, g, g->node_count);
+	return JOB_FINISHED;
 }
 
-static int is_inside(const search *s, const graph *g)
+/* Continue building a pending subgraph for a time slice. */
+job_status dsmc_subgraph_grow(search *s, graph *g, double seconds)
 {
-	return is_large(s, g) || (g->scanned == g->starts && g->done == g->states);
+	return run_time_slice(s, seconds, advance_subgraph, g);
 }
 
-static int grow_inside(search *s, graph *g)
+/* Return a tree in which each node but the sink is a root, or NULL if memory runs out. It stands in for the
+ * tree from the initial nodes: all these states are reachable, but the subgraph lacks the paths to them. */
+bfs_tree *dsmc_subgraph_tree(const graph *g)
 {
-	return g->scanned < g->starts ? look_for_start(s, g, g->scanned++) : expand_some(s, g);
-}
-
-/* Go on until the deadline: 1 if all is there, 0 if not, 2 if that is not worth it; -1: no memory. */
-int dsmc_inside_go(search *s, graph *g, double seconds)
-{
-	if (!grow_graph(s, g, seconds, is_inside, grow_inside))
-		return -1;
-	return is_large(s, g) ? 2 : is_inside(s, g);
-}
-
-/* All nodes but the rest; NULL: no memory. */
-ways *dsmc_all_inside(const graph *g)
-{
-	ways *t = allocate_zeroed(1, sizeof *t);
-	if (t && open_ways(g, t))
-		for (u32 node = 1; node < g->states; node++) {
-			t->nodes[t->count] = node;
-			t->depth[t->count++] = 0;
-		}
-	else if (t) {
-		dsmc_close_ways(t);
-		t = NULL;
-	}
-	return t;
+	bfs_tree *tree = create_bfs_tree(g);
+	if (!tree)
+		return NULL;
+	for (u32 node = SINK_NODE + 1; node < g->node_count; node++)
+		add_to_bfs_tree(tree, node, node, UNFAIR, 0);
+	return tree;
 }

@@ -69,6 +69,9 @@ typedef struct settings {
 	asked ask_observer;
 } settings;
 
+/* The bits of `ctx.moved`. A state is quiescent without the first, and deadlocked without both. */
+enum { MOVED_BY_WORK = 1, MOVED_BY_REQUEST = 2 };
+
 typedef struct ctx ctx;
 typedef struct memory memory;
 

@@ -4,8 +4,8 @@
  * and its words hold the observer's state and the event's arguments. The answer is the next state, or ~0 if
  * the event is a range error. The symbolic engine puts its questions to Python in the same way.
  *
- * Correctness: an answer depends only on its query, and queries are compared in full. If an answer is evicted,
- * or cannot be stored for lack of memory, it is asked for again. NO_ANSWER is never stored.
+ * Correctness: an answer depends only on its query, and queries are compared in full. If an answer is
+ * evicted, or cannot be stored for lack of memory, it is asked for again. NO_ANSWER is never stored.
  *
  * Threads: each worker has a cache of its own. If there are several, their misses go to a shared cache, under
  * its lock. That lock is held while Python answers, so the observers never run concurrently.
@@ -72,7 +72,7 @@ static inline u64 *find_answer_slot(const memory *cache, const observer_query *q
 /* Double the hash table of a cache. Return false if memory runs out; the cache is then unchanged. */
 static int grow_answer_slots(memory *cache)
 {
-	u64 slot_count = cache->slot_count ? 2 * cache->slot_count : FIRST_ROOM;
+	u64 slot_count = cache->slot_count ? 2 * cache->slot_count : FIRST_ANSWER_SLOTS;
 	u64 *slots = allocate_zeroed(slot_count, sizeof(u64));
 	if (!slots)
 		return 0;
@@ -90,7 +90,8 @@ static int grow_answer_slots(memory *cache)
 	return 1;
 }
 
-/* Make room for one more entry, and keep the hash table at most half full. Return false if memory runs out. */
+/* Make room for one more entry, and keep the hash table at most half full.
+ * Return false if memory runs out. */
 static int reserve_answer(memory *cache, u64 entry_words)
 {
 	u64 needed_words = cache->used_words + entry_words;
@@ -108,7 +109,7 @@ static int reserve_answer(memory *cache, u64 entry_words)
 /* Add the answer to a query that a cache lacks, unless memory runs out. */
 static void store_answer(memory *cache, const observer_query *query, u32 answer)
 {
-	if (cache->shared && cache->count == MOST_OWN) {
+	if (cache->shared && cache->count == MAX_LOCAL_ANSWERS) {
 		/* Evict all entries. The shared cache still has them. */
 		memset(cache->slots, 0, cache->slot_count * sizeof(u64));
 		cache->count = 0;
