@@ -29,6 +29,7 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
     """Run a block with the edits applied. Raises `StaleFault`."""
     by_module = defaultdict(list)
     runtime = build.search_text()
+    simulation = build.simulation_text()
     edited_headers: dict[str, str] = {}
     read_original = headers.read_file
 
@@ -42,6 +43,8 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
         name = _find_runtime_file(edit.module)
         if name.startswith(_MODEL_FOLDERS) and name.endswith(".h"):
             edited_headers[name] = edit.apply(read_edited(name))
+        elif name.startswith("simulation/"):
+            simulation = edit.apply(simulation)
         else:
             runtime = edit.apply(runtime)
     swaps = [
@@ -53,6 +56,7 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
             function.__code__ = code
         with (
             mock.patch.object(build, "search_text", return_value=runtime),
+            mock.patch.object(build, "simulation_text", return_value=simulation),
             mock.patch.object(headers, "read_file", read_edited),
         ):
             yield

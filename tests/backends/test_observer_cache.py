@@ -1,7 +1,11 @@
 """The cache of observer answers in C never confuses two queries."""
 
+import ctypes
+
 import pytest
 
+from dsmc.backends.c.toolchain import build
+from dsmc.backends.c.toolchain.tinycc import InMemory
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
@@ -44,3 +48,44 @@ def test_long_queries_with_different_events(spec):
     assert found.statistics.engine.name == "c"
     assert [system.properties[number].name for number in found.runs] == ["linearizable"]
     assert "long-observer-query" in [one.name for one in list_corrections(job, system)]
+
+
+#: Asks each of several queries twice, through a worker's cache and a shared one. It returns how many
+#: reached the observer, or -1 after a wrong answer. Two queries differ in their event or their last word.
+DRIVER = """
+static int calls;
+static u64 query_words[1 << 17];
+
+static u32 answer_query(u32 observer, u32 event, const u64 *words, u32 count)
+{
+    calls++;
+    return 2 * words[count - 1] + event;
+}
+
+int ask_twice(u32 queries, u32 length)
+{
+    mutex lock;
+    init_mutex(&lock);
+    memory shared = {0}, local = {.shared = &shared, .lock = &lock};
+    settings options = {.ask_observer = answer_query};
+    ctx c = {.memory = &local, .settings = &options};
+
+    int is_right = 1;
+    calls = 0;
+    for (u32 i = 0; i < 2 * queries; i++) {
+        u32 number = i % queries;
+        query_words[length - 1] = number / 2;
+        is_right &= observe(&c, 0, number % 2, query_words, length) == number;
+    }
+    forget_answers(&local);
+    forget_answers(&shared);
+    return is_right ? calls : -1;
+}
+"""
+
+
+@pytest.mark.parametrize(("queries", "length"), [(70_000, 2), (4, 70_000)], ids=["many", "long"])
+def test_each_query_is_asked_once(queries, length):
+    library = InMemory(build.search_text() + DRIVER)
+    signature = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_uint32, ctypes.c_uint32)
+    assert signature(library.address("ask_twice"))(queries, length) == queries

@@ -338,3 +338,16 @@ def test_a_machine_that_samples_wide_choices_gets_the_same_runs(text):
     found, expected = in_c.simulate(sampled, wanted, plan), simulate(sampled.exact, wanted, plan)
     assert (found.decided, found.initial) == (expected.decided, expected.initial)
     validate(sampled, 0, found.decided[0])
+
+
+def test_a_loop_is_erased_after_the_tables_have_grown():
+    """This run goes round the ring once before it leaves, and its witness omits that."""
+    ring = """var n: 0..599
+var last: seq<0..599> = [0]
+var out: 0..2
+action turn when out == 0 { n := (last[0] + 1) mod 600; last := [n] }
+action leave when n == 5 and out < 2 { out += 1 }
+invariant inside { out < 2 }
+"""
+    (found,) = assert_same(system_of(ring), Plan(1, 1_000, seed=5))
+    assert (found.longest, found.decided[0].length) == (607, 7)

@@ -1,11 +1,13 @@
 """The coordinator and the workers of a partitioned search, in one process and without starting Ray."""
 
 import pickle
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from types import SimpleNamespace
 
 import pytest
 
+from dsmc.backends.c.codegen.generate import generate
+from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import OUT_OF_MEMORY
@@ -13,6 +15,7 @@ from dsmc.ir.history import UNDECIDED
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.native import binding
+from dsmc.search.native.observers import IMPOSSIBLE, make_resolver
 from dsmc.search.result import Store
 from tests.support.common import system_of
 
@@ -131,3 +134,40 @@ def test_only_a_dry_run_gets_placeholders(monkeypatch):
     assert client.prefetch(lambda: answers.append(client((1,))))
     assert answers == [UNDECIDED, 11]
     assert client((2,)) == 12
+
+
+@pytest.mark.parametrize("more", ["", "var log: seq<bool> = []"], ids=["flat", "boxed"])
+def test_a_state_with_very_many_successors(more):
+    """They collide in the cache of sent states, and none is reached in a second way."""
+    text = f"var n: 0..3000\n{more}\naction jump(v in 1..3000) when n == 0 {{ n := v }}\n"
+    text += "".join(f"invariant no_root_{k} {{ n * n != {k} }}\n" for k in (2, 3, 5, 6))
+    assert search_partitioned(text).statistics.states == 3001
+
+
+def test_a_dry_run_leaves_nothing_behind():
+    from dsmc.search.cluster.partition import Model, Partition
+
+    system = system_of("""history h: register<0..1> = 0
+        role Client { process { begin h.read; end h.read -> 0 } }
+        guarantee linearizable(h)""")
+    answer = make_resolver(system.observers)
+
+    class Client:
+        is_dry = False
+
+        def __call__(self, query):
+            return IMPOSSIBLE if self.is_dry else answer(query)
+
+        def prefetch(self, run):
+            self.is_dry = True
+            run()
+            self.is_dry = False
+
+    properties = frozenset(range(len(system.properties)))
+    model = Model(system, generate(system, Layout(system)), properties, compiler="tcc")
+    with closing(Partition(model, index=0, count=1, threads=1, observers=Client())) as partition:
+        partition.begin()
+        partition.expand()
+        partition.seal()
+        counts = partition.take_counts()
+    assert (counts.states, counts.decisions) == (2, {})

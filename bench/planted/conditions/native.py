@@ -245,7 +245,4 @@ UNCAUGHT: dict[str, str] = {
     "checkpoints: only complete levels are saved": (
         "`mark_level` enforces this in C, and these faults are planted in Python."
     ),
-    "cluster: the successors of a dry run are discarded": (
-        "`search/partition.c` enforces this in C, and these faults are planted in Python."
-    ),
 }
