@@ -381,7 +381,14 @@ def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_change_to_the_store_is_checked_against_saved_states():
     """If the store still reads the same states, renew this hash. If not, raise `identity.ENCODING`."""
-    files = ("storage/keys.c", "storage/boxes.c", "storage/tree.c", "storage/box_layouts.h")
+    files = (
+        "storage/keys.c",
+        "storage/nodes.c",
+        "storage/compression.c",
+        "storage/boxes.c",
+        "storage/tree.c",
+        "storage/box_layouts.h",
+    )
     code = "little " + "".join((RUNTIME / name).read_text() for name in files)
     words = re.sub(r"(?s)/\*.*?\*/", " ", code).split()
-    assert identity.hash_text(" ".join(words)).startswith("870dc49ec25b9d61")
+    assert identity.hash_text(" ".join(words)).startswith("0795cb2ed7811fbb")

@@ -19,7 +19,7 @@ invariant short { first.len <= 1 }
 """
 #: Small commits, of which the one that `countdown` names fails.
 EDITS = {
-    "#define COMMIT_WORDS (1u << 17)": "int countdown;\n#define COMMIT_WORDS (1u << 13)",
+    "#define COMMIT_WORDS (1u << 17)": "int countdown;\n#define COMMIT_WORDS (1u << 11)",
     "(void)at, (void)bytes;\n\treturn 1;": "extern int countdown;\n\treturn --countdown != 0;",
 }
 

@@ -54,7 +54,7 @@ from dsmc.smt.linear.solver import OpenQueryError
 
 #: The seconds after which C returns, so that limits apply and faster code takes over.
 _SLICE = 0.05
-#: A smaller level has one thread (`PARALLEL` in `runtime/search/search.h`), so it can pause at fixed counts.
+#: A smaller level has one thread (`MIN_PARALLEL_STATES` in C), so it can pause at fixed counts.
 _SMALL_LEVEL = 4096
 
 # The counted work for each:

@@ -12,21 +12,18 @@
 extern const model dsmc_model;
 
 search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_states, u32 hashed);
-int dsmc_begin(search *s);
 int dsmc_run(search *s, double seconds);
 void dsmc_close(search *s);
-void dsmc_stats(const search *s, u64 *numbers);
-void dsmc_decided(const search *s, u32 *level, u32 *kind);
-void dsmc_load_limit(search *s, u64 limit, u64 grows);
-int dsmc_state(search *s, u64 key, u64 *words);
-u32 dsmc_box(search *s, u32 reference, u32 *found);
-int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds,
-               u32 takes_nearest);
-void dsmc_mark(const search *s, extent *m);
-int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **nodes);
-int dsmc_first_dive(search *s);
-int dsmc_dive(search *s, double seconds);
-void dsmc_way(const search *s, u32 property, u64 *path);
+void dsmc_read_counts(const search *s, u64 *numbers);
+void dsmc_read_hits(const search *s, u32 *level, u32 *kind);
+void dsmc_set_load_limit(search *s, u64 limit, u64 grows);
+int dsmc_read_state(search *s, u64 key, u64 *words);
+u32 dsmc_read_box(search *s, u32 reference, u32 *found);
+void dsmc_read_extent(const search *s, extent *m);
+int dsmc_expose_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **nodes);
+int dsmc_switch_to_depth_first(search *s);
+int dsmc_run_depth_first(search *s, double seconds);
+void dsmc_read_saved_path(const search *s, u32 property, u64 *path);
 graph *dsmc_full_graph_open(const search *s, u32 fair);
 graph *dsmc_prefix_open(const search *s, u32 fair, u64 starts, u64 most);
 int dsmc_prefix_grow(search *s, graph *g, double seconds);
@@ -40,7 +37,7 @@ pattern_search *dsmc_pattern_search(const graph *g, const bfs_tree *reachable, c
 void dsmc_pattern_summary(const pattern_search *result, pattern_summary *summary);
 void dsmc_pattern_close(pattern_search *result);
 u64 dsmc_tree_path_length(const bfs_tree *tree, u32 last);
-int dsmc_cool(search *s, i64 file);
+int dsmc_spill(search *s, i64 file);
 int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind);
 
 static void *must(void *p)
@@ -58,10 +55,10 @@ static void go_on(search *s, int event)
 	FILE *file = must(tmpfile()); /* stays open, because a trace reads it */
 	while (event == PAUSED || event == DECIDED || event == OVERLOADED) {
 		if (event == OVERLOADED)
-			dsmc_load_limit(s, limit *= 2, 0);
-		event = s->dfs.paths ? dsmc_dive(s, 0.01) : dsmc_run(s, 0.01);
-		dsmc_stats(s, numbers);
-		if (!dsmc_cool(s, fileno(file)))
+			dsmc_set_load_limit(s, limit *= 2, 0);
+		event = s->dfs.paths ? dsmc_run_depth_first(s, 0.01) : dsmc_run(s, 0.01);
+		dsmc_read_counts(s, numbers);
+		if (!dsmc_spill(s, fileno(file)))
 			exit(5);
 	}
 	if (event == NO_MEMORY)
@@ -74,14 +71,14 @@ static search *taken_over(search *from, u32 threads, const u64 *wanted, u32 *lev
 	extent m;
 	u64 *had[3], *has[3];
 	search *s = must(dsmc_open(from->model, threads, wanted, ~0ull, 0));
-	dsmc_mark(from, &m);
-	if (!dsmc_arrays(from, &m, &had[0], &had[1], &had[2])
-	    || !dsmc_arrays(s, &m, &has[0], &has[1], &has[2]))
+	dsmc_read_extent(from, &m);
+	if (!dsmc_expose_arrays(from, &m, &had[0], &had[1], &had[2])
+	    || !dsmc_expose_arrays(s, &m, &has[0], &has[1], &has[2]))
 		exit(3);
 	memcpy(has[0], had[0], m.states * sizeof(u64));
 	memcpy(has[1], had[1], m.levels * sizeof(u64));
 	memcpy(has[2], had[2], m.nodes * sizeof(u64));
-	dsmc_decided(from, level, kind);
+	dsmc_read_hits(from, level, kind);
 	if (!dsmc_restore(s, &m, level, kind))
 		exit(3);
 	dsmc_close(from);
@@ -91,11 +88,11 @@ static search *taken_over(search *from, u32 threads, const u64 *wanted, u32 *lev
 static void tell_state(search *s, u64 key)
 {
 	u64 *words = must(malloc((dsmc_model.words + 1) * sizeof(u64)));
-	dsmc_state(s, key, words);
+	dsmc_read_state(s, key, words);
 	for (u32 i = 0; i < dsmc_model.boxes; i++) {
 		u32 reference = (u32)words[dsmc_model.packed + i];
-		u32 *leaves = must(malloc((dsmc_box(s, reference, NULL) + 1) * sizeof(u32)));
-		dsmc_box(s, reference, leaves);
+		u32 *leaves = must(malloc((dsmc_read_box(s, reference, NULL) + 1) * sizeof(u32)));
+		dsmc_read_box(s, reference, leaves);
 		free(leaves);
 	}
 	free(words);
@@ -105,7 +102,7 @@ static void tell_way(search *s, u32 property, u32 kind, u32 levels)
 {
 	u64 *path = must(malloc((levels + 1) * sizeof(u64)));
 	if (s->dfs.paths && s->dfs.paths[property].count)
-		dsmc_way(s, property, path);
+		dsmc_read_saved_path(s, property, path);
 	else if (levels && !(dsmc_trace(s, property, kind, 0, levels, path, 1e9, 1)
 	                     && dsmc_trace(s, property, kind, 0, levels, path, 1e9, 0)))
 		exit(4);
@@ -172,16 +169,16 @@ int main(int count, char **args)
 		s = must(dsmc_open(&dsmc_model, threads, wanted, ~0ull, !exact));
 		event = dsmc_begin(s);
 	}
-	if (!strcmp(manner, "depth") && !dsmc_first_dive(s))
+	if (!strcmp(manner, "depth") && !dsmc_switch_to_depth_first(s))
 		exit(3);
 	go_on(s, event);
 	if (exact) {
 		s = taken_over(s, threads, wanted, level, kind);
 		go_on(s, PAUSED);
 	}
-	dsmc_stats(s, numbers);
+	dsmc_read_counts(s, numbers);
 	printf("%llu %llu %llu %llu\n", numbers[0], numbers[1], numbers[2], numbers[3] - 1);
-	dsmc_decided(s, level, kind);
+	dsmc_read_hits(s, level, kind);
 	for (u32 p = 0; p < properties; p++)
 		if (kind[p] != HIT_NONE)
 			tell_way(s, p, kind[p], level[p]);

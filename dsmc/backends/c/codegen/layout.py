@@ -206,7 +206,7 @@ def _emptiest_last(
 
 # ---------------------------------------------------------------- boxes
 
-#: Elements up to this width share leaves: see `fold_narrow` in `runtime/storage/keys.c`.
+#: Elements up to this width share leaves: see `compress_narrow` in `runtime/storage/boxes.c`.
 _LEAF_BITS = 28
 #: From the reference of a box to what it refers to: its leaves.
 Leaves: TypeAlias = Callable[[int], list[int]]

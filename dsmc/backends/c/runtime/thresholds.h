@@ -30,7 +30,7 @@
 #define KEY_GROUP_SIZE 64 /* successors whose keys are computed together; at most the bits of a word */
 #endif
 #ifndef PROBE_WINDOW
-#define PROBE_WINDOW 32 /* successors whose places in the table are being prefetched */
+#define PROBE_WINDOW 32 /* successors whose lines in the visited set are being prefetched */
 #endif
 #ifndef PREFETCH_DISTANCE
 #define PREFETCH_DISTANCE 8 /* how far ahead states and nodes are prefetched; at least 1 */
@@ -48,13 +48,13 @@
 #define FIRST_NODES (1 << 10) /* the same for the nodes of tree compression */
 #endif
 #ifndef SHARD_BITS
-#define SHARD_BITS 4 /* bits of a hash that select a part of a table */
+#define SHARD_BITS 4 /* bits of a hash that select a shard of a table */
 #endif
 #ifndef EXTRA_LINES
-#define EXTRA_LINES 8 /* cache lines that each part has beyond its expected need */
+#define EXTRA_LINES 8 /* cache lines that each shard has beyond its expected need */
 #endif
 #ifndef SMALL_TABLE
-#define SMALL_TABLE (1 << 11) /* lines of a part below which it grows fourfold */
+#define SMALL_TABLE (1 << 11) /* lines of a shard below which it grows fourfold */
 #endif
 #ifndef LARGE_TABLE
 #define LARGE_TABLE (1 << 16) /* lines from which it grows by a quarter, instead of doubling; at least 4 */

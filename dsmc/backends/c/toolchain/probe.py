@@ -246,8 +246,8 @@ def _search_with_runtime(runtime: _Code, model: int) -> Counts:
     cancel = CFUNCTYPE(None, c_void_p, c_uint32)(runtime("dsmc_cancel"))
     begin = CFUNCTYPE(c_int, c_void_p)(runtime("dsmc_begin"))
     advance = CFUNCTYPE(c_int, c_void_p, c_double)(runtime("dsmc_run"))
-    read_statistics = CFUNCTYPE(None, c_void_p, c_void_p)(runtime("dsmc_stats"))
-    read_decisions = CFUNCTYPE(None, c_void_p, c_void_p, c_void_p)(runtime("dsmc_decided"))
+    read_statistics = CFUNCTYPE(None, c_void_p, c_void_p)(runtime("dsmc_read_counts"))
+    read_decisions = CFUNCTYPE(None, c_void_p, c_void_p, c_void_p)(runtime("dsmc_read_hits"))
 
     def search(is_cancelled: bool) -> Counts:
         threads = 2

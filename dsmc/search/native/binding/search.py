@@ -150,14 +150,14 @@ class Search(Resource):
         model = code.model.address("dsmc_model")
         handle = self._c.dsmc_open(model, threads, wanted, state_limit, fingerprints)
         self._handle = require_memory(handle)
-        self._c.dsmc_thread_stack(self._handle, code.stack.size)
+        self._c.dsmc_set_stack_size(self._handle, code.stack.size)
 
         cancel = functools.partial(self._c.dsmc_cancel, self._handle, True)
         self._interrupts = Interrupts(cancel)
         # C keeps pointers to both callbacks, so they must live as long as the search.
         self._observers = ObserverCallback(system.observers, self._interrupts, resolve)
         self._should_stop = STOP_CALLBACK()
-        self._c.dsmc_observers(self._handle, self._observers.function)
+        self._c.dsmc_set_observers(self._handle, self._observers.function)
 
         #: The cache of `_read_box`.
         self._boxes: dict[int, list[int]] = {}
@@ -203,14 +203,14 @@ class Search(Resource):
             return should_stop()
 
         self._should_stop = STOP_CALLBACK(should_abandon)
-        self._c.dsmc_ask(self._handle, self._should_stop)
+        self._c.dsmc_set_stop_check(self._handle, self._should_stop)
 
     def set_load_limit(self, messages: int, grows_since: int = 0) -> None:
         """Report states with more messages in flight than this as `Event.OVERLOADED`.
 
         `grows_since` is the level at which unbounded growth was first found; checkpoints save it.
         """
-        self._c.dsmc_load_limit(self._handle, messages, grows_since)
+        self._c.dsmc_set_load_limit(self._handle, messages, grows_since)
 
     def begin(self) -> Event:
         """Store the initial states and evaluate the properties on them."""
@@ -220,12 +220,12 @@ class Search(Resource):
         """Make `advance` search depth-first. Call it directly after `begin`."""
         self._is_depth_first = True
         self._decided_initially = frozenset(self.list_decisions())
-        require_memory(self._c.dsmc_first_dive(self._handle))
+        require_memory(self._c.dsmc_switch_to_depth_first(self._handle))
 
     def advance(self, seconds: float, milestone: int = MAX_WORD) -> Event:
         """Expand states for a time slice, which also ends at `milestone` transitions in all."""
-        self._c.dsmc_milestone(self._handle, milestone)
-        expand = self._c.dsmc_dive if self._is_depth_first else self._c.dsmc_run
+        self._c.dsmc_set_milestone(self._handle, milestone)
+        expand = self._c.dsmc_run_depth_first if self._is_depth_first else self._c.dsmc_run
         return Event(self._run(expand, seconds))
 
     def advance_in_background(self, seconds: float, milestone: int) -> Event:
@@ -234,7 +234,7 @@ class Search(Resource):
         The search must be breadth-first and without observers, and this thread's stack must be large
         enough for the model. The owning thread handles the limits and Ctrl-C.
         """
-        self._c.dsmc_milestone(self._handle, milestone)
+        self._c.dsmc_set_milestone(self._handle, milestone)
         self._is_in_background = True
         event = self._c.dsmc_run(self._handle, seconds)
         self._is_in_background = False
@@ -246,7 +246,7 @@ class Search(Resource):
 
     def end_slice(self) -> None:
         """Make the time slice that another thread runs end soon. The search can continue after it."""
-        self._c.dsmc_milestone(self._handle, 0)  # pause at 0 transitions, which is overdue
+        self._c.dsmc_set_milestone(self._handle, 0)  # pause at 0 transitions, which is overdue
 
     def cancel(self, *, is_cancelled: bool = True) -> None:
         """Make generated code return at once, even in the middle of a state. Any thread may call it.
@@ -264,7 +264,7 @@ class Search(Resource):
 
         has_new_model = self._code.model.arrived()
         if has_new_model:
-            self._c.dsmc_swap(self._handle, self._code.model.address("dsmc_model"))
+            self._c.dsmc_replace_model(self._handle, self._code.model.address("dsmc_model"))
 
     def spill(self, descriptor: int) -> bool:
         """Move the spillable states to an open file, and return whether it had room for them."""
@@ -273,14 +273,14 @@ class Search(Resource):
             import msvcrt
 
             file = msvcrt.get_osfhandle(descriptor)
-        return bool(self._c.dsmc_cool(self._handle, file))
+        return bool(self._c.dsmc_spill(self._handle, file))
 
     # ------------------------------------------------------------ progress
 
     def _read_statistics(self) -> list[int]:
         """Return the fields of `Counts`, followed by the flag for fingerprints."""
         numbers = (U64 * (len(Counts._fields) + 1))()
-        self._c.dsmc_stats(self._handle, numbers)
+        self._c.dsmc_read_counts(self._handle, numbers)
         return list(numbers)
 
     def counts(self) -> Counts:
@@ -290,7 +290,7 @@ class Search(Resource):
 
     def count_observer_calls(self) -> int:
         """Return how often the complete levels have called an observer. C caches each answer."""
-        return self._c.dsmc_questions(self._handle)
+        return self._c.dsmc_count_observer_calls(self._handle)
 
     @property
     def has_fingerprints(self) -> bool:
@@ -302,7 +302,7 @@ class Search(Resource):
         """Return the place of the violation or witness of each decided property."""
         levels = (U32 * self._property_count)()
         kinds = (U32 * self._property_count)()
-        self._c.dsmc_decided(self._handle, levels, kinds)
+        self._c.dsmc_read_hits(self._handle, levels, kinds)
 
         decisions = {}
         for prop, kind in enumerate(kinds):
@@ -316,7 +316,7 @@ class Search(Resource):
         A depth-first search returns the path to one such state instead.
         """
         keys = (U64 * self.counts().overloaded)()
-        self._c.dsmc_loaded(self._handle, keys)
+        self._c.dsmc_read_overloaded(self._handle, keys)
         return list(keys)
 
     def approximate(self, precision: int, most_similar: int) -> None:
@@ -358,7 +358,7 @@ class Search(Resource):
     def extent(self) -> Extent:
         """Return the size of the search at the end of its last complete level."""
         numbers = (U64 * len(Extent._fields))()
-        self._c.dsmc_mark(self._handle, numbers)
+        self._c.dsmc_read_extent(self._handle, numbers)
         return Extent(*numbers)
 
     def view_arrays(self, extent: Extent) -> dict[str, memoryview]:
@@ -371,7 +371,7 @@ class Search(Resource):
         levels = POINTER()
         nodes = POINTER()
         outputs = [ctypes.byref(address) for address in (states, levels, nodes)]
-        require_memory(self._c.dsmc_arrays(self._handle, make_words(extent), *outputs))
+        require_memory(self._c.dsmc_expose_arrays(self._handle, make_words(extent), *outputs))
 
         return {
             "states": view_bytes(states.value, WORD_BYTES * extent.states),
@@ -418,7 +418,7 @@ class Search(Resource):
         keys = (U64 * decision.level)()
         if self._is_depth_first and prop not in self._decided_initially:
             # A depth-first search has saved its stack at the hit.
-            self._c.dsmc_way(self._handle, prop, keys)
+            self._c.dsmc_read_saved_path(self._handle, prop, keys)
             return list(keys)
 
         path_count = 1
@@ -461,11 +461,11 @@ class Search(Resource):
 
     def count_stored_before(self, level: int, most: int = MAX_WORD) -> int:
         """Return the number of states before a level, counted up to `most`. The first level is 1."""
-        return int(self._c.dsmc_states_before(self._handle, level - 1, most))
+        return int(self._c.dsmc_count_states_before(self._handle, level - 1, most))
 
     def get_key(self, index: int) -> int:
         """Return the key of a state by its position in discovery order. Needs an exact store."""
-        return self._c.dsmc_key_at(self._handle, index)
+        return self._c.dsmc_get_key(self._handle, index)
 
     def decode(self, key: int) -> State:
         """Return the state with a key, in the form of the Python engine.
@@ -474,7 +474,7 @@ class Search(Resource):
         """
         layout = self.layout
         words = (U64 * (layout.words + 1))()
-        require_memory(self._c.dsmc_state(self._handle, key, words))
+        require_memory(self._c.dsmc_read_state(self._handle, key, words))
 
         bit_fields = join_words(words[: layout.packed_words])
         references = words[layout.packed_words :]
@@ -494,9 +494,10 @@ class Search(Resource):
     def _read_box(self, reference: int) -> list[int]:
         """Return the leaves of the tree that stores a value of unbounded size."""
         if reference not in self._boxes:
-            count = self._c.dsmc_box(self._handle, reference, None)  # without a buffer, it counts
+            # Without a buffer, it only counts.
+            count = self._c.dsmc_read_box(self._handle, reference, None)
             leaves = (U32 * count)()
-            self._c.dsmc_box(self._handle, reference, leaves)
+            self._c.dsmc_read_box(self._handle, reference, leaves)
             self._boxes[reference] = list(leaves)
         return self._boxes[reference]
 

@@ -8,9 +8,6 @@
  */
 #include "cluster/partition.h"
 
-int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds,
-               u32 takes_nearest);
-
 /* Find a state of a level that decides a property, and write its handle. */
 int dsmc_part_find_goal(search *s, u32 level, u32 property, u32 kind, u64 *handle)
 {

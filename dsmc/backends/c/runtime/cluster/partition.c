@@ -5,8 +5,6 @@
  */
 #include "cluster/partition.h"
 
-int dsmc_begin(search *s);
-
 /* ---- Opening and closing */
 
 /* Free a partition with its outboxes, but not its search. */

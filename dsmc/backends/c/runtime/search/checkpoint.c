@@ -1,57 +1,80 @@
-/* What a search knows, as three arrays that only grow: the states in order, where each level begins,
- * the nodes. The tables are made of these again. Only whole levels count: what was found of the next
- * one is found again.
+/* Lets Python save an exact breadth-first search, and restore it in another process.
+ *
+ * Data: a checkpoint is an `extent` and three arrays: the stored states, the start of each level, and the
+ * pairs of the nodes. Python reads and fills the arrays in place. The hash tables are rebuilt from them.
+ *
+ * Correctness: the arrays only grow, so their prefixes at the end of a level stay valid while the search goes
+ * on. The restored visited set has only the states of those levels. The last of them is expanded from its
+ * start, so whatever the unfinished level had found is found again.
  */
 #include "search/search.h"
-#include "model/values.h"
 
-/* The key under which a stored state is in the set. */
-static u64 key_of_kept(worker *w, u64 handle)
-{
-	u64 orbit;
-	if (!w->search->model->canonical)
-		return handle;
-	reset_buffers(w);
-	load_state(w, handle);
-	return compute_canonical_key(w, w->state, &orbit);
-}
+/* ---- Saving */
 
-/* The level is whole: this is where another process can go on. */
+/* Note the end of a level, with its event, as the point from which another process can continue. */
 void record_checkpoint(search *s, int event)
 {
 	if (s->is_out_of_memory)
-		return;
-	extent m = {s->states.count, s->level_starts.count, s->node_count, s->transitions, s->initial_count,
-	    (u64)event, s->load_limit, s->unbounded_since, 0, s->unreduced_count};
-	s->checkpoint = m;
+		return; /* the level may lack states */
+	s->checkpoint = (extent){
+		.states = s->states.count,
+		.levels = s->level_starts.count,
+		.nodes = s->node_count,
+		.transitions = s->transitions,
+		.initial = s->initial_count,
+		.event = (u64)event,
+		.load_limit = s->load_limit,
+		.grows = s->unbounded_since,
+		.unreduced = s->unreduced_count,
+	};
 }
 
-void dsmc_mark(const search *s, extent *m)
+/* Write the size that the search had at the end of its last finished level. */
+void dsmc_read_extent(const search *s, extent *size)
 {
-	*m = s->checkpoint;
+	*size = s->checkpoint;
 }
 
-/* Where the arrays are, with room for so much. False: no memory. */
-int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **nodes)
+/* Enlarge the three arrays of a checkpoint to a size, and write their addresses. Return false if memory runs
+ * out. */
+int dsmc_expose_arrays(search *s, const extent *size, u64 **states, u64 **levels, u64 **nodes)
 {
-	if (!list_reserve(&s->states, m->states) || !list_reserve(&s->level_starts, m->levels)
-	    || !commit_pairs(s, m->nodes) || m->nodes >= s->pair_capacity)
+	if (!list_reserve(&s->states, size->states) || !list_reserve(&s->level_starts, size->levels))
+		return 0;
+	if (!commit_pairs(s, size->nodes) || size->nodes >= s->pair_capacity)
 		return 0;
 	*states = s->states.items;
 	*levels = s->level_starts.items;
-	*nodes = s->pairs + 1;
+	*nodes = s->pairs + 1; /* nodes count from 1 */
 	return 1;
 }
 
-/* ---- going on */
+/* ---- Restoring */
 
-/* Another version may have chosen other canonical forms: compute them again when restoring. */
+/* Make `dsmc_restore` compute the canonical forms again, since another version may have chosen other ones. */
 void dsmc_renew_forms(search *s)
 {
 	s->renews_forms = 1;
 }
 
-static int fill_nodes(search *s)
+/* Give a search the counts of a saved one. The array of levels must have been filled. */
+static void restore_counts(search *s, const extent *saved)
+{
+	s->states.count = saved->states;
+	s->stored_count = saved->states;
+	s->found_count = saved->states;
+	s->level_starts.count = saved->levels;
+	s->count_before_frontier = get_frontier_start(s); /* each state takes one word */
+	s->node_count = saved->nodes;
+	s->transitions = saved->transitions;
+	s->initial_count = saved->initial;
+	s->unreduced_count = saved->unreduced;
+	s->load_limit = saved->load_limit;
+	s->unbounded_since = saved->grows;
+}
+
+/* Fill the node table from the restored pairs. Return false if memory runs out, or a pair occurs twice. */
+static int rebuild_node_table(search *s)
 {
 	for (u64 node = 1; node <= s->node_count; node++)
 		if (!table_add(&s->nodes, s->pairs[node], (u32)node))
@@ -59,74 +82,60 @@ static int fill_nodes(search *s)
 	return commit_pairs_for_table(s);
 }
 
-/* Under symmetry the set holds canonical forms. The first `concrete` states are not stored as such. */
-OWN_FRAME static int add_states(search *s, u64 concrete)
+/* Return the key for the visited set of the restored state at a position. A stored canonical form is replaced
+ * if `renews_forms` asks for that. */
+static u64 restore_key(worker *w, u64 position)
 {
-	for (u64 i = 0; i < s->states.count; i++) {
-		if (i >= concrete && s->renews_forms)
-			s->states.items[i] = key_of_kept(s->workers, s->states.items[i]);
-		u64 key = i < concrete ? key_of_kept(s->workers, s->states.items[i]) : s->states.items[i];
-		if (!table_add(&s->visited, key, (u32)(i + 1)))
+	search *s = w->search;
+	u64 handle = s->states.items[position];
+	if (!s->model->canonical)
+		return handle;
+	int is_form = s->stores_forms && position >= s->initial_count; /* initial states are stored as found */
+	if (is_form && !s->renews_forms)
+		return handle;
+
+	u64 orbit_size;
+	reset_buffers(w);
+	load_state(w, handle);
+	u64 key = compute_canonical_key(w, w->state, &orbit_size);
+	if (is_form)
+		s->states.items[position] = key;
+	return key;
+}
+
+/* Fill the visited set from the restored states. Return false if memory runs out, or a state occurs twice. */
+OWN_FRAME static int rebuild_visited_set(worker *w)
+{
+	search *s = w->search;
+	for (u64 position = 0; position < s->states.count; position++)
+		if (!table_add(&s->visited, restore_key(w, position), 0))
 			return 0;
-	}
-	reset_buffers(s->workers);
+	reset_buffers(w);
 	return 1;
 }
 
-OWN_FRAME static int fill_set(search *s)
+/* Record the hits of a saved search, given by a level and a kind for each property. */
+OWN_FRAME static void restore_hits(search *s, const u32 *hit_levels, const u32 *hit_kinds)
 {
-	return !AGAIN(&s->workers[0].abort_point) && add_states(s, s->stores_forms ? s->initial_count : s->states.count);
+	for (u32 property = 0; property < s->model->properties; property++)
+		if (hit_kinds[property] != HIT_NONE)
+			record_hit(s, property, hit_kinds[property], hit_levels[property]);
 }
 
-static void decide_again(search *s, const u32 *level, const u32 *kind)
+/* Continue a saved search in place of `dsmc_begin`, once Python has filled the arrays. Return false if memory
+ * runs out, or if the arrays have duplicates. */
+int dsmc_restore(search *s, const extent *saved, const u32 *hit_levels, const u32 *hit_kinds)
 {
-	for (u32 p = 0; p < s->model->properties; p++) {
-		s->hit_levels[p] = level[p];
-		s->hit_kinds[p] = kind[p];
-		if (kind[p] != HIT_NONE)
-			s->wanted[p >> 6] &= ~(1ull << (p & 63));
-	}
-}
-
-/* Be as far as another search was, now that the arrays have been filled. False: no memory, or these are not
- * the arrays of a search. */
-int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind)
-{
-	s->states.count = s->found_count = s->stored_count = m->states;
-	s->level_starts.count = m->levels;
-	s->count_before_frontier = s->level_starts.items[m->levels - 1];
-	s->node_count = m->nodes;
-	s->transitions = m->transitions;
-	s->initial_count = m->initial;
-	s->load_limit = m->load_limit;
-	s->unbounded_since = m->grows;
-	s->unreduced_count = m->unreduced;
-	s->stores_forms = s->model->expands_forms && m->levels > 1;
+	restore_counts(s, saved);
+	s->stores_forms = s->model->expands_forms && saved->levels > 1;
 	divide_frontier(s);
 	lend_state_storage(s);
-	if (!fill_nodes(s) || !fill_set(s) || !find_overloaded(s))
-		return 0;
-	decide_again(s, level, kind);
-	s->checkpoint = *m; /* last: until now there is nothing to save */
-	return 1;
-}
 
-OWN_FRAME static int find_value(search *s, u64 offset, u32 width, u64 value)
-{
-	worker *w = s->workers;
-	for (u64 i = 0; i < s->states.count; i++) {
-		reset_buffers(w);
-		load_state(w, s->states.items[i]);
-		if (bits(w->state, offset, width) == value)
-			return 1;
-	}
-	return 0;
-}
-
-/* Return whether some restored state has a value in a bit field, or -1 if memory runs out. */
-int dsmc_has_value(search *s, u64 offset, u32 width, u64 value)
-{
 	if (AGAIN(&s->workers[0].abort_point))
-		return -1;
-	return find_value(s, offset, width, value);
+		return 0;
+	if (!rebuild_node_table(s) || !rebuild_visited_set(&s->workers[0]) || !find_overloaded(s))
+		return 0;
+	restore_hits(s, hit_levels, hit_kinds);
+	s->checkpoint = *saved; /* comes last, so that a half-restored search is never saved */
+	return 1;
 }

@@ -1,131 +1,191 @@
-/* Depth-first search by one thread, for spaces that are too large to be seen level by level: it finds
- * some counterexample soon, though not the shortest.
+/* Depth-first search on one thread, for state spaces that are too large to search level by level. It may find
+ * a deep counterexample soon, though not the shortest.
  *
- * A state is in the set from when it is found, and on the stack until all that was found through it has
- * been expanded: what is marked on the stack is the way to what is expanded now.
+ * Data: a state enters the visited set and the stack when it is found. It is flagged when it is expanded, and
+ * popped once all states above it are gone. So the flagged states are a path from an initial state to the
+ * current one.
+ *
+ * Correctness: every new state is pushed, and only expanded states are popped. So an empty stack means that
+ * all reachable states were expanded. A state is checked when it is expanded, and not when it is found,
+ * because only then is the path to it on the stack.
  */
 #include "search/search.h"
-#include "model/values.h"
 
-#define EXPANDED (1ull << 63)
+/* Marks an expanded state on the stack. The other bits are its position. */
+#define EXPANDED_FLAG (1ull << 63)
 
-/* The states that lead to what is expanded, and that itself. False: no memory. */
-static int add_way(const search *s, list *way)
+/* Append the handles of the path to the current state, including that state. Return false if memory runs
+ * out. */
+static int copy_stack_path(const search *s, list *handles)
 {
-	for (u64 i = 0; i < s->dfs.stack.count; i++)
-		if (s->dfs.stack.items[i] & EXPANDED && !list_add(way, get_handle(s, s->dfs.stack.items[i] & ~EXPANDED)))
-			return 0;
-	return 1;
-}
-
-/* What is decided by the state that is expanded, or by its steps, has the way to it. False: no memory. */
-static int note_decided(search *s, u32 kind, int *any)
-{
-	u64 *flags = s->workers[0].hits[kind];
-	for (u32 p = 0; p < s->model->properties; p++) {
-		if (!(flags[p >> 6] >> (p & 63) & 1) || s->hit_kinds[p] != HIT_NONE)
+	const list *stack = &s->dfs.stack;
+	for (u64 i = 0; i < stack->count; i++) {
+		if (!(stack->items[i] & EXPANDED_FLAG))
 			continue;
-		if (!add_way(s, &s->dfs.paths[p]))
+		u64 position = stack->items[i] & ~EXPANDED_FLAG;
+		if (!list_add(handles, get_handle(s, position)))
 			return 0;
-		s->hit_levels[p] = (u32)s->dfs.paths[p].count;
-		s->hit_kinds[p] = kind;
-		s->wanted[p >> 6] &= ~(1ull << (p & 63));
-		*any = 1;
 	}
-	clear(flags, s->model->properties / 64 + 1);
 	return 1;
 }
 
-/* New states come on the stack, the first on top. */
-static int push_new(search *s)
+/* Take the worker's hits of one kind, and save the current path for each that is the first of its property.
+ * Return whether there is such a hit. */
+static int save_paths_to_hits(worker *w, u32 kind)
 {
-	worker *w = &s->workers[0];
-	u64 from = s->states.count, count = w->new_count, bottom = s->dfs.stack.count;
-	if (!append_new_states(s) || !list_reserve(&s->dfs.stack, bottom + count))
+	search *s = w->search;
+	u64 *hits = w->hits[kind];
+	int has_new_hit = 0;
+	for (u32 property = 0; property < s->model->properties; property++) {
+		if (!BITSET_HAS(hits, property) || s->hit_kinds[property] != HIT_NONE)
+			continue;
+		list *handles = &s->dfs.paths[property];
+		if (!copy_stack_path(s, handles))
+			abort_out_of_memory(w);
+		record_hit(s, property, kind, (u32)handles->count);
+		has_new_hit = 1;
+	}
+	clear(hits, BITSET_WORDS(s->model->properties));
+	return has_new_hit;
+}
+
+/* Push `count` consecutive stored states, so that the first is on top. Return false if memory runs out. */
+static int push_stored_states(search *s, u64 position, u64 count)
+{
+	list *stack = &s->dfs.stack;
+	if (!list_reserve(stack, stack->count + count))
 		return 0;
-	s->dfs.stack.count += count;
-	for (u64 at = from, i = s->dfs.stack.count; at < s->states.count; at = next_position(s, at))
-		s->dfs.stack.items[--i] = at;
+	stack->count += count;
+	for (u64 i = 1; i <= count; i++) {
+		stack->items[stack->count - i] = position;
+		position = next_position(s, position);
+	}
 	return 1;
 }
 
-/* Expand the state on top of the stack. */
-static int dive(search *s, int *any)
+/* Store the buffered successors without checking them, and push the new ones. Return false if memory runs
+ * out. */
+static int push_successors(worker *w)
 {
-	worker *w = &s->workers[0];
-	u64 *top = &s->dfs.stack.items[s->dfs.stack.count - 1], handle = get_handle(s, *top), before = w->ctx.count;
-	*top |= EXPANDED;
-	s->dfs.max_depth += ++s->dfs.depth > s->dfs.max_depth;
+	search *s = w->search;
+	w->ctx.wanted = s->dfs.no_properties;
+	store_successors(w);
 	w->ctx.wanted = s->wanted;
+	report_found_states(w);
+	if (s->is_out_of_memory)
+		return 0;
+
+	u64 first_position = s->states.count;
+	u64 count = w->new_count;
+	return append_new_states(s) && push_stored_states(s, first_position, count);
+}
+
+/* Check and expand the state at the end of the current path, and push its new successors. Return an event,
+ * which is PAUSED if there is nothing to report. */
+static int visit_depth_first(worker *w, u64 handle)
+{
+	search *s = w->search;
+	u64 transitions_before = w->ctx.count;
 	reset_buffers(w);
 	load_state(w, handle);
-	if (s->model->load && s->model->load(w->state) > s->load_limit && !add_way(s, &s->overloaded))
-		return 0;
+	int is_overloaded = s->model->load && s->model->load(w->state) > s->load_limit;
+	if (is_overloaded && !copy_stack_path(s, &s->overloaded))
+		return NO_MEMORY;
+
 	check_state(w, w->state, HIT_STATE);
 	expand_state(w, handle);
-	if (!note_decided(s, HIT_STATE, any) || !note_decided(s, HIT_STEP, any) || !note_decided(s, HIT_OUTSIDE, any))
-		return 0;
-	w->ctx.wanted = s->dfs.no_properties; /* what is found is looked at when it is expanded */
-	store_successors(w);
-	s->transitions += w->ctx.count - before;
-	report_found_states(w);
-	return !s->is_out_of_memory && push_new(s);
+	int has_new_hit = save_paths_to_hits(w, HIT_STATE);
+	has_new_hit |= save_paths_to_hits(w, HIT_STEP);
+	has_new_hit |= save_paths_to_hits(w, HIT_OUTSIDE);
+
+	if (!push_successors(w))
+		return NO_MEMORY;
+	s->transitions += w->ctx.count - transitions_before;
+	if (is_overloaded)
+		return OVERLOADED;
+	return has_new_hit ? DECIDED : PAUSED;
 }
 
-static int dive_on(search *s)
+/* Work on the top of the stack until it is empty, there is something to report, or the search must stop.
+ * Return that event. */
+OWN_FRAME static int explore_stack(search *s)
 {
-	int any = 0;
-	for (u32 steps = 1; s->dfs.stack.count; steps++) {
-		if (s->dfs.stack.items[s->dfs.stack.count - 1] & EXPANDED) {
-			s->dfs.stack.count--;
-			s->dfs.depth--;
+	depth_first *dfs = &s->dfs;
+	u32 visits = 0;
+	while (dfs->stack.count) {
+		u64 *top = &dfs->stack.items[dfs->stack.count - 1];
+		if (*top & EXPANDED_FLAG) {
+			/* All its successors are done, so backtrack. */
+			dfs->stack.count--;
+			dfs->depth--;
 			continue;
 		}
-		if (!dive(s, &any))
-			return NO_MEMORY;
-		if (s->overloaded.count)
-			return OVERLOADED;
-		if (any)
-			return DECIDED;
-		int is_due = s->found_count >= s->max_states || s->transitions >= LOAD(&s->milestone);
-		if ((steps % UNIT_STATES == 0 || is_due) && must_stop(s))
+
+		u64 handle = get_handle(s, *top);
+		*top |= EXPANDED_FLAG;
+		dfs->depth++;
+		if (dfs->depth > dfs->max_depth)
+			dfs->max_depth = dfs->depth;
+
+		int event = visit_depth_first(&s->workers[0], handle);
+		if (event != PAUSED)
+			return event;
+
+		visits++;
+		int is_clock_due = visits % UNIT_STATES == 0; /* reading it for every state would be slow */
+		if ((is_clock_due || has_reached_count(s)) && must_stop(s))
 			return get_stop_reason(s);
 	}
 	return FINISHED;
 }
 
-/* Go on until the deadline, or until something is known. The search has begun as any other. */
-int dsmc_dive(search *s, double seconds)
+/* Search depth-first until the time is up or there is something to report, and return that event. */
+int dsmc_run_depth_first(search *s, double seconds)
 {
 	worker *w = &s->workers[0];
-	s->deadline = seconds_now() + seconds;
-	s->is_pausing = 0;
+	begin_time_slice(s, seconds);
 	s->overloaded.count = 0;
+	if (s->is_abandoned || s->is_out_of_memory)
+		return get_stop_reason(s); /* a flagged state may have lost successors */
 	if (AGAIN(&w->abort_point))
 		return get_stop_reason(s);
+
 	w->may_store_early = 1;
-	int event = dive_on(s);
+	int event = explore_stack(s);
 	w->may_store_early = 0;
 	return event;
 }
 
-/* The initial states come on the stack; what decides properties is found out when they are expanded. */
-int dsmc_first_dive(search *s)
+/* Make a search depth-first, just after `dsmc_begin`. Return false if memory runs out. */
+int dsmc_switch_to_depth_first(search *s)
 {
-	u32 properties = s->model->properties;
+	u32 property_count = s->model->properties;
 	s->overloaded.count = 0;
-	s->dfs.no_properties = allocate_zeroed(properties / 64 + 1, sizeof(u64));
-	s->dfs.paths = allocate_zeroed(properties + 1, sizeof(list));
-	if (!s->dfs.no_properties || !s->dfs.paths || !list_reserve(&s->dfs.stack, s->stored_count)
-	    || !list_add(&s->level_starts, s->states.count))
+	s->dfs.no_properties = allocate_zeroed(BITSET_WORDS(property_count), sizeof(u64));
+	s->dfs.paths = allocate_zeroed(property_count + 1, sizeof(list));
+	if (!s->dfs.no_properties || !s->dfs.paths)
 		return 0;
-	s->dfs.stack.count = s->stored_count;
-	for (u64 at = 0, i = s->stored_count; at < s->states.count; at = next_position(s, at))
-		s->dfs.stack.items[--i] = at;
-	return 1;
+
+	/* Close the level of the initial states, in which `dsmc_trace` looks for the hits of `dsmc_begin`. */
+	if (!list_add(&s->level_starts, s->states.count))
+		return 0;
+	return push_stored_states(s, 0, s->stored_count);
 }
 
-void dsmc_way(const search *s, u32 property, u64 *path)
+/* Write the handles of the path on which a depth-first search has hit a property. */
+void dsmc_read_saved_path(const search *s, u32 property, u64 *handles)
 {
-	memcpy(path, s->dfs.paths[property].items, s->dfs.paths[property].count * sizeof(u64));
+	const list *saved = &s->dfs.paths[property];
+	memcpy(handles, saved->items, saved->count * sizeof(u64));
+}
+
+/* Free the stack and the saved paths, if the search has any. */
+void close_depth_first(search *s)
+{
+	if (s->dfs.paths)
+		for (u32 property = 0; property < s->model->properties; property++)
+			list_free(&s->dfs.paths[property]);
+	deallocate(s->dfs.paths);
+	deallocate(s->dfs.no_properties);
+	list_free(&s->dfs.stack);
 }

@@ -1,231 +1,313 @@
-/* States are expanded; their successors are put into the set: first collected, then asked for, then put in
- * when their places have come from memory. */
+/* Expands a state, and stores those of its successors that are new.
+ *
+ * A lookup in a large table mostly waits for memory. So a worker buffers the successors of many states, and
+ * takes them through four stages, in which those waits overlap:
+ *
+ *   1. `begin_successor_keys` computes canonical forms, and compares each with its parent;
+ *   2. `finish_keys` completes their keys, a group at a time;
+ *   3. `prefetch_and_probe` prefetches the line of the visited set for each key;
+ *   4. `probe_successor` inserts the key, PROBE_WINDOW successors later. A new state is stored and checked.
+ *
+ * Data: `worker.successors` and `worker.keys`, and a count for each stage.
+ *
+ * Correctness: `insert_buffered` takes every successor through all stages before it empties the buffer.
+ * Exactly one worker finds a key new (`storage/table.h`), and it both checks the state and keeps it for the
+ * next level.
+ */
 #include "search/search.h"
-#include "model/values.h"
 
-/* ---- one state */
+/* ---- Checking properties */
 
-void check_state(worker *w, const u64 *state, u32 which)
+/* Evaluate the wanted properties of single states, such as invariants, and note their hits under a kind. */
+void check_state(worker *w, const u64 *state, u32 hit_kind)
 {
-	w->ctx.flags = w->hits[which];
+	w->ctx.flags = w->hits[hit_kind];
 	w->search->model->look(&w->ctx, state);
 	w->ctx.flags = w->hits[HIT_STEP];
 }
 
+/* Check the successors that `explore while` excludes from the search, and forget them. */
 void check_outside_states(worker *w)
 {
-	u64 words = w->search->model->words, count = w->outside.count / words;
-	for (u64 i = 0; i < count; i++)
-		check_state(w, w->outside.items + i * words, HIT_OUTSIDE);
+	u64 state_words = w->search->model->words;
+	for (u64 offset = 0; offset < w->outside.count; offset += state_words)
+		check_state(w, w->outside.items + offset, HIT_OUTSIDE);
 	w->outside.count = 0;
 }
 
-static void look_at_end(worker *w)
+/* Check what the expansion of the loaded state has shown: a range error, quiescence or a deadlock. */
+static void check_expansion(worker *w)
 {
 	const model *m = w->search->model;
 	ctx *c = &w->ctx;
-	if (c->failed)
-		c->flags[m->error >> 6] |= 1ull << (m->error & 63);
-	else if (m->ends) {
-		if (!(c->moved & 1))
-			m->rest(c, w->state);
-		if (!(c->moved & 3))
-			m->stuck(c, w->state);
+	if (c->failed) {
+		BITSET_ADD(w->hits[HIT_STEP], m->error);
+		return;
 	}
+	if (!m->ends)
+		return; /* no property is about quiescence or deadlock */
+
+	if (!(c->moved & MOVED_BY_WORK))
+		m->rest(c, w->state);
+	if (!(c->moved & (MOVED_BY_WORK | MOVED_BY_REQUEST)))
+		m->stuck(c, w->state);
 }
 
-/* Is a successor its own key? */
-static inline int are_keys(const search *s)
+/* ---- Keys */
+
+/* Return whether each successor is its own key, so that `worker.keys` is not used. */
+static inline int are_states_keys(const search *s)
 {
 	return s->is_single_word && !s->model->canonical;
 }
 
-void begin_any_key(worker *w, const u64 *words)
+/* Begin the next entry of `w->keys`, as the key of a state. It is complete after `finish_keys`. */
+void begin_any_key(worker *w, const u64 *state)
 {
 	if (w->search->uses_fingerprints || w->search->is_single_word) {
-		w->keys[w->keys_begun] = compute_key(w, words);
+		/* Such a key needs no lookup, so it is finished at once. */
+		w->keys[w->keys_begun] = compute_key(w, state);
 		w->keys_finished = ++w->keys_begun;
 	} else
-		begin_tree_key(w, words);
+		begin_tree_key(w, state);
 }
 
-void begin_canonical_key(worker *w, const u64 *words)
+/* Begin the next entry of `w->keys`, as the key of a state or, under symmetry, of its canonical form. */
+void begin_canonical_key(worker *w, const u64 *state)
 {
-	const search *s = w->search;
-	if (s->model->canonical) {
-		w->orbit_sizes[w->keys_begun] = s->model->canonical(&w->ctx, words, w->form);
-		words = w->form;
+	const model *m = w->search->model;
+	if (m->canonical) {
+		w->orbit_sizes[w->keys_begun] = m->canonical(&w->ctx, state, w->form);
+		state = w->form;
 	}
-	begin_any_key(w, words);
+	begin_any_key(w, state);
 }
 
+/* Begin the keys of the buffered successors that have none. Their parent must still be loaded. */
 void begin_successor_keys(worker *w)
 {
 	const model *m = w->search->model;
-	if (are_keys(w->search))
+	if (are_states_keys(w->search))
 		return;
-	for (const u64 *first = w->successors + w->keys_begun * m->words, *at = first; at < w->ctx.out; at += m->words)
-		if (m->canonical && at > first && same(at, at - m->words, m->words)) {
-			/* A choice, such as that of a quorum, often makes no difference. */
+
+	const u64 *first = w->successors + w->keys_begun * m->words;
+	for (const u64 *state = first; state < w->ctx.out; state += m->words) {
+		/* A choice, such as that of a quorum, often gives the same successor as the one before. Its
+		 * canonical form is then still in `w->form`. */
+		if (m->canonical && state > first && same(state, state - m->words, m->words)) {
 			w->orbit_sizes[w->keys_begun] = w->orbit_sizes[w->keys_begun - 1];
 			begin_any_key(w, w->form);
 		} else
-			begin_canonical_key(w, at);
+			begin_canonical_key(w, state);
+	}
 }
 
-/* The successors of a state, with their keys. */
+/* Finish the keys of all buffered successors. Return them, and write their number. */
+static const u64 *finish_buffered_keys(worker *w, u64 *count)
+{
+	finish_keys(w);
+	*count = (u64)(w->ctx.out - w->successors) / w->search->model->words;
+	return are_states_keys(w->search) ? w->successors : w->keys;
+}
+
+/* ---- Expanding */
+
+/* Load a state, add its successors to the buffer, and check the properties of its steps. */
 void expand_state(worker *w, u64 handle)
 {
-	const model *m = w->search->model;
-	ctx *c = &w->ctx;
 	load_state(w, handle);
-	c->moved = c->failed = 0;
-	m->expand(c, w->state);
+	w->ctx.moved = 0;
+	w->ctx.failed = 0;
+	w->search->model->expand(&w->ctx, w->state);
+
 	begin_successor_keys(w);
-	look_at_end(w);
+	check_expansion(w);
 	if (w->outside.count)
 		check_outside_states(w);
 }
 
+/* Expand a state into an emptied buffer, and store nothing. Return the keys of its successors, and write
+ * their number. */
 const u64 *list_successor_keys(worker *w, u64 handle, u64 *count)
 {
-	const model *m = w->search->model;
 	reset_buffers(w);
 	expand_state(w, handle);
-	finish_keys(w);
-	*count = (u64)(w->ctx.out - w->successors) / m->words;
-	return are_keys(w->search) ? w->successors : w->keys;
+	return finish_buffered_keys(w, count);
 }
 
-/* ---- many states */
+/* ---- Storing */
 
-static void keep(worker *w, u64 key, u64 hash, const u64 *words)
+/* Keep the successor at an index of the buffer for the next level, and check it. Its key was new. */
+static void keep_successor(worker *w, u64 index, u64 key)
 {
 	search *s = w->search;
-	u64 which = hash >> SHARD_SHIFT;
-	if (!append_state(w, words, key, &w->new_states))
+	const model *m = s->model;
+	const u64 *state = w->successors + index * m->words;
+	if (!append_state(w, state, key, &w->new_states))
 		STORE(&s->is_out_of_memory, 1);
 	w->new_count++;
 	w->found_count++;
-	w->needs_growth |= (u32)is_full(&s->visited, &s->visited.sub[which], ++w->added_keys[which] * w->search->task_threads);
-	if (s->model->decides)
-		check_state(w, words, HIT_STATE);
-	if (s->model->load)
-		w->has_overloaded |= s->model->load(words) > s->load_limit;
+	w->unreduced_count += m->canonical ? w->orbit_sizes[index] : 1;
+
+	if (m->decides)
+		check_state(w, state, HIT_STATE);
+	if (m->load && m->load(state) > s->load_limit)
+		w->has_overloaded = 1;
 }
 
-/* A successor was put into the set. */
-static void keep_successor(worker *w, const u64 *keys, u64 which)
+/* Count an insertion into the visited set. Let the tables grow if its shard would be full, had every thread
+ * added as many keys as this one. */
+static inline void count_added_key(worker *w, u64 hash)
 {
 	const search *s = w->search;
-	keep(w, keys[which], w->probes[which & (PROBE_WINDOW - 1)].hash, w->successors + which * s->model->words);
-	w->unreduced_count += s->model->canonical ? w->orbit_sizes[which] : 1;
-	if (w->needs_growth)
+	u64 shard_index = hash >> SHARD_SHIFT;
+	w->added_keys[shard_index]++;
+	if (is_shard_full(&s->visited, shard_index, w->added_keys[shard_index] * s->task_threads))
 		grow_tables(w);
 }
 
-/* Put a key into the set: was it new? */
-static inline int put_key(worker *w, u64 hash, u64 key)
+/* Insert a key into the visited set, which grows until the key finds a place. Return whether it is new. */
+static inline int insert_visited(worker *w, u64 hash, u64 key)
 {
 	search *s = w->search;
-	int found;
-	while ((found = set_put(&s->visited, hash, key, w->search->task_threads > 1)) == NO_ROOM && !LOAD(&s->is_out_of_memory))
+	for (;;) {
+		int result = table_insert(&s->visited, hash, key, s->task_threads > 1);
+		if (result != KEY_NOT_PLACED || LOAD(&s->is_out_of_memory))
+			return result == KEY_ADDED;
 		grow_tables(w);
-	return found == NEW;
-}
-
-/* Put a successor into the set that is on its way. */
-static inline void look_up(worker *w, const u64 *keys, u64 which, narrowing n)
-{
-	const pending_probe *f = &w->probes[which & (PROBE_WINDOW - 1)];
-	int shared = w->search->task_threads > 1;
-	int found = n.mask ? narrow_put_near((u32 *)f->line, rest_in(n, f->hash) + 1, shared)
-	                   : put_near(f->line, keys[which] + 1, shared);
-	if (LIKELY(found == THERE))
-		return;
-	if (found == NEW || put_key(w, f->hash, keys[which]))
-		keep_successor(w, keys, which);
-}
-
-/* Ask for the places of the successors that have none yet: they will have come when they are needed.
- * Asking and looking take turns, so that the one does not wait for the other. If the tables grow
- * meanwhile, this is begun anew.
- */
-static inline void locate_in(worker *w, const u64 *keys, u64 count, narrowing n)
-{
-	const table *set = &w->search->visited;
-	u64 at = w->prefetched_count, behind = w->probed_count, lines = set->lines;
-	u32 bits = set->bits, grown = set->grown;
-	for (; at < count; at++) {
-		if (at - behind == PROBE_WINDOW)
-			look_up(w, keys, behind++, n);
-		if (set->grown != grown)
-			break;
-		u64 hash = hash_key(keys[at], bits);
-		pending_probe f = {hash, set->sub[hash >> SHARD_SHIFT].key + line_in(lines, hash)};
-		PREFETCH(f.line);
-		w->probes[at & (PROBE_WINDOW - 1)] = f;
 	}
-	w->prefetched_count = at;
-	w->probed_count = behind;
 }
 
-static void locate(worker *w, const u64 *keys, u64 count)
+/* Insert the key of a buffered successor whose home line has been prefetched, and keep the state if it is
+ * new. */
+static inline void probe_successor(worker *w, const u64 *keys, u64 index, remainder_field field)
 {
-	while (w->prefetched_count < count)
-		if (w->search->visited.rest)
-			locate_in(w, keys, count, narrowing_of(&w->search->visited));
+	const pending_probe *probe = &w->probes[index % PROBE_WINDOW];
+	int is_shared = w->search->task_threads > 1;
+	int result;
+	if (field.mask)
+		result = try_narrow_home((u32 *)probe->line, get_remainder(field, probe->hash), is_shared);
+	else
+		result = try_wide_home(probe->line, keys[index], is_shared);
+	if (LIKELY(result == KEY_PRESENT))
+		return;
+
+	if (result == KEY_ADDED || insert_visited(w, probe->hash, keys[index])) {
+		keep_successor(w, index, keys[index]);
+		count_added_key(w, probe->hash);
+	}
+}
+
+/* Prefetch the home lines of the remaining keys. Whenever the window of pending probes is full, complete the
+ * oldest. Return early if the visited set grows, since its layout is held in local variables. */
+static inline void prefetch_and_probe(worker *w, const u64 *keys, u64 count, remainder_field field)
+{
+	const table *visited = &w->search->visited;
+	u32 generation = visited->generation;
+	u32 key_bits = visited->key_bits;
+	u64 line_count = visited->line_count;
+
+	u64 next = w->prefetched_count;
+	u64 oldest = w->probed_count;
+	for (; next < count; next++) {
+		if (next - oldest == PROBE_WINDOW)
+			probe_successor(w, keys, oldest++, field);
+		if (visited->generation != generation)
+			break;
+
+		u64 hash = hash_key(keys[next], key_bits);
+		u64 *line = visited->shards[hash >> SHARD_SHIFT].words + get_home_offset(line_count, hash);
+		PREFETCH(line);
+		pending_probe *probe = &w->probes[next % PROBE_WINDOW];
+		probe->hash = hash;
+		probe->line = line;
+	}
+	w->prefetched_count = next;
+	w->probed_count = oldest;
+}
+
+/* Insert all buffered successors into the visited set, and empty the buffer. Their boxes stay in the
+ * arena. */
+static void insert_buffered(worker *w)
+{
+	const table *visited = &w->search->visited;
+	u64 count;
+	const u64 *keys = finish_buffered_keys(w, &count);
+
+	w->prefetched_count = 0;
+	w->probed_count = 0;
+	while (w->prefetched_count < count) {
+		/* The constant argument lets the compiler specialise the loop for wide tables. */
+		if (visited->remainder_bits)
+			prefetch_and_probe(w, keys, count, get_remainder_field(visited));
 		else
-			locate_in(w, keys, count, (narrowing){0, 0});
-}
-
-static void put_collected(worker *w)
-{
-	const u64 *keys = are_keys(w->search) ? w->successors : w->keys;
-	u64 count = (u64)(w->ctx.out - w->successors) / w->search->model->words;
-	finish_keys(w);
-	w->prefetched_count = w->probed_count = 0;
-	locate(w, keys, count);
+			prefetch_and_probe(w, keys, count, (remainder_field){0, 0});
+	}
 	while (w->probed_count < count)
-		look_up(w, keys, w->probed_count++, narrowing_of(&w->search->visited));
-	w->keys_begun = w->keys_finished = 0;
+		probe_successor(w, keys, w->probed_count++, get_remainder_field(visited));
+
+	w->keys_begun = 0;
+	w->keys_finished = 0;
 	w->ctx.out = w->successors;
 	if (LOAD(&w->search->barrier.waiting))
-		grow_tables(w);
+		grow_tables(w); /* another worker is waiting for this one */
 }
 
+/* Store the buffered successors, and free their memory. Call it between two states. */
 void store_successors(worker *w)
 {
-	put_collected(w);
+	insert_buffered(w);
 	reset_buffers(w);
 }
 
-/* The way through the step that is under way has choices of its own. */
-void store_successors_early(worker *w)
-{
-	search *s = w->search;
-	ctx under_way = w->ctx;
-	w->ctx.choice = allocate(w->ctx.room * CHOICE_BYTES);
-	if (!w->ctx.choice) {
-		w->ctx.choice = under_way.choice;
-		abort_out_of_memory(w);
-	}
-	begin_successor_keys(w);
-	check_outside_states(w);
-	if (s->dfs.no_properties)
-		w->ctx.wanted = s->dfs.no_properties;
-	put_collected(w);
-	report_found_states(w);
-	deallocate(w->ctx.choice);
-	w->ctx.choice = under_way.choice;
-	w->ctx.room = under_way.room;
-	w->ctx.made = under_way.made;
-	w->ctx.at = under_way.at;
-	w->ctx.wanted = under_way.wanted;
-}
-
+/* Store the buffered successors if they fill a batch. Call it between two states. */
 void store_full_batch(worker *w)
 {
-	if ((u64)(w->ctx.out - w->successors) >= w->search->batch_words)
+	u64 buffered_words = (u64)(w->ctx.out - w->successors);
+	if (buffered_words >= w->search->batch_words)
 		store_successors(w);
+}
+
+/* Store the buffered successors in the middle of a step, because one state has very many.
+ *
+ * Checking them runs generated code, which may make choices of its own. So the choices of the interrupted
+ * step are set aside meanwhile. The arena is kept, since that step still uses its boxes. */
+void store_successors_early(worker *w)
+{
+	ctx *c = &w->ctx;
+	ctx interrupted = *c;
+	u64 *own_choices = allocate(c->room * CHOICE_BYTES);
+	if (!own_choices)
+		abort_out_of_memory(w);
+	w->suspended_choices = c->choice; /* so that an abort can free them */
+	c->choice = own_choices;
+
+	begin_successor_keys(w);
+	check_outside_states(w);
+	if (is_depth_first(w->search))
+		c->wanted = w->search->dfs.no_properties; /* it checks a state only when it expands it */
+	insert_buffered(w);
+	report_found_states(w);
+
+	deallocate(c->choice);
+	w->suspended_choices = NULL;
+	c->choice = interrupted.choice;
+	c->room = interrupted.room;
+	c->made = interrupted.made;
+	c->at = interrupted.at;
+	c->wanted = interrupted.wanted;
+}
+
+/* Generate, store and check the initial states, like the successors of a state. */
+void store_initial_states(worker *w)
+{
+	const model *m = w->search->model;
+	w->may_store_early = 1;
+	m->initial(&w->ctx);
+	begin_successor_keys(w);
+	if (w->ctx.failed)
+		BITSET_ADD(w->hits[HIT_STEP], m->error);
+	check_outside_states(w);
+	store_successors(w);
+	w->may_store_early = 0;
 }

@@ -1,92 +1,120 @@
-/* A level: workers expand its states; what they find is the next. */
+/* One level of a breadth-first search: workers expand the frontier, and their new states become the next one.
+ *
+ * Data: the frontier is cut into *units* of UNIT_STATES states, and the units into one *share* for each
+ * worker. Neighbouring states have successors in common, so workers that are far apart compete less for cache
+ * lines. A worker that has finished its share takes units from the others.
+ *
+ * Correctness:
+ *
+ * 1. Each unit is expanded exactly once. An atomic counter for each share hands the units out, and keeps its
+ *    value during a pause. A worker tries every share, so it does not matter which workers run.
+ * 2. `finish_level` collects the new states and the hits of every worker.
+ * 3. Hits take effect only there. So their levels, and the counts at the end of a level, do not depend on the
+ *    timing of the threads. The order of the states within a level does.
+ */
 #include "search/search.h"
-#include "model/values.h"
 
-int must_stop(search *s)
+#define NO_UNIT (~0ull)
+
+/* ---- Dividing the frontier */
+
+/* Return whether the frontier is worth several threads. Canonical forms make each state more expensive. */
+static int is_frontier_large(const search *s)
 {
-	if (LOAD(&s->is_pausing) || LOAD(&s->is_out_of_memory) || LOAD(&s->is_abandoned))
-		return 1;
-	if (LOAD(&s->found_count) >= s->max_states || LOAD(&s->transitions) >= LOAD(&s->milestone)
-	    || seconds_now() > s->deadline)
-		STORE(&s->is_pausing, 1);
-	return (int)LOAD(&s->is_pausing);
+	u64 min_states = s->stores_forms ? 2 * UNIT_STATES : MIN_PARALLEL_STATES;
+	return count_frontier(s) >= min_states;
 }
 
-/* Is the last level worth several threads? Canonical forms make each state more expensive. */
-static int is_parallel(const search *s)
-{
-	return count_frontier(s) >= (s->stores_forms ? 2 * UNIT_STATES : MIN_PARALLEL_STATES);
-}
-
-/* Each worker has a share of the last level. */
+/* Divide a new frontier into shares, from which no unit has been taken. */
 void divide_frontier(search *s)
 {
-	s->share_count = is_parallel(s) ? s->worker_count : 1;
+	s->share_count = is_frontier_large(s) ? s->worker_count : 1;
 	memset(s->units_taken, 0, sizeof s->units_taken);
 }
 
-static u64 units(const search *s)
+/* Note where each unit of a frontier of records begins, since records vary in length. Return false if memory
+ * runs out. */
+static int index_record_units(search *s)
 {
-	return (count_frontier(s) + UNIT_STATES - 1) / UNIT_STATES;
-}
-
-/* The next unit, at first of the worker's own share, then of those of others. States that are close to each
- * other have successors in common: workers side by side would wait for each other's lines. */
-static u64 next_unit(const worker *w)
-{
-	search *s = w->search;
-	u32 own = (u32)(w - s->workers);
-	for (u32 i = 0; i < s->share_count; i++) {
-		u32 share = (own + i) % s->share_count;
-		u64 number = units(s) * share / s->share_count + ADD(&s->units_taken[share], 1);
-		if (number < units(s) * (share + 1) / s->share_count)
-			return number;
+	s->unit_starts.count = 0;
+	u64 position = get_frontier_start(s);
+	for (u64 i = 0; position < s->states.count; i++) {
+		if (i % UNIT_STATES == 0 && !list_add(&s->unit_starts, position))
+			return 0;
+		position = next_position(s, position);
 	}
-	return units(s);
+	return 1;
 }
 
-/* Where the states of a unit are; how many they are. */
-static u64 unit_of(const search *s, u64 number, u64 *count)
-{
-	u64 first = number * UNIT_STATES, states = count_frontier(s);
-	*count = first >= states ? 0 : states - first < UNIT_STATES ? states - first : UNIT_STATES;
-	if (s->uses_fingerprints)
-		return *count ? s->unit_starts.items[number] : 0;
-	return s->level_starts.items[s->level_starts.count - 1] + first;
-}
-
-static void expand_unit(worker *w, u64 at, u64 count)
+/* Take the next unit of the worker's own share, or else of another. Return its number, or NO_UNIT. */
+static u64 take_unit(const worker *w)
 {
 	search *s = w->search;
-	for (u64 i = 0; i < count; i++, at = next_position(s, at)) {
-		if (i + PREFETCH_DISTANCE < count)
-			prefetch_children(s, s->states.items[at + PREFETCH_DISTANCE]);
-		if (i + PREFETCH_DISTANCE / 2 < count)
-			prefetch_grandchildren(s, s->states.items[at + PREFETCH_DISTANCE / 2]);
-		expand_state(w, get_handle(s, at));
+	u64 unit_count = (count_frontier(s) + UNIT_STATES - 1) / UNIT_STATES;
+	u32 worker_index = (u32)(w - s->workers);
+
+	for (u32 i = 0; i < s->share_count; i++) {
+		u32 share = (worker_index + i) % s->share_count;
+		u64 share_begin = unit_count * share / s->share_count;
+		u64 share_end = unit_count * (share + 1) / s->share_count;
+		u64 unit = share_begin + ADD(&s->units_taken[share], 1);
+		if (unit < share_end)
+			return unit;
+	}
+	return NO_UNIT;
+}
+
+/* ---- Expanding the frontier */
+
+/* Expand `count` consecutive states from a position, and store all their successors. */
+static void expand_states(worker *w, u64 position, u64 count)
+{
+	search *s = w->search;
+	int are_compressed = !s->is_single_word && !s->uses_fingerprints;
+	for (u64 remaining = count; remaining > 0; remaining--) {
+		if (are_compressed && remaining > PREFETCH_DISTANCE)
+			prefetch_children(s, s->states.items[position + PREFETCH_DISTANCE]);
+		if (are_compressed && remaining > PREFETCH_DISTANCE / 2)
+			prefetch_grandchildren(s, s->states.items[position + PREFETCH_DISTANCE / 2]);
+
+		expand_state(w, get_handle(s, position));
 		store_full_batch(w);
+		position = next_position(s, position);
 	}
 	store_successors(w);
 }
 
-static void expand_units(worker *w)
+/* Expand one unit of the frontier, and add its transitions and new states to the counts of the search. */
+static void expand_unit(worker *w, u64 unit)
 {
 	search *s = w->search;
-	while (!must_stop(s)) {
-		u64 count, at = unit_of(s, next_unit(w), &count);
-		if (!count)
-			break;
-		u64 before = w->ctx.count;
-		expand_unit(w, at, count);
-		(void)ADD(&s->transitions, w->ctx.count - before);
-		report_found_states(w);
+	u64 states_before = unit * UNIT_STATES;
+	u64 position = s->uses_fingerprints ? s->unit_starts.items[unit] : get_frontier_start(s) + states_before;
+	u64 count = count_frontier(s) - states_before;
+	if (count > UNIT_STATES)
+		count = UNIT_STATES;
+
+	u64 transitions_before = w->ctx.count;
+	expand_states(w, position, count);
+	(void)ADD(&s->transitions, w->ctx.count - transitions_before);
+	report_found_states(w);
+}
+
+/* Expand units until none is left, or the search must stop. */
+OWN_FRAME static void expand_units(worker *w)
+{
+	while (!must_stop(w->search)) {
+		u64 unit = take_unit(w);
+		if (unit == NO_UNIT)
+			return;
+		expand_unit(w, unit);
 	}
 }
 
-static void work(worker *w, void *unused)
+/* The task of each worker in `expand_level`. If it aborts, a flag of the search says why. */
+static void run_expansion_task(worker *w, void *unused)
 {
 	(void)unused;
-	w->ctx.wanted = w->search->wanted;
 	if (AGAIN(&w->abort_point))
 		return;
 	w->may_store_early = 1;
@@ -94,164 +122,182 @@ static void work(worker *w, void *unused)
 	w->may_store_early = 0;
 }
 
-static void *work_in_thread(void *arg)
-{
-	worker *w = arg;
-	w->search->task(w, w->search->task_argument);
-	leave_barrier(w);
-	return NULL;
-}
-
-static void work_together(search *s)
-{
-	os_thread others[MAX_THREADS];
-	u32 started = 1;
-	s->barrier.active = s->worker_count;
-	s->task_threads = s->idle_threads < s->worker_count ? s->worker_count - s->idle_threads : 1;
-	for (u32 i = 1; i + s->idle_threads < s->worker_count; i++) {
-		if (!start_thread(&others[i], work_in_thread, &s->workers[i], s->stack_bytes))
-			break;
-		started++;
-	}
-	for (u32 i = started; i < s->worker_count; i++)
-		leave_barrier(&s->workers[i]);
-	work_in_thread(s->workers);
-	wait_for_workers(s);
-	for (u32 i = 1; i < started; i++)
-		join_thread(&others[i]);
-	s->task_threads = 1;
-}
-
-void run_workers(search *s, void (*task)(worker *, void *), void *argument, int parallel)
-{
-	s->task = task;
-	s->task_argument = argument;
-	if (s->worker_count > 1 && parallel)
-		work_together(s);
-	else
-		task(s->workers, argument);
-	gather_counts(s);
-}
-
+/* Expand the rest of the frontier, or as much of it as is possible before the search must stop. */
 void expand_level(search *s)
 {
-	run_workers(s, work, NULL, is_parallel(s));
+	run_workers(s, run_expansion_task, NULL, is_frontier_large(s));
 }
 
-void gather_counts(search *s)
+/* ---- Collecting the hits */
+
+/* Note where a property was hit, and stop looking for it. */
+void record_hit(search *s, u32 property, u32 kind, u32 level)
 {
-	s->barrier.active = 1;
+	s->hit_levels[property] = level;
+	s->hit_kinds[property] = kind;
+	BITSET_REMOVE(s->wanted, property);
+}
+
+/* Take the hits of one kind from all workers, and record them at a level. Return whether any is the first of
+ * its property. */
+static int collect_hits(search *s, u32 kind, u32 level)
+{
+	u32 property_count = s->model->properties;
+	int has_new_hit = 0;
 	for (u32 i = 0; i < s->worker_count; i++) {
-		worker *w = &s->workers[i];
-		report_table_usage(w);
-		s->unreduced_count += w->unreduced_count;
-		w->unreduced_count = 0;
+		u64 *hits = s->workers[i].hits[kind];
+		for (u32 property = 0; property < property_count; property++) {
+			if (BITSET_HAS(hits, property) && s->hit_kinds[property] == HIT_NONE) {
+				record_hit(s, property, kind, level);
+				has_new_hit = 1;
+			}
+		}
+		clear(hits, BITSET_WORDS(property_count));
 	}
+	return has_new_hit;
 }
 
-/* Merge what workers found of the properties; is there anything new? */
-static int merge(search *s, u32 which, u32 level)
+/* ---- Collecting the new states */
+
+/* Make the free end of `s->states` the first worker's empty list of new states, so that they need no
+ * copying. */
+void lend_state_storage(search *s)
 {
-	int any = 0;
-	for (u32 p = 0; p < s->model->properties; p++) {
-		u32 found = 0;
-		for (u32 i = 0; i < s->worker_count; i++)
-			found |= s->workers[i].hits[which][p >> 6] >> (p & 63) & 1;
-		if (!found || s->hit_kinds[p] != HIT_NONE)
-			continue;
-		s->hit_levels[p] = level;
-		s->hit_kinds[p] = which;
-		s->wanted[p >> 6] &= ~(1ull << (p & 63));
-		any = 1;
-	}
-	for (u32 i = 0; i < s->worker_count; i++)
-		clear(s->workers[i].hits[which], s->model->properties / 64 + 1);
-	return any;
+	const list *states = &s->states;
+	s->workers[0].new_states = (list){
+		.items = states->items + states->count,
+		.count = 0,
+		.capacity = states->capacity - states->count,
+		.is_borrowed = 1,
+		.reserved = states->reserved - states->count,
+	};
 }
 
-static int take_over(search *s, worker *w)
+/* Move the new states of all workers to the first one, whose list directly follows `s->states` in memory.
+ * Return false if memory runs out. */
+int pool_new_states(search *s)
 {
-	list *next = &w->new_states;
-	if (!list_reserve(&s->states, s->states.count + next->count))
-		return 0;
-	if (next->count && !next->is_borrowed)
-		memcpy(s->states.items + s->states.count, next->items, next->count * sizeof(u64));
-	s->states.count += next->count;
-	s->stored_count += w->new_count;
-	next->count = w->new_count = 0;
+	worker *first = &s->workers[0];
+	for (u32 i = 1; i < s->worker_count; i++) {
+		worker *other = &s->workers[i];
+		if (!list_extend(&first->new_states, other->new_states.items, other->new_states.count))
+			return 0;
+		first->new_count += other->new_count;
+		other->new_states.count = 0;
+		other->new_count = 0;
+	}
 	return 1;
 }
 
-void lend_state_storage(search *s)
-{
-	const list *all = &s->states;
-	s->workers[0].new_states = (list){all->items + all->count, 0, all->capacity - all->count, 1, all->reserved - all->count};
-}
-
-/* What the first has found stands where it is to be. */
+/* Move the new states of all workers to the end of `s->states`. Return false if memory runs out. */
 int append_new_states(search *s)
 {
-	for (u32 i = 0; i < s->worker_count; i++)
-		if (!take_over(s, &s->workers[i]))
-			return 0;
+	if (!pool_new_states(s))
+		return 0;
+
+	/* The first worker's list is already in the right place, so `s->states` only extends over it. */
+	worker *first = &s->workers[0];
+	s->states.capacity = s->states.count + first->new_states.capacity;
+	s->states.count += first->new_states.count;
+	s->stored_count += first->new_count;
+
+	first->new_count = 0;
 	lend_state_storage(s);
 	return 1;
 }
 
-static int find_units(search *s)
-{
-	u64 number = 0;
-	s->unit_starts.count = 0;
-	for (u64 at = s->level_starts.items[s->level_starts.count - 1]; at < s->states.count; at = next_position(s, at))
-		if (number++ % UNIT_STATES == 0 && !list_add(&s->unit_starts, at))
-			return 0;
-	return 1;
-}
+/* ---- Overloaded states */
 
-OWN_FRAME static int add_loaded(search *s, worker *w)
+/* Add the states of the frontier that exceed the load limit to `s->overloaded`. The worker may abort. */
+OWN_FRAME static void scan_for_overloaded(worker *w)
 {
-	u64 at = s->level_starts.items[s->level_starts.count - 1];
-	for (; s->model->load && at < s->states.count; at = next_position(s, at)) {
+	search *s = w->search;
+	u64 end = s->states.count;
+	for (u64 position = get_frontier_start(s); position < end; position = next_position(s, position)) {
+		u64 handle = get_handle(s, position);
 		reset_buffers(w);
-		load_state(w, get_handle(s, at));
-		if (s->model->load(w->state) > s->load_limit && !list_add(&s->overloaded, get_handle(s, at)))
-			return 0;
+		load_state(w, handle);
+		if (s->model->load(w->state) > s->load_limit && !list_add(&s->overloaded, handle))
+			abort_out_of_memory(w);
 	}
 	reset_buffers(w);
+}
+
+/* List the states of the frontier with too many messages in flight. Return false if memory runs out. */
+int find_overloaded(search *s)
+{
+	if (!s->model->load)
+		return 1; /* every channel is bounded */
+	if (AGAIN(&s->workers[0].abort_point))
+		return 0;
+	scan_for_overloaded(&s->workers[0]);
 	return 1;
 }
 
-int find_overloaded(search *s)
+/* Return whether some worker has found an overloaded state, and reset their flags. */
+static int collect_overload_flags(search *s)
 {
-	return !AGAIN(&s->workers[0].abort_point) && add_loaded(s, &s->workers[0]);
-}
-
-/* The level is whole: what was found is the next. */
-int finish_level(search *s)
-{
-	u32 level = (u32)s->level_starts.count, overloaded = 0;
-	int decided = merge(s, HIT_STEP, level) | merge(s, HIT_OUTSIDE, level);
-	if (!list_add(&s->level_starts, s->states.count))
-		return NO_MEMORY;
-	s->count_before_frontier = s->stored_count;
-	s->observer_calls = (s->workers->ctx.memory->shared ? &s->answers : s->workers->ctx.memory)->count;
-	if (!append_new_states(s))
-		return NO_MEMORY;
-	if (s->model->subsumption && !drop_covered(s)) {
-		merge(s, HIT_STATE, level + 1); /* the level counts as evaluated */
-		return get_stop_reason(s);
-	}
+	u32 has_overloaded = 0;
 	for (u32 i = 0; i < s->worker_count; i++) {
-		overloaded |= s->workers[i].has_overloaded;
+		has_overloaded |= s->workers[i].has_overloaded;
 		s->workers[i].has_overloaded = 0;
 	}
-	divide_frontier(s);
-	if ((s->uses_fingerprints && !find_units(s)) || (overloaded && !find_overloaded(s)))
+	return (int)has_overloaded;
+}
+
+/* ---- The end of a level */
+
+/* Return how many distinct questions the workers have put to observers. */
+static u64 count_observer_answers(const search *s)
+{
+	const memory *cache = s->workers[0].ctx.memory;
+	return cache->shared ? cache->shared->count : cache->count;
+}
+
+/* Make the workers' new states the frontier. Return false if memory runs out. */
+static int advance_frontier(search *s)
+{
+	if (!list_add(&s->level_starts, s->states.count))
+		return 0;
+	s->count_before_frontier = s->stored_count;
+	s->observer_calls = count_observer_answers(s);
+	return append_new_states(s);
+}
+
+/* Return the event for a finished level. PAUSED means that there is nothing to report. */
+static int choose_level_event(const search *s, int has_new_hit)
+{
+	if (s->overloaded.count)
+		return OVERLOADED;
+	/* A symbolic search reports every level, because only there is Python's work the same in every run. */
+	if (has_new_hit || s->model->subsumption)
+		return DECIDED;
+	return PAUSED;
+}
+
+/* Once the whole frontier is expanded, record the hits, and make the new states the frontier. Return an
+ * event, which is PAUSED if there is nothing to report. */
+int finish_level(search *s)
+{
+	/* Hits in steps belong to the expanded level, and hits in new states to the next. */
+	u32 expanded_level = (u32)s->level_starts.count;
+	int has_new_hit = collect_hits(s, HIT_STEP, expanded_level);
+	has_new_hit |= collect_hits(s, HIT_OUTSIDE, expanded_level);
+
+	if (!advance_frontier(s))
 		return NO_MEMORY;
-	decided |= merge(s, HIT_STATE, level + 1);
-	/* The work of Python in a level is the same in every run, but not that in a part of it. */
-	int event = s->overloaded.count ? OVERLOADED : decided || s->model->subsumption ? DECIDED : PAUSED;
+	int is_interrupted = s->model->subsumption && !drop_covered(s);
+	has_new_hit |= collect_hits(s, HIT_STATE, expanded_level + 1);
+	if (is_interrupted)
+		return get_stop_reason(s);
+
+	divide_frontier(s);
+	if (s->uses_fingerprints && !index_record_units(s))
+		return NO_MEMORY;
+	if (collect_overload_flags(s) && !find_overloaded(s))
+		return NO_MEMORY;
+
+	int event = choose_level_event(s, has_new_hit);
 	record_checkpoint(s, event);
 	return event;
 }
-

@@ -10,10 +10,11 @@
  *   hit       a violation or a witness of a property
  *   load      the number of messages in flight in a state; an *overloaded* state has more than a limit
  *
- * Threads: Python calls one function of a search at a time, apart from `dsmc_cancel` and `dsmc_milestone`.
- * The calling thread is the *driver*, and acts as the first worker. Other threads exist only during a
- * *task*, that is, inside `run_workers`. Starting and joining them orders all that the driver does between
- * tasks with all that workers do. The sections of `struct search` say what else orders their accesses.
+ * Threads: Python calls one function of a search at a time, apart from `dsmc_cancel` and
+ * `dsmc_set_milestone`. The calling thread is the *driver*, and acts as the first worker. Other threads exist
+ * only during a *task*, that is, inside `run_workers`. Starting and joining them orders all that the driver
+ * does between tasks with all that workers do. The sections of `struct search` say what else orders their
+ * accesses.
  */
 #ifndef DSMC_SEARCH_H
 #define DSMC_SEARCH_H
@@ -28,6 +29,12 @@
 #define MAX_THREADS 64
 #define POLL_SECONDS 0.1        /* between two calls of `search.should_abandon` */
 #define FALSE_SHARING_BYTES 128 /* keeps the writes of different threads in different cache lines */
+#define VECTOR_WORDS 4          /* cells and trees are copied and compared so many words at a time */
+
+/* A pair is a word of two 32-bit halves (`storage/nodes.c`). */
+#define MAKE_PAIR(left, right) ((left) | (u64)(right) << 32)
+#define PAIR_LEFT(pair) ((u32)(pair))
+#define PAIR_RIGHT(pair) ((u32)((pair) >> 32))
 
 /* The results of calls from Python. Checkpoints store the first two kinds of numbers. */
 
@@ -79,6 +86,7 @@ typedef struct key_group {
 	u64 *changed_cells;     /* for each cell: the members in which it may differ from the parent's */
 	u64 *changed_slots;     /* the same for each slot */
 	node_request *requests; /* the pairs of one height that the cache lacks */
+	u32 request_count;
 } key_group;
 
 /* The state of one thread. It holds no setting: those are read from the search, through a pointer.
@@ -118,10 +126,9 @@ typedef struct worker {
 	u32 *scratch_tree;
 
 	/* The arena for boxes, which `reset_buffers` empties */
-	char **chunks;
-	u32 chunk_count;
+	list chunks; /* their addresses */
 	u32 current_chunk;
-	list large_boxes; /* the addresses of those that were allocated separately */
+	list large_boxes; /* the addresses of the boxes that were allocated separately */
 
 	/* Results, which the driver collects */
 	list new_states;      /* for the next level, in the format of `search.states` */
@@ -135,7 +142,7 @@ typedef struct worker {
 	/* Insertions into each shard of the two tables that `shard.used` does not count yet */
 	u64 added_keys[SHARDS];
 	u64 added_nodes[SHARDS];
-	u32 needs_growth; /* whether it has used up its part of the free space of a shard */
+	u32 needs_growth; /* whether it has used up its part of the free space in a shard of the node table */
 
 	cached_node node_cache[1 << NODE_CACHE_BITS];
 	char padding[FALSE_SHARING_BYTES];
@@ -149,6 +156,7 @@ typedef struct tree_plan {
 	u32 slot_count;
 	u32 cell_stride;      /* the two counts, rounded up to whole vectors */
 	u32 slot_stride;
+	u32 root;             /* the last inner node */
 	u32 word_nodes;       /* the first so many cells are packed words of more than 32 bits */
 	const shape **shapes; /* of each cell; NULL unless it is a box */
 	u32 *slot_of;         /* of each cell, and then of each inner node */
@@ -184,7 +192,8 @@ typedef struct depth_first {
 	u64 *no_properties; /* an empty bit set */
 } depth_first;
 
-/* The size of a search at the end of a level. Checkpoints store it; `Extent` in Python explains the fields. */
+/* The size of a search at the end of a level. Checkpoints store it; `Extent` in Python explains the
+ * fields. */
 typedef struct extent {
 	u64 states, levels, nodes, transitions, initial, event, load_limit, grows, unused, unreduced;
 } extent;
@@ -286,12 +295,19 @@ struct search {
 	covering covering;
 };
 
+/* The functions for Python that `search/partition.c` calls too. */
+int dsmc_begin(search *s);
+int dsmc_trace(search *s, u32 property, u32 hit_kind, u32 key_count, u32 level_count, u64 *paths,
+               double seconds, u32 takes_nearest);
+
 /* Python calls none of these functions. Hiding them lets the compiler inline them. */
 #ifndef __TINYC__
 #pragma GCC visibility push(hidden)
 #endif
 
 /* search/search.c */
+void begin_time_slice(search *s, double seconds);
+int has_reached_count(const search *s);
 int must_stop(search *s);
 int get_stop_reason(const search *s);
 void poll_should_abandon(search *s);
@@ -301,6 +317,7 @@ void divide_frontier(search *s);
 void expand_level(search *s);
 void record_hit(search *s, u32 property, u32 kind, u32 level);
 void lend_state_storage(search *s);
+int pool_new_states(search *s);
 int append_new_states(search *s);
 int find_overloaded(search *s);
 int finish_level(search *s);
@@ -320,6 +337,7 @@ const u64 *list_successor_keys(worker *w, u64 handle, u64 *count);
 void store_successors(worker *w);
 void store_full_batch(worker *w);
 void store_successors_early(worker *w);
+void store_initial_states(worker *w);
 
 /* search/worker.c */
 int open_worker(worker *w, search *s);
@@ -327,6 +345,9 @@ void close_worker(worker *w);
 void install_callbacks(worker *w);
 void reset_buffers(worker *w);
 void abort_out_of_memory(worker *w);
+
+/* search/depth_first.c */
+void close_depth_first(search *s);
 
 /* search/checkpoint.c */
 void record_checkpoint(search *s, int event);
@@ -349,26 +370,29 @@ u64 compress_state(worker *w, const u64 *state);
 void decompress_state(worker *w, u64 key);
 void begin_tree_key(worker *w, const u64 *state);
 void finish_keys(worker *w);
-void prefetch_children(search *s, u64 handle);
-void prefetch_grandchildren(search *s, u64 handle);
+void prefetch_children(const search *s, u64 key);
+void prefetch_grandchildren(const search *s, u64 key);
 
 /* storage/nodes.c */
 int commit_pairs(search *s, u64 node_count);
 int commit_pairs_for_table(search *s);
 u32 intern_uncached_pair(worker *w, u64 pair);
-void intern_requested_pairs(worker *w, u32 count);
+void intern_requested_pairs(worker *w);
 
 /* storage/boxes.c */
 u32 compress_box(worker *w, const box *value, const shape *type);
 const box *decompress_box(worker *w, u32 reference, const shape *type);
-u32 read_box_leaves(search *s, u32 reference, u32 *leaves);
+u32 count_chain_leaves(const search *s, u32 chain);
+void read_chain_leaves(const search *s, u32 chain, u32 count, u32 *leaves);
 
 /* storage/interned_boxes.c */
 u32 intern_box(worker *w, const box *value);
 void free_interned_boxes(search *s);
 
-/* storage/records.c */
+/* storage/fingerprints.c */
 u64 fingerprint(const model *m, const u64 *state);
+
+/* storage/records.c */
 int write_record(const model *m, const u64 *state, list *output);
 void read_record(worker *w, const u64 *record);
 
@@ -407,6 +431,12 @@ static inline void report_found_states(worker *w)
 {
 	ADD(&w->search->found_count, w->found_count - w->reported_count);
 	w->reported_count = w->found_count;
+}
+
+/* Return whether the search has been switched to depth-first order. */
+static inline int is_depth_first(const search *s)
+{
+	return s->dfs.paths != NULL;
 }
 
 /* Return the number of states in the last level. */

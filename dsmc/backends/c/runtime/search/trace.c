@@ -1,418 +1,478 @@
-/* The way to what was found: of the shortest runs the one that takes the first successor wherever
- * there is a choice. It is the run that one thread would have found first, whatever the threads did.
+/* Rebuilds a shortest path to a hit, or to given states, although no stored state knows its parent.
  *
- * Backwards, level by level, those states are marked that have a successor that is marked; then
- * forwards from the first initial state that is marked. No state needs to know its parent.
+ * A backward pass marks the *targets* in their level, and then in each earlier level the states that have a
+ * marked successor. A forward pass starts at the first marked initial state, and always takes the first
+ * marked successor. That is the path which one thread would have found first, whatever order the threads gave
+ * to the levels.
  *
- * Where a state stands for others, its canonical form is marked. The way leads through states as they
- * are, to the first successor whose form is marked: so it does not depend on which was found first.
+ * Marking expands every state again. Two shortcuts give a path that is as short, but may not be the first:
  *
- * Marking expands every state again, so one pass serves several targets: a mark is the set of those
- * that the state leads to. When time runs short, a level ends once each target has a marked state: the
- * run is still a shortest one, but may not be the first.
+ * - When time runs short, the scan of a level ends as soon as each target has a marked state.
+ * - On request, a level marks only the *nearest* predecessor for each target: the one that differs in the
+ *   fewest bits from the state marked after it. A step changes few bits, so most states are ruled out without
+ *   being expanded. Fingerprints break ties, so the order of a level does not matter.
  *
- * If any shortest run will do, a level marks only the *nearest* predecessor for each target: the one that
- * differs in the fewest bits from the state marked after it. A step changes few bits, so most states are
- * ruled out without being expanded. Fingerprints break ties, so the order of a level does not matter.
+ * Data: one pass serves several targets, so a mark is the bit set of the targets that a state leads to. Marks
+ * are looked up by the keys of the visited set, which under symmetry are those of canonical forms.
+ *
+ * Correctness: every stored state has a predecessor in the level before, so the marks reach an initial state.
+ * The forward pass follows real successors, and not their forms, so the path is a run of the model. Tracing
+ * overwrites the first worker's hits, so a search can continue after it only if it was between two levels.
  */
 #include "search/search.h"
-#include "model/values.h"
 
-enum { SIGNATURES = 1024, TARGETS = 16 };
+enum {
+	MAX_TRACE_TARGETS = 16,
+	SIGNATURE_COUNT = 1024,
+	TRACE_POLL_STATES = 1024, /* between two readings of the clock */
+};
 
-/* The marked states of a level. Keys are those of canonical forms, if there are such. A set of targets
- * has one bit for each. */
-typedef struct marks {
-	list all; /* pairs of a key and its targets */
-	u64 *slot, size; /* a hash table of those pairs; a free slot has no targets */
-	u64 targets; /* of all states */
-	u64 first[TARGETS]; /* the handle of the first state that leads to each */
-	double position; /* of the first state in its level, from 0 to 1 */
-	u64 signatures[SIGNATURES / 64]; /* one bit for each */
-} marks;
+/* The marked states of one level. */
+typedef struct level_marks {
+	list marked;                           /* pairs of a key and the targets that it leads to */
+	u64 targets;                           /* the union of those sets */
+	u64 first_handles[MAX_TRACE_TARGETS];  /* for each target: the first state that leads to it */
+	u64 signatures[SIGNATURE_COUNT / 64];  /* the bit set of the signatures of the marked states */
+	double relative_position;              /* of one marked state in the level, from 0 to 1 */
+} level_marks;
 
-typedef struct goal {
-	u32 kind, property, count;
-	u64 targets, keys[TARGETS];
-	double hurry_at; /* the time from which one state per level and target is enough */
+/* The best predecessor for a target so far. */
+typedef struct nearest_state {
+	u64 distance; /* ~0 if there is none yet */
+	u64 fingerprint;
+	u64 handle;
+} nearest_state;
+
+/* One reconstruction of paths. */
+typedef struct tracer {
+	worker *worker;
+	u32 hit_kind;
+	u32 property;                       /* whose hit is the only target, unless the kind is HIT_KEY */
+	u64 target_keys[MAX_TRACE_TARGETS]; /* for HIT_KEY */
+	u32 target_count;
+	u64 all_targets;                    /* as a bit set */
+	double hurry_time;                  /* from then on, one marked state for each target is enough */
+
+	u32 level_count;
+	level_marks *levels;
+	const level_marks *next_level; /* the level of the successors; NULL while the last one is scanned */
+	key_map next_marks;            /* its marks, by their keys */
+
 	int takes_nearest;
-	u64 *later_bits; /* if so: for each target, the packed words of the state that was marked last */
-} goal;
+	nearest_state nearest[MAX_TRACE_TARGETS]; /* in the level that is being scanned */
+	u64 *last_marked;                         /* for each target: the packed words of the state marked last */
+} tracer;
 
-/* A state that leads to a target, or none if the distance is ~0. */
-typedef struct predecessor {
-	u64 distance, fingerprint, handle;
-} predecessor;
+/* ---- Marks */
 
-/* The slot of a key, or the free one where it belongs. */
-static u64 *find_mark(const marks *m, u64 key)
-{
-	u64 at = hash_key(key, 64) & (m->size - 1);
-	while (m->slot[2 * at + 1] && m->slot[2 * at] != key)
-		at = (at + 1) & (m->size - 1);
-	return &m->slot[2 * at];
-}
-
-static int open_marks(marks *m)
-{
-	for (m->size = 16; m->size < m->all.count; m->size *= 2)
-		;
-	m->slot = allocate_zeroed(2 * m->size, sizeof(u64));
-	for (u64 i = 0; m->slot && i < m->all.count; i += 2)
-		copy(find_mark(m, m->all.items[i]), &m->all.items[i], 2);
-	return m->slot != NULL;
-}
-
-static void close_marks(marks *m)
-{
-	deallocate(m->slot);
-	m->slot = NULL;
-}
-
-/* Are states marked by what their handles do not tell? */
-static int by_another_key(const search *s)
-{
-	return s->model->canonical || s->uses_fingerprints;
-}
-
-/* The key by which the state that is expanded is marked. */
-static u64 mark_of(worker *w, u64 handle)
-{
-	u64 orbit;
-	return by_another_key(w->search) ? compute_canonical_key(w, w->state, &orbit) : handle;
-}
-
-/* The same for any state. */
-static u64 mark_at(worker *w, u64 handle)
+/* Load a state, after freeing the successors and boxes of the previous one. */
+static void load_for_trace(worker *w, u64 handle)
 {
 	reset_buffers(w);
 	load_state(w, handle);
-	return mark_of(w, handle);
 }
 
-/* The targets that a state of the last level is. */
-static u64 targets_at(worker *w, u64 key, const goal *g)
+/* Return the key in the visited set of the loaded state, which has this handle. */
+static u64 compute_loaded_key(worker *w, u64 handle)
 {
-	u64 count;
-	if (g->kind == HIT_KEY) {
-		u64 own = mark_at(w, key), targets = 0;
-		for (u32 i = 0; i < g->count; i++)
-			targets |= (u64)(own == g->keys[i]) << i;
-		return targets;
-	}
-	for (u32 i = 0; i < 3; i++)
-		clear(w->hits[i], w->search->model->properties / 64 + 1);
-	reset_buffers(w);
-	if (g->kind == HIT_STATE) {
-		load_state(w, key);
-		check_state(w, w->state, HIT_STATE);
-	} else
-		list_successor_keys(w, key, &count);
-	return w->hits[g->kind][g->property >> 6] >> (g->property & 63) & 1;
+	const search *s = w->search;
+	if (!s->model->canonical && !s->uses_fingerprints)
+		return handle;
+	u64 orbit_size;
+	return compute_canonical_key(w, w->state, &orbit_size);
 }
 
-/* A hash that is much cheaper than a key, and equal for states with the same canonical form. */
-static u64 signature(const model *m, const u64 *state)
+/* Return a small hash of a state that is much cheaper than its key. Symmetric states must have the same one,
+ * so under symmetry it depends only on the number of messages in flight. */
+static u64 compute_trace_signature(const model *m, const u64 *state)
 {
 	u64 hash = m->load ? m->load(state) : 0;
-	for (u32 i = 0; !m->canonical && i < m->packed; i++)
-		hash = hash_key(hash ^ state[i], 64);
-	return hash % SIGNATURES;
+	if (!m->canonical)
+		for (u32 i = 0; i < m->packed; i++)
+			hash = hash_key(hash ^ state[i], 64);
+	return hash % SIGNATURE_COUNT;
 }
 
-/* The targets of the marked successors. Most successors are ruled out by their signature. */
-static u64 targets_after(worker *w, u64 handle, const marks *later)
+/* Mark the loaded state, which has this handle, as leading to a set of targets. */
+static void mark_loaded_state(worker *w, level_marks *marks, u64 handle, u64 targets)
 {
-	const model *m = w->search->model;
-	u64 targets = 0;
+	u64 signature = compute_trace_signature(w->search->model, w->state);
+	BITSET_ADD(marks->signatures, signature);
+
+	for (u64 new_targets = targets & ~marks->targets; new_targets; new_targets &= new_targets - 1)
+		marks->first_handles[lowest(new_targets)] = handle;
+	marks->targets |= targets;
+
+	if (!list_add(&marks->marked, compute_loaded_key(w, handle)) || !list_add(&marks->marked, targets))
+		abort_out_of_memory(w);
+}
+
+/* Make a level the one in which successors are looked up. To save memory, only its marks are in a hash
+ * map. */
+static void select_next_level(tracer *trace, u32 level)
+{
+	trace->next_level = &trace->levels[level];
+	free_key_map(&trace->next_marks);
+
+	const list *marked = &trace->next_level->marked;
+	for (u64 i = 0; i < marked->count; i += MAP_ENTRY_WORDS) {
+		u64 *targets = insert_key(&trace->next_marks, marked->items[i + MAP_KEY]);
+		if (!targets)
+			abort_out_of_memory(trace->worker);
+		*targets |= marked->items[i + MAP_VALUE];
+	}
+}
+
+/* ---- The targets that a state leads to. These functions leave the state loaded. */
+
+/* Forget the hits of all kinds that a worker has noted. */
+static void clear_worker_hits(worker *w)
+{
+	for (u32 kind = 0; kind < HIT_KINDS; kind++)
+		clear(w->hits[kind], BITSET_WORDS(w->search->model->properties));
+}
+
+/* Return whether checking or expanding a state gives the hit that is being traced. */
+static int reproduces_hit(const tracer *trace, u64 handle)
+{
+	worker *w = trace->worker;
+	clear_worker_hits(w);
 	reset_buffers(w);
-	load_state(w, handle);
+	if (trace->hit_kind == HIT_STATE) {
+		load_state(w, handle);
+		check_state(w, w->state, HIT_STATE);
+	} else
+		expand_state(w, handle);
+	return BITSET_HAS(w->hits[trace->hit_kind], trace->property);
+}
+
+/* Return the bit set of the targets that have the same key as a state. */
+static u64 match_target_keys(const tracer *trace, u64 handle)
+{
+	load_for_trace(trace->worker, handle);
+	u64 key = compute_loaded_key(trace->worker, handle);
+	u64 targets = 0;
+	for (u32 target = 0; target < trace->target_count; target++)
+		if (key == trace->target_keys[target])
+			targets |= 1ull << target;
+	return targets;
+}
+
+/* Return the union of the marks of a state's successors in the next level. */
+static u64 unite_successor_marks(const tracer *trace, u64 handle)
+{
+	worker *w = trace->worker;
+	const model *m = w->search->model;
+	load_for_trace(w, handle);
 	m->expand(&w->ctx, w->state);
-	w->outside.count = 0;
-	for (const u64 *at = w->successors; at < w->ctx.out && targets != later->targets; at += m->words) {
-		u64 orbit, bit = signature(m, at);
-		int is_repeat = at > w->successors && same(at, at - m->words, m->words);
-		if (later->signatures[bit / 64] >> bit % 64 & 1 && !is_repeat)
-			targets |= find_mark(later, compute_canonical_key(w, at, &orbit))[1];
+	w->outside.count = 0; /* no path leads through a state that `explore while` excludes */
+
+	u64 targets = 0;
+	for (const u64 *successor = w->successors; successor < w->ctx.out; successor += m->words) {
+		/* Keys are expensive, so skip a successor that cannot be marked, or repeats the previous one. */
+		u64 signature = compute_trace_signature(m, successor);
+		if (!BITSET_HAS(trace->next_level->signatures, signature))
+			continue;
+		if (successor > w->successors && same(successor, successor - m->words, m->words))
+			continue;
+
+		u64 orbit_size;
+		targets |= look_up_key(&trace->next_marks, compute_canonical_key(w, successor, &orbit_size));
+		if (targets == trace->all_targets)
+			break;
 	}
 	return targets;
 }
 
-/* The targets that a state leads to. The last level has no `later` marks. */
-static u64 targets_of(worker *w, u64 handle, const goal *g, const marks *later)
+/* Return the bit set of the targets that a state leads to. In the last level, it must be the target
+ * itself. */
+static u64 find_reached_targets(const tracer *trace, u64 handle)
 {
-	return later ? targets_after(w, handle, later) : targets_at(w, handle, g);
+	if (trace->next_level)
+		return unite_successor_marks(trace, handle);
+	if (trace->hit_kind == HIT_KEY)
+		return match_target_keys(trace, handle);
+	return reproduces_hit(trace, handle) ? trace->all_targets : 0;
 }
 
-/* Mark the state that is unfolded. */
-static int add_mark(worker *w, marks *m, u64 handle, u64 targets)
-{
-	u64 bit = signature(w->search->model, w->state), fresh = targets & ~m->targets;
-	m->signatures[bit / 64] |= 1ull << bit % 64;
-	m->targets |= targets;
-	for (u32 i = 0; fresh; i++, fresh >>= 1)
-		if (fresh & 1)
-			m->first[i] = handle;
-	return list_add(&m->all, mark_of(w, handle)) && list_add(&m->all, targets);
-}
+/* ---- Nearest predecessors */
 
-/* In how many packed bits the unfolded state differs from the one that was marked last for a target. */
-static u64 measure_distance(const worker *w, const goal *g, u32 target)
+/* Return in how many packed bits the loaded state differs from the one that was marked last for a target. */
+static u64 measure_bit_distance(const tracer *trace, u32 target)
 {
-	u64 words = w->search->model->packed, distance = 0;
+	const worker *w = trace->worker;
+	u64 words = w->search->model->packed;
+	const u64 *marked = trace->last_marked + target * words;
+	u64 distance = 0;
 	for (u64 i = 0; i < words; i++)
-		distance += (u64)ones(w->state[i] ^ g->later_bits[target * words + i]);
+		distance += (u64)ones(w->state[i] ^ marked[i]);
 	return distance;
 }
 
-/* Put a state in place of each of the `nearest` that is farther, if it leads to that one's target too.
- * Returns those targets. */
-static u64 replace_farther(worker *w, u64 handle, const goal *g, const marks *later, predecessor *nearest)
+/* Return the bit set of the targets for which the loaded state is nearer than the best predecessor so far. At
+ * equal distances the smaller fingerprint wins. */
+static u64 find_nearer_targets(const tracer *trace)
 {
-	u64 hash = 0, targets = 0;
-	reset_buffers(w);
-	load_state(w, handle);
-	for (u32 i = 0; i < g->count; i++) {
-		u64 distance = measure_distance(w, g, i);
-		if (distance > nearest[i].distance)
-			continue;
-		if (!hash)
-			hash = fingerprint(w->search->model, w->state);
-		if (distance < nearest[i].distance || hash < nearest[i].fingerprint)
-			targets |= 1ull << i;
+	const worker *w = trace->worker;
+	u64 own_fingerprint = 0; /* computed at the first tie */
+	u64 targets = 0;
+	for (u32 target = 0; target < trace->target_count; target++) {
+		const nearest_state *best = &trace->nearest[target];
+		u64 distance = measure_bit_distance(trace, target);
+		int is_tie = distance == best->distance;
+		if (is_tie && !own_fingerprint)
+			own_fingerprint = fingerprint(w->search->model, w->state);
+		if (distance < best->distance || (is_tie && own_fingerprint < best->fingerprint))
+			targets |= 1ull << target;
 	}
-	if (!targets)
-		return 0;
-
-	targets &= targets_of(w, handle, g, later);
-	for (u32 i = 0; i < g->count; i++)
-		if (targets >> i & 1)
-			nearest[i] = (predecessor){measure_distance(w, g, i), hash, handle};
 	return targets;
 }
 
-/* Mark the nearest predecessor of each target, once a level has been read. False: no memory. */
-static int mark_nearest(worker *w, const goal *g, const predecessor *nearest, marks *found)
+/* Make a state the best predecessor for each target that it leads to, if it is nearer than the best so far.
+ * Return the bit set of those targets. */
+static u64 update_nearest(tracer *trace, u64 handle)
 {
+	worker *w = trace->worker;
+	load_for_trace(w, handle);
+	u64 targets = find_nearer_targets(trace);
+	if (!targets)
+		return 0; /* this saves the expansion */
+
+	targets &= find_reached_targets(trace, handle);
+	for (u64 remaining = targets; remaining; remaining &= remaining - 1) {
+		u32 target = (u32)lowest(remaining);
+		nearest_state *best = &trace->nearest[target];
+		best->distance = measure_bit_distance(trace, target);
+		best->fingerprint = fingerprint(w->search->model, w->state);
+		best->handle = handle;
+	}
+	return targets;
+}
+
+/* Mark the best predecessor for each target, once their level has been scanned. */
+static void mark_nearest(tracer *trace, level_marks *marks)
+{
+	worker *w = trace->worker;
 	u32 words = w->search->model->packed;
-	for (u32 i = 0; i < g->count; i++) {
-		u64 targets = 0;
-		for (u32 other = 0; other < g->count; other++)
-			targets |= (u64)(nearest[other].handle == nearest[i].handle) << other;
-		reset_buffers(w);
-		load_state(w, nearest[i].handle);
-		copy(g->later_bits + i * words, w->state, words);
-		if (!add_mark(w, found, nearest[i].handle, targets))
-			return 0;
+	for (u32 target = 0; target < trace->target_count; target++) {
+		u64 handle = trace->nearest[target].handle;
+		load_for_trace(w, handle);
+		copy(trace->last_marked + target * words, w->state, words);
+		mark_loaded_state(w, marks, handle, 1ull << target);
 	}
-	return 1;
 }
 
-/* The n-th of `size` offsets, alternating around `centre` and wrapping at the ends. */
-static u64 offset_around(u64 centre, u64 n, u64 size)
+/* ---- The backward pass */
+
+/* Mark a state if it leads to some targets, and return their bit set. */
+static u64 mark_if_on_path(tracer *trace, level_marks *marks, u64 handle)
 {
-	return (n & 1 ? centre + size - (n + 1) / 2 : centre + n / 2) % size;
+	u64 targets = find_reached_targets(trace, handle);
+	if (targets)
+		mark_loaded_state(trace->worker, marks, handle, targets);
+	return targets;
 }
 
-/* The states of a level that are goals, or have a marked successor. If one is enough, start at that
- * successor's relative position: a level is stored roughly in the order of its parents. Fingerprint
- * records vary in length, so they can only be read in order. */
-static int mark(worker *w, u32 level, const goal *g, const marks *later, marks *found)
+/* Return the offset at an index of the sequence centre, centre - 1, centre + 1, centre - 2, ..., modulo
+ * `size`. */
+static u64 alternate_around(u64 centre, u64 index, u64 size)
 {
-	search *s = w->search;
+	if (index % 2)
+		return (centre + size - (index + 1) / 2) % size;
+	return (centre + index / 2) % size;
+}
+
+/* Return whether to scan a level outwards from the relative position of a mark in the next level. States are
+ * stored roughly in the order of their parents, so that finds a predecessor early. */
+static int should_scan_outwards(const tracer *trace, int is_hurried)
+{
+	if (!trace->next_level)
+		return 0;
+	if (trace->worker->search->uses_fingerprints)
+		return 0; /* records vary in length, so they can only be read in order */
+	return is_hurried || trace->takes_nearest;
+}
+
+/* Scan a level for the states that lead to targets. Mark them, or only note the nearest ones. Return whether
+ * every target has such a state. */
+static int scan_level(tracer *trace, u32 level)
+{
+	const search *s = trace->worker->search;
+	level_marks *marks = &trace->levels[level];
 	u64 begin = s->level_starts.items[level];
-	u64 end = level + 1 < s->level_starts.count ? s->level_starts.items[level + 1] : s->states.count;
-	int hurried = seconds_now() >= g->hurry_at;
-	int outwards = (hurried || g->takes_nearest) && later && !s->uses_fingerprints;
-	u64 centre = outwards ? (u64)(long long)(later->position * (long long)(end - begin)) : 0;
+	u64 size = get_level_end(s, level) - begin;
+
+	/* Conversions go through i64, because TinyCC needs a library for those between u64 and double. */
+	int is_hurried = seconds_now() >= trace->hurry_time;
+	int is_outwards = should_scan_outwards(trace, is_hurried);
+	u64 centre = is_outwards ? (u64)(i64)(trace->next_level->relative_position * (i64)size) : 0;
+
 	u64 reached = 0;
-	predecessor nearest[TARGETS];
-	memset(nearest, 0xff, sizeof nearest);
+	u64 scanned = 0;
+	for (u64 position = begin; position < begin + size; position = next_position(s, position)) {
+		u64 offset = is_outwards ? alternate_around(centre, scanned, size) : position - begin;
+		u64 handle = get_handle(s, begin + offset);
+		u64 targets;
+		if (trace->takes_nearest)
+			targets = update_nearest(trace, handle);
+		else
+			targets = mark_if_on_path(trace, marks, handle);
 
-	for (u64 i = begin, n = 0; i < end; i = next_position(s, i), n++) {
-		u64 at = outwards ? begin + offset_around(centre, n, end - begin) : i;
-		u64 key = get_handle(s, at);
-		if (n % 1024 == 1023)
-			hurried = seconds_now() >= g->hurry_at;
-		if (hurried && reached == g->targets)
-			break;
-		u64 targets = g->takes_nearest ? replace_farther(w, key, g, later, nearest) : targets_of(w, key, g, later);
-		if (!targets)
-			continue;
-		if (!reached || g->takes_nearest)
-			found->position = (double)(long long)(at - begin) / (long long)(end - begin);
+		/* The scan of the level before may start from the first mark, or from the nearest. */
+		if (targets && (!reached || trace->takes_nearest))
+			marks->relative_position = (double)(i64)offset / (i64)size;
 		reached |= targets;
-		if (!g->takes_nearest && !add_mark(w, found, key, targets))
+
+		scanned++;
+		if (scanned % TRACE_POLL_STATES == 0)
+			is_hurried = seconds_now() >= trace->hurry_time;
+		if (is_hurried && reached == trace->all_targets)
+			break;
+	}
+	return reached == trace->all_targets;
+}
+
+/* Mark the levels from the last to the first. Return false if some level has no state that leads to a
+ * target. */
+static int mark_backwards(tracer *trace)
+{
+	for (u32 level = trace->level_count; level-- > 0;) {
+		if (level + 1 < trace->level_count)
+			select_next_level(trace, level + 1);
+		for (u32 target = 0; target < trace->target_count; target++)
+			trace->nearest[target].distance = ~0ull;
+
+		if (!scan_level(trace, level))
 			return 0;
+		if (trace->takes_nearest)
+			mark_nearest(trace, &trace->levels[level]);
 	}
-	return g->takes_nearest && reached == g->targets ? mark_nearest(w, g, nearest, found) : 1;
-}
-
-/* The first successor that leads to a target; false if there is none. */
-static int step(worker *w, const marks *at, u32 target, u64 *key)
-{
-	u64 count, i = 0;
-	const u64 *found = list_successor_keys(w, *key, &count);
-	while (i < count && !(find_mark(at, found[i])[1] >> target & 1))
-		i++;
-	if (i == count)
-		return 0;
-	*key = make_handle(w, w->successors + i * w->search->model->words, found[i]);
 	return 1;
 }
 
-/* The paths have a row for each level and a column for each target. */
-static int walk(worker *w, marks *at, u32 levels, u32 count, u64 *paths)
+/* ---- The forward pass */
+
+/* Write the handle of the first successor of a state that is marked for a target. Return false if there is
+ * none. */
+static int find_marked_successor(const tracer *trace, u32 target, u64 handle, u64 *successor)
 {
-	copy(paths, at[0].first, count);
-	for (u32 d = 1; d < levels; d++, paths += count) {
-		if (!open_marks(&at[d]))
-			return TRACE_NO_MEMORY;
-		copy(paths + count, paths, count);
-		for (u32 i = 0; i < count; i++)
-			if (!step(w, &at[d], i, &paths[count + i]))
-				return TRACE_LOST;
-		close_marks(&at[d]);
+	worker *w = trace->worker;
+	u64 count;
+	const u64 *keys = list_successor_keys(w, handle, &count);
+	for (u64 i = 0; i < count; i++) {
+		u64 targets = look_up_key(&trace->next_marks, keys[i]);
+		if (targets >> target & 1) {
+			*successor = make_handle(w, w->successors + i * w->search->model->words, keys[i]);
+			return 1;
+		}
 	}
-	return TRACE_FOUND;
+	return 0;
 }
 
-/* Backwards, then forwards. */
-OWN_FRAME static int find_way(worker *w, goal *g, marks *at, u32 levels, u64 *path)
+/* Follow the marks from the initial states, and write the handles to `paths`, with a row for each level and a
+ * column for each target. Return false if a path breaks off. */
+static int follow_marks(tracer *trace, u64 *paths)
 {
-	int good = TRACE_FOUND;
-	for (u32 i = 0; g->kind == HIT_KEY && i < g->count; i++)
-		g->keys[i] = mark_at(w, path[i]);
-	for (u32 d = levels; good == TRACE_FOUND && d-- > 0;) {
-		marks *later = d + 1 < levels ? &at[d + 1] : NULL;
-		good = (!later || open_marks(later)) && mark(w, d, g, later, &at[d]);
-		if (good && at[d].targets != g->targets)
-			good = TRACE_LOST;
-		if (later)
-			close_marks(later);
+	u32 columns = trace->target_count;
+	copy(paths, trace->levels[0].first_handles, columns);
+	for (u32 level = 1; level < trace->level_count; level++) {
+		u64 *row = paths + (u64)level * columns;
+		const u64 *previous_row = row - columns;
+		select_next_level(trace, level);
+		for (u32 target = 0; target < columns; target++)
+			if (!find_marked_successor(trace, target, previous_row[target], &row[target]))
+				return 0;
 	}
-	return good == TRACE_FOUND ? walk(w, at, levels, g->count, path) : good;
+	return 1;
 }
 
-OWN_FRAME static int find_way_or_not(worker *w, goal *g, marks *at, u32 levels, u64 *path)
+/* ---- Both passes */
+
+/* Fill `paths` as `dsmc_trace` describes, and return TRACE_FOUND or TRACE_LOST. The worker may abort. */
+OWN_FRAME static int rebuild_paths(tracer *trace, u64 *paths)
 {
-	return AGAIN(&w->abort_point) ? TRACE_NO_MEMORY : find_way(w, g, at, levels, path);
+	if (trace->hit_kind == HIT_KEY) {
+		for (u32 target = 0; target < trace->target_count; target++) {
+			load_for_trace(trace->worker, paths[target]);
+			trace->target_keys[target] = compute_loaded_key(trace->worker, paths[target]);
+		}
+	}
+	return mark_backwards(trace) && follow_marks(trace, paths) ? TRACE_FOUND : TRACE_LOST;
 }
 
-/* The handles of the states of the run that decided a property. For the kind KEY, those of the runs to the
- * first `count` states in `path`, level by level. After `seconds`, any shortest run will do. */
-int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds,
-               u32 takes_nearest)
+/* Call `rebuild_paths`, but return TRACE_NO_MEMORY if the worker aborts or runs out of nodes. */
+OWN_FRAME static int try_rebuild_paths(tracer *trace, u64 *paths)
 {
-	worker *w = &s->workers[0];
-	count = kind == HIT_KEY ? count : 1;
-	goal g = {kind, property, count, (1ull << count) - 1, {0}, seconds_now() + seconds, takes_nearest != 0, NULL};
-	g.later_bits = allocate_zeroed(count * s->model->packed + 1, sizeof(u64));
-	u64 *wanted = allocate_zeroed(s->model->properties / 64 + 1, sizeof(u64));
-	marks *at = allocate_zeroed(levels, sizeof(marks));
-	int good = TRACE_NO_MEMORY;
-	if (wanted && kind != HIT_KEY)
-		wanted[property >> 6] |= 1ull << (property & 63);
-	s->is_out_of_memory = 0; /* for the search there was too little */
-	w->ctx.wanted = wanted;
+	if (AGAIN(&trace->worker->abort_point))
+		return TRACE_NO_MEMORY;
+	int status = rebuild_paths(trace, paths);
+	return trace->worker->search->is_out_of_memory ? TRACE_NO_MEMORY : status;
+}
+
+/* Switch the worker from searching to tracing, rebuild the paths, and switch it back. Return the status. */
+static int run_tracer(tracer *trace, u64 *paths)
+{
+	worker *w = trace->worker;
+	search *s = w->search;
+	u64 *traced_properties = allocate_zeroed(BITSET_WORDS(s->model->properties), sizeof(u64));
+	if (!traced_properties)
+		return TRACE_NO_MEMORY;
+	if (trace->hit_kind != HIT_KEY)
+		BITSET_ADD(traced_properties, trace->property);
+
+	/* A search that ran out of memory may still have enough for a trace, but it must stay stopped. */
+	s->is_abandoned |= s->is_out_of_memory;
+	s->is_out_of_memory = 0;
+
+	w->ctx.wanted = traced_properties;
 	w->ctx.is_tracing = 1;
-	if (wanted && at && g.later_bits)
-		good = find_way_or_not(w, &g, at, levels, path);
-	if (s->is_out_of_memory)
-		good = TRACE_NO_MEMORY;
-	for (u32 d = 0; at && d < levels; d++) {
-		list_free(&at[d].all);
-		close_marks(&at[d]);
-	}
-	for (u32 i = 0; i < 3; i++)
-		clear(w->hits[i], s->model->properties / 64 + 1);
-	reset_buffers(w);
-	w->ctx.count = w->ctx.is_tracing = 0;
+	int status = try_rebuild_paths(trace, paths);
+	w->ctx.is_tracing = 0;
 	w->ctx.wanted = s->wanted;
-	deallocate(g.later_bits);
-	deallocate(wanted);
-	deallocate(at);
-	return good;
-}
 
-/* ---- what others read */
-
-void dsmc_stats(const search *s, u64 *numbers)
-{
-	numbers[0] = s->stored_count;
-	for (u32 i = 0; i < s->worker_count; i++)
-		numbers[0] += s->workers[i].new_count;
-	numbers[1] = s->transitions;
-	numbers[2] = s->initial_count;
-	numbers[3] = s->dfs.paths ? s->dfs.max_depth : s->level_starts.count;
-	numbers[4] = s->dfs.paths ? s->dfs.stack.count : s->stored_count - s->count_before_frontier;
-	numbers[5] = s->node_count;
-	numbers[6] = s->overloaded.count;
-	numbers[7] = s->unreduced_count;
-	for (u32 i = 0; i < s->worker_count; i++)
-		numbers[7] += s->workers[i].unreduced_count;
-	numbers[8] = count_spillable(s);
-	numbers[9] = s->uses_fingerprints;
-}
-
-void dsmc_decided(const search *s, u32 *level, u32 *kind)
-{
-	memcpy(level, s->hit_levels, s->model->properties * sizeof(u32));
-	memcpy(kind, s->hit_kinds, s->model->properties * sizeof(u32));
-}
-
-void dsmc_loaded(const search *s, u64 *keys)
-{
-	memcpy(keys, s->overloaded.items, s->overloaded.count * sizeof(u64));
-}
-
-void dsmc_load_limit(search *s, u64 limit, u64 grows)
-{
-	s->load_limit = limit;
-	s->unbounded_since = grows;
-}
-
-/* The number of states before a level, counted up to `most`. The first level is 0. */
-u64 dsmc_states_before(const search *s, u32 level, u64 most)
-{
-	u64 end = level < s->level_starts.count ? s->level_starts.items[level] : s->states.count;
-	u64 count = 0;
-	for (u64 at = 0; at < end && count < most; at = next_position(s, at))
-		count++;
-	return count;
-}
-
-/* The handle of a state by its number; only where a handle is one word. */
-u64 dsmc_key_at(const search *s, u64 number)
-{
-	return s->states.items[number];
-}
-
-/* The words of a state without its boxes, and the references of these. False: no memory. */
-int dsmc_state(search *s, u64 key, u64 *words)
-{
-	worker *w = &s->workers[0];
-	const model *m = s->model;
-	if (AGAIN(&w->abort_point))
-		return 0;
+	clear_worker_hits(w);
 	reset_buffers(w);
-	load_state(w, key);
-	copy(words, w->state, m->packed);
-	for (u32 i = 0; i < m->boxes; i++) {
-		shape listed = *m->shapes[i];
-		listed.is_whole = 0; /* `dsmc_box` reads lists */
-		words[m->packed + i] = compress_box(w, BOX(w->state[m->packed + i]), &listed);
-	}
-	return 1;
+	deallocate(traced_properties);
+	return status;
 }
 
-u32 dsmc_box(search *s, u32 reference, u32 *found)
+/* Free the memory of a tracer, which may be only partly allocated. */
+static void close_tracer(tracer *trace)
 {
-	return read_box_leaves(s, reference, found);
+	if (trace->levels)
+		for (u32 level = 0; level < trace->level_count; level++)
+			list_free(&trace->levels[level].marked);
+	deallocate(trace->levels);
+	deallocate(trace->last_marked);
+	free_key_map(&trace->next_marks);
 }
 
-/* Go on with the same model compiled anew. */
-void dsmc_swap(search *s, const model *m)
+/* Write to `paths` the handles of the `level_count` states that lead to the hit of a property, and return a
+ * status.
+ *
+ * For HIT_KEY, the targets are instead the first `key_count` handles in `paths`, at most MAX_TRACE_TARGETS.
+ * The result then has a row for each level and a column for each target. After `seconds`, any shortest path
+ * will do. */
+int dsmc_trace(search *s, u32 property, u32 hit_kind, u32 key_count, u32 level_count, u64 *paths,
+               double seconds, u32 takes_nearest)
 {
-	s->model = m;
+	u32 target_count = hit_kind == HIT_KEY ? key_count : 1;
+	tracer trace = {
+		.worker = &s->workers[0],
+		.hit_kind = hit_kind,
+		.property = property,
+		.target_count = target_count,
+		.all_targets = mask_of(target_count),
+		.hurry_time = seconds_now() + seconds,
+		.level_count = level_count,
+		.takes_nearest = takes_nearest != 0,
+	};
+	trace.levels = allocate_zeroed(level_count, sizeof(level_marks));
+	trace.last_marked = allocate_zeroed(target_count * s->model->packed + 1, sizeof(u64));
+
+	int status = TRACE_NO_MEMORY;
+	if (trace.levels && trace.last_marked)
+		status = run_tracer(&trace, paths);
+	close_tracer(&trace);
+	return status;
 }

@@ -1,256 +1,336 @@
-/* What a worker has: room for successors, for what they are made of, and for what is told of them. */
+/* The memory of a worker, and the callbacks through which generated code asks for more.
+ *
+ * Data: successors go to a buffer, which doubles when it is full. Boxes come from an arena, which is a list
+ * of chunks that is emptied all at once.
+ *
+ * Correctness: generated code cannot return an error. So a worker that cannot go on *aborts*: it jumps to its
+ * `abort_point`, which every caller of generated code or of `load_state` must have set. It holds no lock
+ * then. Its buffered successors are lost, so `is_abandoned` or `is_out_of_memory` is always set first.
+ */
 #include "search/search.h"
-#include "model/values.h"
 
-/* ---- what generated code calls */
+#define MAX_CHUNK_BOX_BYTES (CHUNK_BYTES / 4) /* a larger box would waste too much of a chunk */
 
-/* Not inlined: where gcc sees both, it takes a difference of old pointers for a use after free. */
-__attribute__((noinline)) static int longer(u64 **at, u64 count)
-{
-	u64 *made = reallocate(*at, count * sizeof(u64));
-	*at = made ? made : *at;
-	return made != NULL;
-}
+/* ---- Aborting */
 
-/* The state that is expanded is left as it is: what comes next begins anew. */
-static void go_back(worker *w)
+/* Discard the expansion that is under way, and jump to the abort point. The worker can still rebuild
+ * traces. */
+static void abort_expansion(worker *w)
 {
 	ctx *c = &w->ctx;
 	memset(c->depth, 0, w->search->model->functions * sizeof(u32));
-	c->probing = w->may_store_early = 0;
+	c->probing = 0;
 	c->flags = w->hits[HIT_STEP];
+
+	deallocate(w->suspended_choices);
+	w->suspended_choices = NULL;
+	w->may_store_early = 0;
 	w->outside.count = 0;
+	w->group.request_count = 0;
 	reset_buffers(w);
 	GO_BACK(&w->abort_point);
 }
 
+/* End the search for lack of memory, and jump to the worker's abort point. */
 void abort_out_of_memory(worker *w)
 {
 	STORE(&w->search->is_out_of_memory, 1);
-	go_back(w);
+	abort_expansion(w);
 }
 
-static void abandon(ctx *c)
+/* End the search because generated code was cancelled, and jump to the worker's abort point. */
+static void abandon_search(ctx *c)
 {
 	worker *w = (worker *)c;
 	STORE(&w->search->is_abandoned, 1);
-	go_back(w);
+	abort_expansion(w);
 }
 
-void poll_should_abandon(search *s)
-{
-	double now = seconds_now();
-	if (!s->should_abandon || now <= s->deadline || now <= s->next_poll)
-		return;
-	if (s->should_abandon())
-		STORE(&s->is_abandoned, 1);
-	s->next_poll = seconds_now() + POLL_SECONDS;
-}
-
-static void look_whether_over(worker *w)
+/* Abort in the middle of a state with very many successors, if the search has reached a limit. */
+static void abort_at_limit(worker *w)
 {
 	search *s = w->search;
-	if (w == s->workers)
+	int is_driver = w == &s->workers[0];
+	if (is_driver)
 		poll_should_abandon(s);
 	if (LOAD(&s->found_count) >= s->max_states)
 		STORE(&s->is_abandoned, 1);
 	if (LOAD(&s->is_abandoned) || LOAD(&s->is_out_of_memory))
-		go_back(w);
+		abort_expansion(w);
 }
 
-static void put_and_look(worker *w)
+/* ---- The buffer of successors */
+
+/* Resize an array of words. If memory runs out, leave it as it is and return false.
+ * If gcc inlines this, it wrongly warns of a use after free in the callers. */
+OWN_FRAME static int resize_word_array(u64 **array, u64 count)
 {
-	store_successors_early(w);
-	look_whether_over(w);
+	u64 *resized = reallocate(*array, count * sizeof(u64));
+	if (!resized)
+		return 0;
+	*array = resized;
+	return 1;
 }
 
-static void more_room(worker *w)
+/* Make room for `capacity` successors and their keys. The buffer may move. Return false if memory runs
+ * out. */
+static int resize_successor_buffer(worker *w, u64 capacity)
 {
-	u64 words = w->search->model->words, used = (u64)(w->ctx.out - w->successors);
-	int good = longer(&w->successors, 2 * w->successor_capacity * words + 3);
-	w->ctx.out = w->successors + used;
-	if (!good || !longer(&w->keys, 2 * w->successor_capacity) || !longer(&w->orbit_sizes, 2 * w->successor_capacity))
-		abort_out_of_memory(w);
-	w->successor_capacity *= 2;
-	w->ctx.end = w->successors + (w->successor_capacity - 1) * words;
+	u64 padding = VECTOR_WORDS - 1; /* the last state is read in whole vectors too */
+	int is_resized = resize_word_array(&w->successors, capacity * w->search->model->words + padding)
+	    && resize_word_array(&w->keys, capacity)
+	    && resize_word_array(&w->orbit_sizes, capacity);
+	if (is_resized)
+		w->successor_capacity = capacity;
+	return is_resized;
 }
 
-static void more_successors(ctx *c)
+/* Make room in a full buffer of successors. It doubles until it is large, and from then on it is stored. */
+static void make_successor_room(ctx *c)
 {
 	worker *w = (worker *)c;
-	if (w->may_store_early && w->successor_capacity >= MAX_BUFFERED_STATES)
-		put_and_look(w);
-	else
-		more_room(w);
-}
-
-static void *large_room(worker *w, u64 bytes)
-{
-	void *own = allocate(bytes);
-	if (!own || !list_add(&w->large_boxes, WORD(own))) {
-		deallocate(own);
-		abort_out_of_memory(w);
+	if (w->may_store_early && w->successor_capacity >= MAX_BUFFERED_STATES) {
+		store_successors_early(w);
+		abort_at_limit(w);
+		return;
 	}
-	return own;
-}
 
-static void add_chunk(worker *w)
-{
-	char **all = reallocate(w->chunks, (w->chunk_count + 1) * sizeof(char *));
-	w->chunks = all ? all : w->chunks;
-	if (!all || !(all[w->chunk_count] = allocate(CHUNK_BYTES)))
+	u64 used_words = (u64)(c->out - w->successors);
+	if (!resize_successor_buffer(w, 2 * w->successor_capacity))
 		abort_out_of_memory(w);
-	w->chunk_count++;
+	c->out = w->successors + used_words;
+	c->end = w->successors + (w->successor_capacity - 1) * w->search->model->words;
 }
 
-static void *more_heap(ctx *c, u64 bytes)
+/* Set aside a successor that `explore while` excludes. It will be checked, but not stored. */
+static void add_outside_state(ctx *c, const u64 *state)
 {
 	worker *w = (worker *)c;
-	if (bytes > CHUNK_BYTES / 4)
-		return large_room(w, bytes);
-	if (++w->current_chunk == w->chunk_count)
-		add_chunk(w);
-	c->heap = w->chunks[w->current_chunk] + bytes;
-	c->heap_end = w->chunks[w->current_chunk] + CHUNK_BYTES;
-	return w->chunks[w->current_chunk];
+	u64 state_words = w->search->model->words;
+	if (!list_extend(&w->outside, state, state_words))
+		abort_out_of_memory(w);
+
+	if (w->may_store_early && w->outside.count >= MAX_BUFFERED_STATES * state_words) {
+		store_successors_early(w);
+		abort_at_limit(w);
+	}
 }
 
-static void more_choices(ctx *c)
+/* Double the room for the nondeterministic choices of one step. */
+static void grow_choices(ctx *c)
 {
-	u64 *all = reallocate(c->choice, 2 * c->room * CHOICE_BYTES);
-	if (!all)
+	u32 capacity = 2 * c->room;
+	u64 *choices = reallocate(c->choice, capacity * CHOICE_BYTES);
+	if (!choices)
 		abort_out_of_memory((worker *)c);
-	c->choice = all;
-	c->room *= 2;
+	c->choice = choices;
+	c->room = capacity;
 }
 
-static void found_beyond(ctx *c, const u64 *state)
+/* ---- The arena for boxes */
+
+/* Allocate a block, and add its address to a list. Return it, or NULL if memory runs out. */
+static void *allocate_listed(list *blocks, u64 bytes)
+{
+	void *block = allocate(bytes);
+	if (block && list_add(blocks, WORD(block)))
+		return block;
+	deallocate(block);
+	return NULL;
+}
+
+/* Free the blocks whose addresses are in a list, and empty it. */
+static void free_listed(list *blocks)
+{
+	for (u64 i = 0; i < blocks->count; i++)
+		deallocate((void *)(address)blocks->items[i]);
+	blocks->count = 0;
+}
+
+/* Let generated code allocate its boxes from the start of a chunk. */
+static void enter_chunk(worker *w, u32 index)
+{
+	w->current_chunk = index;
+	w->ctx.heap = (char *)(address)w->chunks.items[index];
+	w->ctx.heap_end = w->ctx.heap + CHUNK_BYTES;
+}
+
+/* Return memory for a box that does not fit in the rest of the current chunk. */
+static void *allocate_past_chunk(ctx *c, u64 bytes)
 {
 	worker *w = (worker *)c;
-	u64 words = w->search->model->words;
-	if (!list_reserve(&w->outside, w->outside.count + words))
+	if (bytes > MAX_CHUNK_BOX_BYTES) {
+		void *block = allocate_listed(&w->large_boxes, bytes);
+		if (!block)
+			abort_out_of_memory(w);
+		return block;
+	}
+
+	u32 next_chunk = w->current_chunk + 1;
+	if (next_chunk == w->chunks.count && !allocate_listed(&w->chunks, CHUNK_BYTES))
 		abort_out_of_memory(w);
-	copy(w->outside.items + w->outside.count, state, words); /* before anything is written where it stands */
-	w->outside.count += words;
-	if (w->may_store_early && w->outside.count >= MAX_BUFFERED_STATES * words)
-		put_and_look(w);
+	enter_chunk(w, next_chunk);
+
+	void *start = c->heap;
+	c->heap += bytes;
+	return start;
 }
 
+/* Empty the buffer of successors and the arena. This frees all boxes, including those of the loaded state. */
 void reset_buffers(worker *w)
 {
 	w->ctx.out = w->successors;
 	w->ctx.end = w->successors + (w->successor_capacity - 1) * w->search->model->words;
-	w->keys_begun = w->keys_finished = w->parent.has_boxes = 0;
-	w->current_chunk = 0;
-	w->ctx.heap = w->chunks[0];
-	w->ctx.heap_end = w->ctx.heap + CHUNK_BYTES;
-	while (w->large_boxes.count)
-		deallocate((void *)BOX(w->large_boxes.items[--w->large_boxes.count]));
+	w->keys_begun = 0;
+	w->keys_finished = 0;
+
+	w->parent.has_boxes = 0;
+	enter_chunk(w, 0);
+	if (w->large_boxes.count)
+		free_listed(&w->large_boxes);
 }
 
-/* ---- beginning and end */
+/* ---- Opening and closing */
 
-/* Zeroed memory that shares no cache line with that of another worker. */
-static void *padded(u64 count, u64 size)
+/* Allocate a zeroed array with padding after it. That keeps other workers' data out of its cache lines, and
+ * lets it be copied in whole vectors. */
+static void *allocate_padded(u64 count, u64 size)
 {
 	return allocate_zeroed(count * size + FALSE_SHARING_BYTES, 1);
 }
 
-static int open_trees(worker *w, const search *s)
-{
-	w->parent.cells = padded(s->tree.cell_count, sizeof(u64));
-	w->scratch_cells = padded(s->tree.cell_count, sizeof(u64));
-	w->parent.references = padded(s->tree.cell_count, sizeof(u32));
-	w->group.changed_cells = padded(s->tree.cell_count, sizeof(u64));
-	w->group.requests = padded(KEY_GROUP_SIZE * s->tree.cell_count, sizeof(node_request));
-	w->parent.tree = padded(s->tree.slot_count, sizeof(u32));
-	w->scratch_tree = padded(s->tree.slot_count, sizeof(u32));
-	w->group.trees = padded(KEY_GROUP_SIZE * PADDED(s->tree.slot_count, 8), sizeof(u32));
-	w->group.cells = padded(KEY_GROUP_SIZE * PADDED(s->tree.cell_count, 4), sizeof(u64));
-	w->group.changed_slots = padded(s->tree.slot_count, sizeof(u64));
-	return w->parent.cells && w->scratch_cells && w->parent.tree && w->scratch_tree && w->group.trees && w->group.cells && w->group.changed_slots
-	    && w->parent.references && w->group.changed_cells && w->group.requests;
-}
-
+/* Point generated code at the callbacks of this build of the runtime. */
 void install_callbacks(worker *w)
 {
-	w->ctx.full = more_successors;
-	w->ctx.more = more_heap;
-	w->ctx.longer = more_choices;
-	w->ctx.abandon = abandon;
-	w->ctx.beyond = found_beyond;
+	w->ctx.full = make_successor_room;
+	w->ctx.more = allocate_past_chunk;
+	w->ctx.longer = grow_choices;
+	w->ctx.abandon = abandon_search;
+	w->ctx.beyond = add_outside_state;
 	w->ctx.observe = observe;
 }
 
-int open_worker(worker *w, search *s)
+/* Allocate the arrays that generated code needs in its context. Return false if memory runs out. */
+static int open_context(ctx *c, const model *m)
 {
-	const model *m = s->model;
-	u32 flags = m->properties / 64 + 1;
-	w->search = s;
-	w->successor_capacity = 2 * BATCH_STATES;
-	w->state = padded(m->words + 1, sizeof(u64));
-	w->successors = allocate((w->successor_capacity * m->words + 3) * sizeof(u64));
-	w->keys = allocate(w->successor_capacity * sizeof(u64));
-	w->orbit_sizes = allocate(w->successor_capacity * sizeof(u64));
-	w->form = padded(m->words + 1, sizeof(u64));
-	w->chunks = allocate_zeroed(1, sizeof(char *));
-	if (!w->chunks || !(w->chunks[0] = allocate(CHUNK_BYTES)))
-		return 0;
-	w->chunk_count = 1;
-	for (u32 i = 0; i < 3; i++)
-		if (!(w->hits[i] = padded(flags, sizeof(u64))))
+	if (m->subsumption) {
+		c->workspace = allocate_padded(m->subsumption->workspace, 1);
+		if (!c->workspace)
 			return 0;
-	w->ctx.flags = w->hits[HIT_STEP];
-	w->ctx.wanted = s->wanted;
-	w->ctx.settings = &s->settings;
-	w->ctx.room = FIRST_CHOICES;
-	w->ctx.choice = allocate(FIRST_CHOICES * CHOICE_BYTES);
-	w->ctx.depth = padded(m->functions + 1, sizeof(u32));
-	w->ctx.memory = allocate_zeroed(1, sizeof(memory));
-	w->ctx.rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking));
-	if (m->subsumption && !(w->ctx.workspace = padded(m->subsumption->workspace, 1)))
-		return 0;
-	if (!w->state || !w->successors || !w->keys || !w->orbit_sizes || !w->form || !w->ctx.choice || !w->ctx.depth
-	    || !w->ctx.memory || !w->ctx.rankings)
-		return 0;
-	install_callbacks(w);
-	reset_buffers(w);
-	return open_trees(w, s);
+	}
+	c->room = FIRST_CHOICES;
+	c->choice = allocate(FIRST_CHOICES * CHOICE_BYTES);
+	c->depth = allocate_padded(m->functions, sizeof(u32));
+	c->memory = allocate_zeroed(1, sizeof(memory));
+	c->rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking));
+	return c->choice && c->depth && c->memory && c->rankings;
 }
 
-void close_worker(worker *w)
+/* Free what `open_context` has allocated. */
+static void close_context(ctx *c)
 {
-	for (u32 i = 0; i < w->chunk_count; i++)
-		deallocate(w->chunks[i]);
-	for (u32 i = 0; i < 3; i++)
-		deallocate(w->hits[i]);
-	deallocate(w->chunks);
+	if (c->memory)
+		forget_answers(c->memory);
+	deallocate(c->memory);
+	deallocate(c->workspace);
+	deallocate(c->choice);
+	deallocate(c->depth);
+	deallocate(c->rankings);
+}
+
+/* Allocate a worker's memory for hits, states and boxes. Return false if memory runs out. */
+static int open_buffers(worker *w, const model *m)
+{
+	for (u32 kind = 0; kind < HIT_KINDS; kind++) {
+		w->hits[kind] = allocate_padded(BITSET_WORDS(m->properties), sizeof(u64));
+		if (!w->hits[kind])
+			return 0;
+	}
+	w->state = allocate_padded(m->words, sizeof(u64));
+	w->form = allocate_padded(m->words, sizeof(u64));
+	if (!w->state || !w->form)
+		return 0;
+	return resize_successor_buffer(w, 2 * BATCH_STATES) && allocate_listed(&w->chunks, CHUNK_BYTES);
+}
+
+/* Free a worker's memory for hits, states and boxes. */
+static void close_buffers(worker *w)
+{
+	for (u32 kind = 0; kind < HIT_KINDS; kind++)
+		deallocate(w->hits[kind]);
 	deallocate(w->state);
+	deallocate(w->form);
 	deallocate(w->successors);
 	deallocate(w->keys);
 	deallocate(w->orbit_sizes);
-	deallocate(w->form);
-	deallocate(w->ctx.choice);
-	deallocate(w->ctx.depth);
-	deallocate(w->ctx.rankings);
-	deallocate(w->ctx.workspace);
-	if (w->ctx.memory)
-		forget_answers(w->ctx.memory);
-	deallocate(w->ctx.memory);
 	list_free(&w->new_states);
-	while (w->large_boxes.count)
-		deallocate((void *)BOX(w->large_boxes.items[--w->large_boxes.count]));
-	list_free(&w->large_boxes);
 	list_free(&w->outside);
-	deallocate(w->parent.cells);
-	deallocate(w->scratch_cells);
-	deallocate(w->parent.references);
-	deallocate(w->group.changed_cells);
-	deallocate(w->group.requests);
-	deallocate(w->parent.tree);
-	deallocate(w->scratch_tree);
-	deallocate(w->group.trees);
-	deallocate(w->group.cells);
-	deallocate(w->group.changed_slots);
+
+	free_listed(&w->chunks);
+	list_free(&w->chunks);
+	free_listed(&w->large_boxes);
+	list_free(&w->large_boxes);
 }
 
+/* Allocate a worker's arrays for tree compression. Return false if memory runs out. */
+static int open_trees(worker *w, const tree_plan *plan)
+{
+	parent_tree *parent = &w->parent;
+	parent->tree = allocate_padded(plan->slot_count, sizeof(u32));
+	parent->cells = allocate_padded(plan->cell_count, sizeof(u64));
+	parent->references = allocate_padded(plan->cell_count, sizeof(u32));
+	if (!parent->tree || !parent->cells || !parent->references)
+		return 0;
+
+	key_group *group = &w->group;
+	group->trees = allocate_padded(KEY_GROUP_SIZE * plan->slot_stride, sizeof(u32));
+	group->cells = allocate_padded(KEY_GROUP_SIZE * plan->cell_stride, sizeof(u64));
+	group->changed_cells = allocate_padded(plan->cell_count, sizeof(u64));
+	group->changed_slots = allocate_padded(plan->slot_count, sizeof(u64));
+	group->requests = allocate_padded(KEY_GROUP_SIZE * plan->cell_count, sizeof(node_request));
+	if (!group->trees || !group->cells || !group->changed_cells || !group->changed_slots || !group->requests)
+		return 0;
+
+	w->scratch_tree = allocate_padded(plan->slot_count, sizeof(u32));
+	w->scratch_cells = allocate_padded(plan->cell_count, sizeof(u64));
+	return w->scratch_tree && w->scratch_cells;
+}
+
+/* Free what `open_trees` has allocated. */
+static void close_trees(worker *w)
+{
+	deallocate(w->parent.tree);
+	deallocate(w->parent.cells);
+	deallocate(w->parent.references);
+	deallocate(w->group.trees);
+	deallocate(w->group.cells);
+	deallocate(w->group.changed_cells);
+	deallocate(w->group.changed_slots);
+	deallocate(w->group.requests);
+	deallocate(w->scratch_tree);
+	deallocate(w->scratch_cells);
+}
+
+/* Initialise a worker of a search. Return false if memory runs out; it must be closed even then. */
+int open_worker(worker *w, search *s)
+{
+	memset(w, 0, sizeof *w);
+	w->search = s;
+	if (!open_context(&w->ctx, s->model) || !open_buffers(w, s->model) || !open_trees(w, &s->tree))
+		return 0;
+
+	w->ctx.settings = &s->settings;
+	w->ctx.wanted = s->wanted;
+	w->ctx.flags = w->hits[HIT_STEP];
+	install_callbacks(w);
+	reset_buffers(w);
+	return 1;
+}
+
+/* Free the memory of a worker, which may be only partly opened. */
+void close_worker(worker *w)
+{
+	close_context(&w->ctx);
+	close_buffers(w);
+	close_trees(w);
+}

@@ -1,44 +1,88 @@
-/* Which boxes have a layout of their own. Stored states depend on it. Included by `search/search.h`. */
+/* Decides from the shape of a box how it is stored. `boxes.c` describes the layouts.
+ *
+ * Correctness: checkpoints depend on these decisions, and `codegen/layout.py` repeats them to decode states.
+ */
+#ifndef DSMC_BOX_LAYOUTS_H
+#define DSMC_BOX_LAYOUTS_H
 
-#define LEAF_BITS 28
-#define INLINE_LEAF (7u << 29)
-#define DEFAULT_STACK_BYTES (8ull << 20)
-#define PADDED(count, unit) (((count) + (unit) - 1) & ~((unit) - 1))
+#include "model/model.h"
+#include "model/values.h"
+#include "platform/compiler.h"
 
-/* Is a box a small map of boxes? */
-static inline int is_sparse(const shape *s)
+#define LEAF_BITS 28              /* the bits of narrow elements that fit in one leaf */
+#define MAX_SPARSE_KEYS LEAF_BITS /* one leaf has a bit for each key of a sparse map */
+#define INLINE_LEAF (7u << 29)    /* a reference from here on holds a leaf; every node is less */
+
+/* The bits that a narrow element takes in a leaf. Even a type with one value needs one, to be counted. */
+#define NARROW_WIDTH(type) ((type)->bits + ((type)->bits == 0))
+
+/* Return whether a box is a small map of boxes, of which only the nonempty ones are stored. */
+static inline int is_sparse(const shape *type)
 {
-	return s->keys && s->keys <= LEAF_BITS;
+	return type->keys && type->keys <= MAX_SPARSE_KEYS;
 }
 
-/* The number of rows of a map of maps, if they are cells; otherwise 0. */
-static inline u32 count_rows(const shape *s)
+/* Return the number of rows of a small map of maps, each of which is a cell of the state's tree. Return 0 for
+ * any other box. */
+static inline u32 count_rows(const shape *type)
 {
-	return is_sparse(s) && s->keys > 1 && s->of->keys ? s->keys : 0;
+	if (is_sparse(type) && type->keys > 1 && type->of->keys)
+		return type->keys;
+	return 0;
 }
 
-/* Narrow elements share a leaf, below a 1 bit that marks their number. */
-static inline int is_narrow(const shape *s)
+/* Return whether a box is an array of plain elements that are small enough to share a leaf. */
+static inline int is_narrow(const shape *type)
 {
-	return !s->cases && !s->of && s->bits <= LEAF_BITS;
+	return !type->cases && !type->of && type->bits <= LEAF_BITS;
 }
 
-/* Up to LEAF_BITS bits of elements as a leaf. Loops over so few elements mispredict, hence the vectors. */
-static inline u32 pack_leaf(const u64 *item, u32 count, u32 width)
-{
-	u32 leaf = 1u << count * width;
 #ifdef __AVX2__
-	if (LIKELY(count <= 8)) {
-		__m256i all = _mm256_setzero_si256();
-		for (i64 i = 0; i < 8; i += 4) {
-			__m256i at = _mm256_setr_epi64x(i, i + 1, i + 2, i + 3);
-			__m256i some = _mm256_maskload_epi64((const i64 *)item + i, at < (i64)count);
-			all |= _mm256_sllv_epi64(some, _mm256_mul_epu32(at, _mm256_set1_epi64x(width)));
-		}
-		return leaf | (u32)(all[0] | all[1] | all[2] | all[3]);
+enum { MAX_VECTOR_ELEMENTS = 8 };
+
+/* Return the OR of `elements[i] << (i * width)` for up to MAX_VECTOR_ELEMENTS elements. A plain loop over so
+ * few would often mispredict its end. */
+static inline u32 pack_with_vectors(const u64 *elements, u32 count, u32 width)
+{
+	__m256i packed = _mm256_setzero_si256();
+	for (i64 i = 0; i < MAX_VECTOR_ELEMENTS; i += 4) {
+		__m256i indices = _mm256_setr_epi64x(i, i + 1, i + 2, i + 3);
+		__m256i values = _mm256_maskload_epi64((const i64 *)elements + i, indices < (i64)count);
+		__m256i shifts = _mm256_mul_epu32(indices, _mm256_set1_epi64x(width));
+		packed |= _mm256_sllv_epi64(values, shifts);
 	}
+	return (u32)(packed[0] | packed[1] | packed[2] | packed[3]);
+}
+#endif
+
+/* Pack elements of at most LEAF_BITS bits in all into a leaf, the first one lowest. A 1 bit marks their
+ * end. */
+static inline u32 pack_leaf(const u64 *elements, u32 count, u32 width)
+{
+	u32 leaf = 1u << (count * width);
+#ifdef __AVX2__
+	if (LIKELY(count <= MAX_VECTOR_ELEMENTS))
+		return leaf | pack_with_vectors(elements, count, width);
 #endif
 	for (u32 i = 0; i < count; i++)
-		leaf |= (u32)item[i] << i * width;
+		leaf |= (u32)elements[i] << (i * width);
 	return leaf;
 }
+
+/* Allocate the box for one case of a variant. Its first word is the tag, and the caller fills in the
+ * fields. */
+static inline box *allocate_variant(ctx *c, const shape *type, u32 tag)
+{
+	u32 words = 1;
+	u32 field_count = type->counts[tag];
+	if (field_count) {
+		const part *last_field = &type->parts[tag][field_count - 1];
+		words = last_field->at + words_of(last_field->bits);
+	}
+	box *variant = box_new(c, words, 1);
+	variant->count = words;
+	variant->item[0] = tag;
+	return variant;
+}
+
+#endif

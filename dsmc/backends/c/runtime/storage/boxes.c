@@ -1,155 +1,239 @@
-/* Boxes as lists of nodes: a list is the pair of all but its last leaf of 32 bits, and that leaf. */
+/* Compresses a box, which is a value without a fixed width, into a *reference* of 32 bits, and back.
+ *
+ * Data: a box is written as a *chain* of 32-bit *leaves*. The reference of the empty chain is 0. That of a
+ * longer one is the node of the pair (chain without its last leaf, last leaf), so boxes share their common
+ * prefixes. A first leaf that is known to be small needs no node: its reference is INLINE_LEAF plus the leaf.
+ * The leaves are:
+ *
+ *   narrow array  as many elements in each leaf as fit (`pack_leaf`); the first leaf is inline
+ *   sparse map    an inline bit set of the nonempty entries, and then their references
+ *   variant       its tag, and then its fields as items
+ *   other array   its elements as items
+ *
+ * An *item* is the reference of a nested box, or a plain value in pieces of 32 bits, the lowest first.
+ *
+ * Correctness: the shape alone selects the layout, and each layout can be decoded. So two boxes of one shape
+ * have the same reference exactly if their contents are equal. Generated code gives each value only one form,
+ * for example by keeping bags sorted.
+ */
 #include "search/search.h"
-#include "model/values.h"
 
-static u32 node(worker *w, u32 left, u32 right)
+enum { EMPTY_CHAIN = 0 };
+
+/* The number of leaves for a plain value of some bits. */
+#define COUNT_LEAVES(width) ((width) > 32 ? ((width) + 31) / 32 : 1)
+
+/* ---- Compression */
+
+/* Return the reference of a chain with one more leaf. */
+static u32 append_leaf(worker *w, u32 chain, u32 leaf)
 {
-	return intern_pair(w, left | (u64)right << 32);
+	return intern_pair(w, MAKE_PAIR(chain, leaf));
 }
 
-static u32 fold_item(worker *w, u32 list, const u64 *item, u32 width, const shape *of)
+/* Return the reference of a chain with one more item: a box if it has a `nested` shape, or else `width`
+ * bits. */
+static u32 append_item(worker *w, u32 chain, const u64 *item, u32 width, const shape *nested)
 {
-	if (of)
-		return node(w, list, compress_box(w, BOX(item[0]), of));
-	u32 leaves = width > 32 ? (width + 31) / 32 : 1;
-	for (u32 i = 0; i < leaves; i++)
-		list = node(w, list, (u32)(item[i / 2] >> 32 * (i & 1)));
-	return list;
-}
+	if (nested)
+		return append_leaf(w, chain, compress_box(w, BOX(*item), nested));
 
-/* The first leaf of narrow elements needs no node: it is added to INLINE. Most bags of messages have no
- * other. */
-static inline u32 fold_narrow(worker *w, const box *b, u32 width)
-{
-	u32 count = b->count;
-	if ((u64)count * width <= LEAF_BITS)
-		return (INLINE_LEAF + pack_leaf(b->item, count, width)) & -(u32)(count != 0);
-	u32 most = LEAF_BITS / width, list = INLINE_LEAF + pack_leaf(b->item, most, width);
-	for (u32 i = most; i < count; i += most)
-		list = node(w, list, pack_leaf(b->item + i, count - i < most ? count - i : most, width));
-	return list;
-}
-
-/* Most queues are empty. The first leaf of a small map has a bit for each entry that is not; only those follow. */
-OWN_FRAME static u32 fold_sparse(worker *w, const box *b, const shape *s)
-{
-	u64 filled = 0;
-	for (u32 i = 0; i < s->keys; i++)
-		filled |= (u64)(BOX(b->item[i])->count != 0) << i;
-	u32 list = INLINE_LEAF + (u32)filled;
-	for (; filled; filled &= filled - 1)
-		list = node(w, list, compress_box(w, BOX(b->item[lowest(filled)]), s->of));
-	return list;
-}
-
-OWN_FRAME static u32 fold_list(worker *w, const box *b, const shape *s)
-{
-	u32 list = 0;
-	if (s->cases) {
-		list = node(w, 0, (u32)b->item[0]);
-		for (u32 i = 0; i < s->counts[b->item[0]]; i++) {
-			const part *p = s->parts[b->item[0]] + i;
-			list = fold_item(w, list, b->item + p->at, p->bits, p->of);
-		}
-		return list;
+	u32 leaf_count = COUNT_LEAVES(width);
+	for (u32 i = 0; i < leaf_count; i++) {
+		u32 half_word = (u32)(item[i / 2] >> (i % 2 * 32));
+		chain = append_leaf(w, chain, half_word);
 	}
-	for (u32 i = 0, words = words_of(s->bits); i < b->count; i++)
-		list = fold_item(w, list, b->item + (u64)i * words, s->bits, s->of);
-	return list;
+	return chain;
 }
 
-u32 compress_box(worker *w, const box *b, const shape *s)
+/* Return the reference of an array of narrow elements. Most bags of messages fit in the inline leaf. */
+static inline u32 compress_narrow(worker *w, const box *array, u32 width)
 {
-	if (is_narrow(s))
-		return fold_narrow(w, b, s->bits + !s->bits);
-	if (s->is_whole)
-		return intern_box(w, b);
-	return is_sparse(s) ? fold_sparse(w, b, s) : fold_list(w, b, s);
-}
-
-/* The leaves of a box, if there is room for them; how many they are. */
-u32 read_box_leaves(search *s, u32 reference, u32 *found)
-{
-	u32 count = 0;
-	for (u32 at = reference; at; at = at < INLINE_LEAF ? (u32)s->pairs[at] : 0)
-		count++;
-	u32 place = count;
-	for (u32 at = reference; found && at; at = at < INLINE_LEAF ? (u32)s->pairs[at] : 0)
-		found[--place] = at < INLINE_LEAF ? (u32)(s->pairs[at] >> 32) : at - INLINE_LEAF;
-	return count;
-}
-
-static const box *unfold_narrow(worker *w, const u32 *leaf, u32 leaves, u32 width)
-{
-	box *b = box_new(&w->ctx, leaves * (LEAF_BITS / width), 1);
-	for (u32 i = 0; i < leaves; i++)
-		for (u32 left = leaf[i]; left > 1; left >>= width)
-			b->item[b->count++] = left & ((1u << width) - 1);
-	return b;
-}
-
-static const u32 *unfold_item(worker *w, u64 *item, const u32 *leaf, u32 width, const shape *of)
-{
-	if (of) {
-		item[0] = WORD(decompress_box(w, *leaf, of));
-		return leaf + 1;
+	u32 count = array->count;
+	if ((u64)count * width <= LEAF_BITS) {
+		/* An empty array is EMPTY_CHAIN. That case is unpredictable, so a mask replaces the branch. */
+		u32 ones_unless_empty = -(u32)(count != 0);
+		return (INLINE_LEAF + pack_leaf(array->item, count, width)) & ones_unless_empty;
 	}
-	u32 leaves = width > 32 ? (width + 31) / 32 : 1;
-	clear(item, words_of(width));
-	for (u32 i = 0; i < leaves; i++)
-		item[i / 2] |= (u64)*leaf++ << 32 * (i & 1);
-	return leaf;
+
+	u32 per_leaf = LEAF_BITS / width;
+	u32 chain = INLINE_LEAF + pack_leaf(array->item, per_leaf, width);
+	for (u32 done = per_leaf; done < count; done += per_leaf) {
+		u32 in_leaf = count - done < per_leaf ? count - done : per_leaf;
+		chain = append_leaf(w, chain, pack_leaf(array->item + done, in_leaf, width));
+	}
+	return chain;
 }
 
-static const box *unfold_variant(worker *w, const u32 *leaf, const shape *s)
+/* Return the reference of a small map of boxes, such as queues, most of which are empty. */
+OWN_FRAME static u32 compress_sparse(worker *w, const box *map, const shape *type)
 {
-	u32 which = *leaf++, words = 1;
-	const part *parts = s->parts[which];
-	for (u32 i = 0; i < s->counts[which]; i++)
-		words = parts[i].at + words_of(parts[i].bits);
-	box *b = box_new(&w->ctx, words, 1);
-	b->count = words;
-	b->item[0] = which;
-	for (u32 i = 0; i < s->counts[which]; i++)
-		leaf = unfold_item(w, b->item + parts[i].at, leaf, parts[i].bits, parts[i].of);
-	return b;
+	u64 nonempty = 0;
+	for (u32 i = 0; i < type->keys; i++)
+		nonempty |= (u64)(BOX(map->item[i])->count != 0) << i;
+
+	u32 chain = INLINE_LEAF + (u32)nonempty;
+	for (; nonempty; nonempty &= nonempty - 1) {
+		const box *entry = BOX(map->item[lowest(nonempty)]);
+		chain = append_leaf(w, chain, compress_box(w, entry, type->of));
+	}
+	return chain;
 }
+
+/* Return the reference of a variant: the chain of its tag and its fields. */
+OWN_FRAME static u32 compress_variant(worker *w, const box *variant, const shape *type)
+{
+	u32 tag = (u32)variant->item[0];
+	u32 chain = append_leaf(w, EMPTY_CHAIN, tag);
+	for (u32 i = 0; i < type->counts[tag]; i++) {
+		const part *field = &type->parts[tag][i];
+		chain = append_item(w, chain, variant->item + field->at, field->bits, field->of);
+	}
+	return chain;
+}
+
+/* Return the reference of an array of boxes or of wide elements. */
+OWN_FRAME static u32 compress_array(worker *w, const box *array, const shape *type)
+{
+	u64 element_words = words_of(type->bits);
+	u32 chain = EMPTY_CHAIN;
+	for (u32 i = 0; i < array->count; i++)
+		chain = append_item(w, chain, array->item + i * element_words, type->bits, type->of);
+	return chain;
+}
+
+/* Return the reference of a box, in the layout that its shape selects. */
+u32 compress_box(worker *w, const box *value, const shape *type)
+{
+	if (is_narrow(type))
+		return compress_narrow(w, value, NARROW_WIDTH(type));
+	if (type->is_whole)
+		return intern_box(w, value);
+	if (is_sparse(type))
+		return compress_sparse(w, value, type);
+	if (type->cases)
+		return compress_variant(w, value, type);
+	return compress_array(w, value, type);
+}
+
+/* ---- Decompression */
 
 static const box EMPTY_BOX = {0, 0};
 
-static const box *unfold_sparse(worker *w, const u32 *leaf, const shape *s)
+/* Return the length of a chain. */
+u32 count_chain_leaves(const search *s, u32 chain)
 {
-	box *b = box_new(&w->ctx, s->keys, 1);
-	for (; b->count < s->keys; b->count++)
-		b->item[b->count] = WORD(&EMPTY_BOX);
-	for (u64 filled = *leaf; filled; filled &= filled - 1)
-		b->item[lowest(filled)] = WORD(decompress_box(w, *++leaf, s->of));
-	return b;
+	u32 count = 0;
+	while (chain != EMPTY_CHAIN) {
+		count++;
+		chain = chain >= INLINE_LEAF ? EMPTY_CHAIN : PAIR_LEFT(s->pairs[chain]);
+	}
+	return count;
 }
 
-const box *decompress_box(worker *w, u32 reference, const shape *s)
+/* Write the `count` leaves of a chain in order. The chain is linked from its last leaf to its first. */
+void read_chain_leaves(const search *s, u32 chain, u32 count, u32 *leaves)
 {
-	if (!reference)
-		return &EMPTY_BOX;
-	if (reference >= INLINE_LEAF && is_narrow(s)) {
-		u32 only = reference - INLINE_LEAF;
-		return unfold_narrow(w, &only, 1, s->bits + !s->bits);
+	for (u32 i = count; i-- > 0;) {
+		if (chain >= INLINE_LEAF) {
+			leaves[i] = chain - INLINE_LEAF; /* only the first leaf can be inline */
+			return;
+		}
+		leaves[i] = PAIR_RIGHT(s->pairs[chain]);
+		chain = PAIR_LEFT(s->pairs[chain]);
 	}
-	if (s->is_whole)
-		return BOX(w->search->pairs[reference]);
-	u32 count = read_box_leaves(w->search, reference, NULL);
-	u32 *leaf = (u32 *)box_new(&w->ctx, count / 2 + 1, 1)->item;
-	read_box_leaves(w->search, reference, leaf);
-	if (is_narrow(s))
-		return unfold_narrow(w, leaf, count, s->bits + !s->bits);
-	if (is_sparse(s))
-		return unfold_sparse(w, leaf, s);
-	if (s->cases)
-		return unfold_variant(w, leaf, s);
-	u32 leaves = s->of || s->bits <= 32 ? 1 : (s->bits + 31) / 32, words = words_of(s->bits);
-	box *b = box_new(&w->ctx, count / leaves, words);
-	b->count = count / leaves;
-	for (u32 i = 0; i < b->count; i++)
-		leaf = (u32 *)unfold_item(w, b->item + (u64)i * words, leaf, s->bits, s->of);
-	return b;
+}
+
+/* Decode one item: a box if it has a `nested` shape, or else `width` bits. Return the leaves that follow
+ * it. */
+static const u32 *decompress_item(worker *w, u64 *item, const u32 *leaves, u32 width, const shape *nested)
+{
+	if (nested) {
+		*item = WORD(decompress_box(w, leaves[0], nested));
+		return leaves + 1;
+	}
+
+	u32 leaf_count = COUNT_LEAVES(width);
+	clear(item, words_of(width));
+	for (u32 i = 0; i < leaf_count; i++)
+		item[i / 2] |= (u64)leaves[i] << (i % 2 * 32);
+	return leaves + leaf_count;
+}
+
+/* Build an array of narrow elements from its leaves. A leaf is used up when only its end marker, 1, is
+ * left. */
+static const box *decompress_narrow(worker *w, const u32 *leaves, u32 leaf_count, u32 width)
+{
+	u32 element_mask = (1u << width) - 1;
+	box *array = box_new(&w->ctx, leaf_count * (LEAF_BITS / width), 1);
+	for (u32 i = 0; i < leaf_count; i++)
+		for (u32 unread = leaves[i]; unread > 1; unread >>= width)
+			array->item[array->count++] = unread & element_mask;
+	return array;
+}
+
+/* Build a small map of boxes from its leaves: the bit set of its nonempty entries, and their references. */
+static const box *decompress_sparse(worker *w, const u32 *leaves, const shape *type)
+{
+	box *map = box_new(&w->ctx, type->keys, 1);
+	map->count = type->keys;
+	for (u32 i = 0; i < type->keys; i++)
+		map->item[i] = WORD(&EMPTY_BOX);
+
+	const u32 *next_reference = leaves + 1;
+	for (u64 nonempty = leaves[0]; nonempty; nonempty &= nonempty - 1)
+		map->item[lowest(nonempty)] = WORD(decompress_box(w, *next_reference++, type->of));
+	return map;
+}
+
+/* Build a variant from its leaves: its tag, and then its fields. */
+static const box *decompress_variant(worker *w, const u32 *leaves, const shape *type)
+{
+	u32 tag = *leaves++;
+	box *variant = allocate_variant(&w->ctx, type, tag);
+	for (u32 i = 0; i < type->counts[tag]; i++) {
+		const part *field = &type->parts[tag][i];
+		leaves = decompress_item(w, variant->item + field->at, leaves, field->bits, field->of);
+	}
+	return variant;
+}
+
+/* Build an array of boxes or of wide elements from its leaves. */
+static const box *decompress_array(worker *w, const u32 *leaves, u32 leaf_count, const shape *type)
+{
+	u32 element_leaves = type->of ? 1 : COUNT_LEAVES(type->bits);
+	u32 element_words = words_of(type->bits);
+	u32 count = leaf_count / element_leaves;
+
+	box *array = box_new(&w->ctx, count, element_words);
+	array->count = count;
+	for (u64 i = 0; i < count; i++)
+		leaves = decompress_item(w, array->item + i * element_words, leaves, type->bits, type->of);
+	return array;
+}
+
+/* Return the box that a reference stands for. It lives at least until `reset_buffers`. */
+const box *decompress_box(worker *w, u32 reference, const shape *type)
+{
+	if (reference == EMPTY_CHAIN)
+		return &EMPTY_BOX;
+	if (reference >= INLINE_LEAF && is_narrow(type)) {
+		u32 only_leaf = reference - INLINE_LEAF; /* a shortcut for the most common case */
+		return decompress_narrow(w, &only_leaf, 1, NARROW_WIDTH(type));
+	}
+	if (type->is_whole)
+		return BOX(w->search->pairs[reference]); /* the address from `intern_box` */
+
+	/* A temporary box in the arena holds the leaves, two in each word. */
+	u32 leaf_count = count_chain_leaves(w->search, reference);
+	u32 *leaves = (u32 *)box_new(&w->ctx, leaf_count / 2 + 1, 1)->item;
+	read_chain_leaves(w->search, reference, leaf_count, leaves);
+
+	if (is_narrow(type))
+		return decompress_narrow(w, leaves, leaf_count, NARROW_WIDTH(type));
+	if (is_sparse(type))
+		return decompress_sparse(w, leaves, type);
+	if (type->cases)
+		return decompress_variant(w, leaves, type);
+	return decompress_array(w, leaves, leaf_count, type);
 }

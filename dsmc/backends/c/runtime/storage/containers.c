@@ -55,6 +55,17 @@ int list_add(list *array, u64 item)
 	return 1;
 }
 
+/* Append `count` items. Return false if memory runs out. */
+int list_extend(list *array, const u64 *items, u64 count)
+{
+	if (!list_reserve(array, array->count + count))
+		return 0;
+	if (count)
+		memcpy(array->items + array->count, items, count * sizeof(u64));
+	array->count += count;
+	return 1;
+}
+
 /* Free the memory that a list owns, and leave it empty. */
 void list_free(list *array)
 {
@@ -64,8 +75,6 @@ void list_free(list *array)
 }
 
 /* ---- Maps */
-
-enum { MAP_KEY, MAP_VALUE, MAP_ENTRY_WORDS };
 
 /* Return the entry of a key, or else the free entry where it belongs. The map must have a free entry. */
 static u64 *find_map_entry(const key_map *map, u64 key)

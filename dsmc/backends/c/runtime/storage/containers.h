@@ -22,6 +22,8 @@ typedef struct key_map {
 	u64 count;
 } key_map;
 
+enum { MAP_KEY, MAP_VALUE, MAP_ENTRY_WORDS };
+
 /* Bit sets in arrays of words. These are macros, because TinyCC inlines no function. */
 #define BITSET_WORDS(size) ((size) / 64 + 1)
 #define BITSET_HAS(set, member) ((set)[(member) / 64] >> ((member) % 64) & 1)
@@ -34,6 +36,7 @@ typedef struct key_map {
 
 int list_reserve(list *array, u64 count);
 int list_add(list *array, u64 item);
+int list_extend(list *array, const u64 *items, u64 count);
 void list_free(list *array);
 
 u64 *insert_key(key_map *map, u64 key);

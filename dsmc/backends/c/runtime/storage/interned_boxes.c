@@ -1,48 +1,78 @@
-/* Boxes that are stored whole, such as zones. They are long and differ early, so a list of nodes (`storage/boxes.c`)
- * would share little, and miss the cache at each word. The node of such a box is the address of its one copy.
+/* Stores some arrays of words, such as zones, in one piece. They are large and differ early, so a chain of
+ * nodes (`boxes.c`) would share little, and would miss the processor's cache at each word.
+ *
+ * Data: `search.interned_boxes` maps the hash of a box to the address of its one permanent copy. The
+ * reference of the box is the node of that address, so it has no meaning in another process.
+ *
+ * Correctness: boxes with equal hashes are compared in full. The lock ensures that equal boxes get one copy,
+ * and that it is complete before another thread learns its address.
  */
 #include "search/search.h"
-#include "model/values.h"
 
-static u64 hash_box(const box *b)
+/* Return a hash of an array of words. */
+static u64 hash_word_array(const box *array)
 {
-	u64 hash = b->count;
-	for (u32 i = 0; i < b->count; i++)
-		hash = ((hash << 23 | hash >> 41) ^ b->item[i]) * 0x9E3779B97F4A7C15ull;
+	u64 hash = array->count;
+	for (u32 i = 0; i < array->count; i++) {
+		u64 rotated = hash << 23 | hash >> (64 - 23);
+		hash = (rotated ^ array->item[i]) * GOLDEN_MULTIPLIER;
+	}
 	return hash;
 }
 
-/* Return the address of the copy of a box of words, or 0 if there is no memory. */
-static u64 keep_box(key_map *copies, const box *b, u64 key)
+/* Return a copy of an array of words outside the arena, or NULL if memory runs out. */
+static box *clone_word_array(const box *array)
 {
-	u64 *found; /* boxes with the same hash take the following keys */
-	while ((found = insert_key(copies, key++)) && *found)
-		if (BOX(*found)->count == b->count && same(BOX(*found)->item, b->item, b->count))
-			return *found;
-	box *made = found ? allocate((1 + b->count) * sizeof(u64)) : NULL;
-	if (!made)
-		return 0;
-	made->count = made->room = b->count;
-	copy(made->item, b->item, b->count);
-	return *found = WORD(made);
+	box *clone = allocate(sizeof(box) + array->count * sizeof(u64));
+	if (!clone)
+		return NULL;
+	clone->count = array->count;
+	clone->room = array->count;
+	copy(clone->item, array->item, array->count);
+	return clone;
 }
 
-OWN_FRAME u32 intern_box(worker *w, const box *b)
+/* Return the permanent copy of an array of words, and make it if it is new. Return NULL if memory runs
+ * out. */
+static const box *find_permanent_copy(key_map *copies, const box *array, u64 hash)
 {
-	if (!b->count)
+	/* If another box has the same hash, try the following keys. */
+	for (u64 key = hash;; key++) {
+		u64 *stored = insert_key(copies, key);
+		if (!stored)
+			return NULL;
+		if (!*stored) {
+			*stored = WORD(clone_word_array(array));
+			return BOX(*stored);
+		}
+		const box *candidate = BOX(*stored);
+		if (candidate->count == array->count && same(candidate->item, array->item, array->count))
+			return candidate;
+	}
+}
+
+/* Return the reference of a box that is stored in one piece. That of an empty box is 0. */
+OWN_FRAME u32 intern_box(worker *w, const box *value)
+{
+	if (!value->count)
 		return 0;
-	u64 hash = hash_box(b);
-	lock_mutex(&w->search->interning_lock);
-	u64 kept = keep_box(&w->search->interned_boxes, b, hash);
-	unlock_mutex(&w->search->interning_lock);
-	if (!kept)
+	search *s = w->search;
+	u64 hash = hash_word_array(value);
+
+	lock_mutex(&s->interning_lock);
+	const box *permanent = find_permanent_copy(&s->interned_boxes, value, hash);
+	unlock_mutex(&s->interning_lock);
+
+	if (!permanent)
 		abort_out_of_memory(w);
-	return intern_pair(w, kept);
+	return intern_pair(w, WORD(permanent));
 }
 
+/* Free all permanent copies, and their map. */
 void free_interned_boxes(search *s)
 {
-	for (u64 i = 0; i < s->interned_boxes.capacity; i++)
-		deallocate((void *)BOX(s->interned_boxes.entries[2 * i + 1]));
-	deallocate(s->interned_boxes.entries);
+	key_map *copies = &s->interned_boxes;
+	for (u64 i = 0; i < copies->capacity; i++)
+		deallocate((void *)BOX(copies->entries[i * MAP_ENTRY_WORDS + MAP_VALUE]));
+	free_key_map(copies);
 }

@@ -1,200 +1,187 @@
-/* States as records, where only the fingerprints of states are in the set. A record is its length in words,
- * the packed words of the state, and then the contents of its boxes as a string of bits.
+/* Serialises a state as a *record*, which needs no table to be read. A search with fingerprints stores its
+ * states in this way, and the machines of a cluster exchange them so.
  *
- * A fingerprint is 64 bits: two states can have the same, and then one of them is never looked at
- * (hash compaction: Wolper and Leroy, "Reliable Hashing without Collision Detection", CAV 1993).
+ * Data: a record is its own length in words, the packed words of the state, and then its boxes as a stream of
+ * bits. An array is its count and its elements, and a variant is its tag and its fields.
+ *
+ * Correctness: each `read_` function is the inverse of its `write_` function. The unused bits of the last
+ * word are 0, so equal states have equal records.
  */
 #include "search/search.h"
-#include "model/values.h"
 
-/* ---- fingerprints: the sum of a hash of each part and its position, so that no part waits for another */
+enum { RECORD_HEADER_WORDS = 1 };
+/* A count or a tag takes SHORT_NUMBER_BITS bits. If these are all ones, the number follows in 32 bits. */
+enum { SHORT_NUMBER_BITS = 4, NUMBER_ESCAPE = (1 << SHORT_NUMBER_BITS) - 1 };
 
-/* SplitMix64 (Steele, Lea, Flood, OOPSLA 2014): for each position a different permutation. */
-static inline u64 hash_part(u64 v, u64 position)
+/* ---- Writing */
+
+typedef struct bit_writer {
+	list *output;
+	u64 pending;      /* the bits that do not fill a word yet */
+	u32 pending_bits; /* their number */
+	u32 has_failed;   /* whether memory has run out */
+} bit_writer;
+
+/* Write a value of `width` bits, at most 64. */
+static inline void write_bits(bit_writer *writer, u64 value, u32 width)
 {
-	v += (position + 1) * 0x9E3779B97F4A7C15ull;
-	v = (v ^ v >> 30) * 0xBF58476D1CE4E5B9ull;
-	v = (v ^ v >> 27) * 0x94D049BB133111EBull;
-	return v ^ v >> 31;
-}
-
-static inline u64 hash_words(const u64 *words, u64 count)
-{
-	u64 sum = 0;
-	for (u64 i = 0; i < count; i++, KEEP_LOOP)
-		sum += hash_part(words[i], i);
-	return sum;
-}
-
-static u64 hash_contents(const box *b, const shape *s);
-
-/* A box as one part. One that fits in a leaf is that leaf. */
-static inline u64 box_as_part(const box *b, const shape *s)
-{
-	u32 width = s->bits + !s->bits;
-	if (is_narrow(s) && (u64)b->count * width <= LEAF_BITS)
-		return pack_leaf(b->item, b->count, width);
-	return hash_contents(b, s);
-}
-
-OWN_FRAME static u64 hash_contents(const box *b, const shape *s)
-{
-	if (!s->cases && !s->of)
-		return hash_words(b->item, (u64)b->count * words_of(s->bits));
-	u64 sum = s->cases ? hash_part(b->item[0], 0) : 0;
-	for (u32 i = 0; !s->cases && i < b->count; i++)
-		sum += hash_part(box_as_part(BOX(b->item[i]), s->of), i);
-	for (u32 i = 0; s->cases && i < s->counts[b->item[0]]; i++) {
-		const part *p = s->parts[b->item[0]] + i;
-		const u64 *field = b->item + p->at;
-		sum += hash_part(p->of ? box_as_part(BOX(*field), p->of) : hash_words(field, words_of(p->bits)), i + 1);
-	}
-	return sum;
-}
-
-u64 fingerprint(const model *m, const u64 *words)
-{
-	u64 sum = hash_words(words, m->packed);
-	for (u32 i = m->packed; i < m->words; i++)
-		sum += hash_part(box_as_part(BOX(words[i]), m->shapes[i - m->packed]), i);
-	return sum;
-}
-
-/* ---- writing records */
-
-/* A count or a case takes SHORT_BITS bits. If they are all ones, it is in the next 32. */
-enum { SHORT_BITS = 4, LONG_NUMBER = (1 << SHORT_BITS) - 1 };
-
-typedef struct writer {
-	list *to;
-	u64 word; /* the bits that are not yet in the list */
-	u32 used, failed;
-} writer;
-
-/* Write a number of up to 64 bits. */
-static inline void write_bits(writer *k, u64 v, u32 width)
-{
-	k->word |= v << k->used;
-	k->used += width;
-	if (k->used < 64)
+	writer->pending |= value << writer->pending_bits;
+	writer->pending_bits += width;
+	if (writer->pending_bits < 64)
 		return;
-	k->failed |= !list_add(k->to, k->word);
-	k->used -= 64;
-	k->word = k->used ? v >> (width - k->used) : 0;
+
+	/* The word is full. The bits of the value that did not fit begin the next one. */
+	if (!list_add(writer->output, writer->pending))
+		writer->has_failed = 1;
+	writer->pending_bits -= 64;
+	writer->pending = writer->pending_bits ? value >> (width - writer->pending_bits) : 0;
 }
 
-static inline void write_number(writer *k, u32 number)
+/* Write a count or a tag, in few bits if it is small. */
+static inline void write_number(bit_writer *writer, u32 number)
 {
-	write_bits(k, number < LONG_NUMBER ? number : LONG_NUMBER, SHORT_BITS);
-	if (number >= LONG_NUMBER)
-		write_bits(k, number, 32);
+	if (number < NUMBER_ESCAPE) {
+		write_bits(writer, number, SHORT_NUMBER_BITS);
+		return;
+	}
+	write_bits(writer, NUMBER_ESCAPE, SHORT_NUMBER_BITS);
+	write_bits(writer, number, 32);
 }
 
-static void write_box(writer *k, const box *b, const shape *s);
+static void write_box(bit_writer *writer, const box *value, const shape *type);
 
-static inline void write_item(writer *k, const u64 *item, u32 width, const shape *of)
+/* Write an element or a field: a box if it has a `nested` shape, or else `width` bits. */
+static inline void write_item(bit_writer *writer, const u64 *item, u32 width, const shape *nested)
 {
-	if (of) {
-		write_box(k, BOX(item[0]), of);
+	if (nested) {
+		write_box(writer, BOX(*item), nested);
 		return;
 	}
 	for (; width > 64; width -= 64)
-		write_bits(k, *item++, 64);
-	write_bits(k, *item, width);
+		write_bits(writer, *item++, 64);
+	write_bits(writer, *item, width);
 }
 
-static void write_box(writer *k, const box *b, const shape *s)
+/* Write the tag of a variant, and then its fields. */
+static void write_variant(bit_writer *writer, const box *variant, const shape *type)
 {
-	write_number(k, s->cases ? (u32)b->item[0] : b->count);
-	for (u32 i = 0; s->cases && i < s->counts[b->item[0]]; i++) {
-		const part *p = s->parts[b->item[0]] + i;
-		write_item(k, b->item + p->at, p->bits, p->of);
+	u32 tag = (u32)variant->item[0];
+	write_number(writer, tag);
+	for (u32 i = 0; i < type->counts[tag]; i++) {
+		const part *field = &type->parts[tag][i];
+		write_item(writer, variant->item + field->at, field->bits, field->of);
 	}
-	for (u32 i = 0, words = words_of(s->bits); !s->cases && i < b->count; i++)
-		write_item(k, b->item + (u64)i * words, s->bits, s->of);
 }
 
-int write_record(const model *m, const u64 *words, list *to)
+/* Write a variant, or the count of an array and then its elements. */
+static void write_box(bit_writer *writer, const box *value, const shape *type)
 {
-	u64 place = to->count;
-	if (!list_reserve(to, place + 1 + m->packed))
+	if (type->cases) {
+		write_variant(writer, value, type);
+		return;
+	}
+	u64 element_words = words_of(type->bits);
+	write_number(writer, value->count);
+	for (u32 i = 0; i < value->count; i++)
+		write_item(writer, value->item + i * element_words, type->bits, type->of);
+}
+
+/* Append the record of a state to a list. If memory runs out, append nothing and return false. */
+int write_record(const model *m, const u64 *state, list *output)
+{
+	u64 start = output->count;
+	if (!list_reserve(output, start + RECORD_HEADER_WORDS + m->packed))
 		return 0;
-	copy(to->items + place + 1, words, m->packed);
-	to->count += 1 + m->packed;
-	writer k = {to, 0, 0, 0};
+	copy(output->items + start + RECORD_HEADER_WORDS, state, m->packed);
+	output->count += RECORD_HEADER_WORDS + m->packed;
+
+	bit_writer writer = {.output = output};
 	for (u32 i = 0; i < m->boxes; i++)
-		write_box(&k, BOX(words[m->packed + i]), m->shapes[i]);
-	if (k.failed || (k.used && !list_add(to, k.word))) {
-		to->count = place;
+		write_box(&writer, BOX(state[m->packed + i]), m->shapes[i]);
+	if (writer.pending_bits && !list_add(output, writer.pending))
+		writer.has_failed = 1;
+
+	if (writer.has_failed) {
+		output->count = start;
 		return 0;
 	}
-	to->items[place] = to->count - place;
+	output->items[start] = output->count - start; /* the header is the length */
 	return 1;
 }
 
-/* ---- reading records */
+/* ---- Reading */
 
-typedef struct reader {
-	const u64 *from;
-	u64 at; /* the next bit */
-} reader;
+typedef struct bit_reader {
+	const u64 *words;
+	u64 offset; /* of the next bit */
+} bit_reader;
 
-static inline u64 read_bits(reader *r, u32 width)
+/* Read a value of `width` bits, at most 64. */
+static inline u64 read_bits(bit_reader *reader, u32 width)
 {
-	r->at += width;
-	return width ? bits(r->from, r->at - width, width) : 0;
+	if (!width)
+		return 0; /* the stream may have ended */
+	u64 value = bits(reader->words, reader->offset, width);
+	reader->offset += width;
+	return value;
 }
 
-static inline u32 read_number(reader *r)
+/* Read a count or a tag, as `write_number` wrote it. */
+static inline u32 read_number(bit_reader *reader)
 {
-	u32 number = (u32)read_bits(r, SHORT_BITS);
-	return number < LONG_NUMBER ? number : (u32)read_bits(r, 32);
+	u32 number = (u32)read_bits(reader, SHORT_NUMBER_BITS);
+	return number == NUMBER_ESCAPE ? (u32)read_bits(reader, 32) : number;
 }
 
-static const box *read_box(worker *w, reader *r, const shape *s);
+static const box *read_box(worker *w, bit_reader *reader, const shape *type);
 
-static inline void read_item(worker *w, reader *r, u64 *item, u32 width, const shape *of)
+/* Read an element or a field into `item`: a box if it has a `nested` shape, or else `width` bits. */
+static inline void read_item(worker *w, bit_reader *reader, u64 *item, u32 width, const shape *nested)
 {
-	if (of) {
-		item[0] = WORD(read_box(w, r, of));
+	if (nested) {
+		*item = WORD(read_box(w, reader, nested));
 		return;
 	}
 	for (; width > 64; width -= 64)
-		*item++ = read_bits(r, 64);
-	*item = read_bits(r, width);
+		*item++ = read_bits(reader, 64);
+	*item = read_bits(reader, width);
 }
 
-static const box *read_variant(worker *w, reader *r, const shape *s)
+/* Read the tag of a variant and its fields into a new box. */
+static const box *read_variant(worker *w, bit_reader *reader, const shape *type)
 {
-	u32 which = read_number(r), words = 1;
-	const part *parts = s->parts[which];
-	for (u32 i = 0; i < s->counts[which]; i++)
-		words = parts[i].at + words_of(parts[i].bits);
-	box *b = box_new(&w->ctx, words, 1);
-	b->count = words;
-	b->item[0] = which;
-	for (u32 i = 0; i < s->counts[which]; i++)
-		read_item(w, r, b->item + parts[i].at, parts[i].bits, parts[i].of);
-	return b;
+	u32 tag = read_number(reader);
+	box *variant = allocate_variant(&w->ctx, type, tag);
+	for (u32 i = 0; i < type->counts[tag]; i++) {
+		const part *field = &type->parts[tag][i];
+		read_item(w, reader, variant->item + field->at, field->bits, field->of);
+	}
+	return variant;
 }
 
-static const box *read_box(worker *w, reader *r, const shape *s)
+/* Read a variant, or the count of an array and its elements, into a new box. */
+static const box *read_box(worker *w, bit_reader *reader, const shape *type)
 {
-	if (s->cases)
-		return read_variant(w, r, s);
-	u32 count = read_number(r), words = words_of(s->bits);
-	box *b = box_new(&w->ctx, count, words);
-	b->count = count;
-	for (u32 i = 0; i < count; i++)
-		read_item(w, r, b->item + (u64)i * words, s->bits, s->of);
-	return b;
+	if (type->cases)
+		return read_variant(w, reader, type);
+
+	u32 count = read_number(reader);
+	u32 element_words = words_of(type->bits);
+	box *array = box_new(&w->ctx, count, element_words);
+	array->count = count;
+	for (u64 i = 0; i < count; i++)
+		read_item(w, reader, array->item + i * element_words, type->bits, type->of);
+	return array;
 }
 
+/* Rebuild the state of a record in `w->state`. Its boxes live until `reset_buffers`. */
 void read_record(worker *w, const u64 *record)
 {
 	const model *m = w->search->model;
-	reader r = {record + 1 + m->packed, 0};
-	copy(w->state, record + 1, m->packed);
+	const u64 *packed_words = record + RECORD_HEADER_WORDS;
+	copy(w->state, packed_words, m->packed);
+
+	bit_reader reader = {.words = packed_words + m->packed, .offset = 0};
 	for (u32 i = 0; i < m->boxes; i++)
-		w->state[m->packed + i] = WORD(read_box(w, &r, m->shapes[i]));
+		w->state[m->packed + i] = WORD(read_box(w, &reader, m->shapes[i]));
 }

@@ -1,73 +1,75 @@
-/* States that have been expanded are read again only for a counterexample: they can wait in a file,
- * and give their memory back. The file is mapped as the start of `states`, so that nobody needs to know.
+/* Moves stored states to a file, to give their memory back.
  *
- * Records are many times as large as keys, so those of the last two levels go there too.
+ * Expanded states are read again only for traces and liveness graphs, so the levels before the frontier are
+ * spilled. Records are many times as large as keys, so with fingerprints the frontier and the unfinished
+ * level are spilled too.
+ *
+ * Data: the file holds the first `search.spilled_words` words of `search.states`. It is mapped in their
+ * place, so readers need not know about it.
+ *
+ * Correctness: the mapping is read-only, and covers only whole pages of words that never change again. It is
+ * made between tasks, after the words have been written. If either step fails, they stay in memory.
  */
 #include "search/search.h"
 
-static int write_words(i64 file, const u64 *from, u64 count, u64 place)
+/* Write `words[begin]` up to `words[end]` at the same offset of a file. Return false if that fails. */
+static int write_words(i64 file, const u64 *words, u64 begin, u64 end)
 {
-	const char *at = (const char *)from;
-	u64 left = count * sizeof(u64), offset = place * sizeof(u64);
-	while (left) {
-		u64 done = write_file(file, at, left, offset);
-		if (!done)
+	u64 offset = begin * sizeof(u64);
+	u64 end_offset = end * sizeof(u64);
+	while (offset < end_offset) {
+		u64 written = write_file(file, (const char *)words + offset, end_offset - offset, offset);
+		if (!written)
 			return 0;
-		at += done;
-		offset += done;
-		left -= done;
+		offset += written;
 	}
 	return 1;
 }
 
+/* Return how many words of states may be in the file, including those that already are. */
 u64 count_spillable(const search *s)
 {
 	if (!s->uses_fingerprints)
-		return s->level_starts.count ? s->level_starts.items[s->level_starts.count - 1] : 0;
-	u64 count = s->states.count;
+		return s->level_starts.count ? get_frontier_start(s) : 0;
+
+	u64 words = s->states.count;
 	for (u32 i = 0; i < s->worker_count; i++)
-		count += s->workers[i].new_states.count;
-	return count;
+		words += s->workers[i].new_states.count;
+	return words;
 }
 
-/* Give the first worker the records that the others have found: its list lies behind `states`. */
-static int pool_records(search *s)
+/* Move the spillable states to a file, which must be the same in every call. Return false if that fails. */
+int dsmc_spill(search *s, i64 file)
 {
-	worker *first = s->workers;
-	for (worker *w = first + 1; w < first + s->worker_count; w++) {
-		if (!list_reserve(&first->new_states, first->new_states.count + w->new_states.count))
-			return 0;
-		if (w->new_states.count)
-			memcpy(first->new_states.items + first->new_states.count, w->new_states.items, w->new_states.count * sizeof(u64));
-		first->new_states.count += w->new_states.count;
-		first->new_count += w->new_count;
-		w->new_states.count = w->new_count = 0;
-	}
-	return 1;
-}
-
-/* Put what may go there into a file. False: that is not possible, and the states stay in memory. */
-int dsmc_cool(search *s, i64 file)
-{
-	if (s->uses_fingerprints && !pool_records(s))
+	if (s->uses_fingerprints && !pool_new_states(s))
 		return 0;
-	u64 end = count_spillable(s) / SPILL_PAGE_WORDS * SPILL_PAGE_WORDS;
+	u64 end = count_spillable(s) / SPILL_PAGE_WORDS * SPILL_PAGE_WORDS; /* whole pages only */
 	if (end <= s->spilled_words)
 		return 1;
-	u64 found = s->workers->new_states.count, used = s->states.count + found;
-	if (!write_words(file, s->states.items + s->spilled_words, end - s->spilled_words, s->spilled_words)
-	    || !map_file(&s->state_addresses, file, end * sizeof(u64), used * sizeof(u64)))
+
+	/* The first worker's new states lie just after the stored ones, and must survive too. */
+	u64 new_words = s->workers[0].new_states.count;
+	u64 used_words = s->states.count + new_words;
+	if (!write_words(file, s->states.items, s->spilled_words, end))
 		return 0;
-	s->states.items = s->state_addresses.at;
-	s->states.capacity = used;
-	lend_state_storage(s);
-	s->workers->new_states.count = found;
+	if (!map_file(&s->state_addresses, file, end * sizeof(u64), used_words * sizeof(u64)))
+		return 0;
 	s->spilled_words = end;
+
+	/* On Windows the mapping moves the array. */
+	s->states.items = s->state_addresses.at;
+	s->states.capacity = used_words;
+	lend_state_storage(s);
+	s->workers[0].new_states.count = new_words;
 	return 1;
 }
 
+/* Give back the memory of a block of `s->states` if all of it is in the file. Other workers may still be
+ * reading it, since the system loads the same bytes again on demand. */
 void release_block(const search *s, u64 block)
 {
-	if ((block + 1) * SPILL_BLOCK_WORDS <= s->spilled_words)
-		evict_pages(&s->state_addresses, block * SPILL_BLOCK_WORDS * sizeof(u64), SPILL_BLOCK_WORDS * sizeof(u64));
+	u64 block_bytes = SPILL_BLOCK_WORDS * sizeof(u64);
+	int is_spilled = (block + 1) * SPILL_BLOCK_WORDS <= s->spilled_words;
+	if (is_spilled)
+		evict_pages(&s->state_addresses, block * block_bytes, block_bytes);
 }

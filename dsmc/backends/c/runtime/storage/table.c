@@ -1,229 +1,320 @@
+/* The memory and the growth of the hash tables that `table.h` describes.
+ *
+ * A table starts wide. One without values becomes narrow once it has so many lines that the remainders fit.
+ * It grows shard by shard, so only the shards that are being moved take memory twice. Lines are in the order
+ * of their hashes, which makes a move one pass over both arrays (Maier, Sanders, Dementiev, "Concurrent Hash
+ * Tables: Fast and General(?)!", section 5.3.1).
+ *
+ * Correctness: a key is in the same shard at every size, so threads that move different shards share no
+ * entry. Each move inserts every entry again, and `table_finish_growth` reports if one found no place.
+ */
 #include "storage/table.h"
 
-/* Where it is large, in large pages: these are found with fewer steps. */
-static void *room_open(room *r, u64 bytes)
+enum {
+	MAX_REMAINDER_BITS = 26, /* leaves 6 bits of a narrow entry for the distance */
+	MIN_NARROW_LINES = 16,
+	/* How full a shard may get. */
+	WIDE_LOAD_SIXTEENTHS = 13,
+	NARROW_LOAD_SIXTEENTHS = 12,
+};
+
+/* ---- Memory */
+
+/* Map zeroed memory, in large pages if it fills one. Return its aligned start, or NULL if memory runs out. */
+static void *open_pages(mapped_pages *pages, u64 bytes)
 {
-	int large = bytes > LARGE_PAGE; /* smaller ones begin where a page does: with a line */
-	r->bytes = large ? bytes + LARGE_PAGE : bytes;
-	r->at = map_pages(r->bytes);
-	if (!large || !r->at)
-		return r->at;
-	in_large_pages(r->at, r->bytes);
-	return (void *)large_page_after(r->at);
+	int is_large = bytes > LARGE_PAGE;
+	pages->bytes = is_large ? bytes + LARGE_PAGE : bytes; /* with slack for the alignment */
+	pages->start = map_pages(pages->bytes);
+	if (!pages->start || !is_large)
+		return pages->start;
+
+	in_large_pages(pages->start, pages->bytes);
+	return (void *)large_page_after(pages->start);
 }
 
-static void room_close(room *r)
+/* Give mapped memory back to the system, if there is any. */
+static void close_pages(mapped_pages *pages)
 {
-	if (r->at)
-		unmap_pages(r->at, r->bytes);
-	r->at = NULL;
+	if (pages->start)
+		unmap_pages(pages->start, pages->bytes);
+	pages->start = NULL;
 }
 
-/* What one of the tables takes. */
-static u64 bytes_of(const table *t)
+/* Return the size of each shard of a table in bytes, including its extra line. */
+static u64 count_shard_bytes(const table *set)
 {
-	return (t->lines + 1) * LINE * sizeof(u64);
+	return (set->line_count + 1) * LINE_WORDS * sizeof(u64);
 }
 
-/* The system gives the pages at once, to be written: a page that is read first is given twice, and all
- * threads are told. */
-static void ask_for_pages(const table *t, u32 which)
+/* Make the system provide all pages of a shard now. Otherwise each page would fault twice: when a probe first
+ * reads it, and when it is first written. */
+static void populate_shard(const table *set, u32 index)
 {
-	populate_pages(t->sub[which].key, bytes_of(t));
+	populate_pages(set->shards[index].words, count_shard_bytes(set));
 }
 
-void table_close(table *t)
+/* Give each shard its own mapping, which can be freed as soon as the shard has been moved. Return false if
+ * memory runs out. */
+static int map_large_shards(table *set)
 {
-	for (u32 i = 0; i < SHARDS; i++)
-		room_close(&t->sub[i].own);
-	room_close(&t->together);
-	memset(t->sub, 0, sizeof t->sub);
-}
-
-void table_set_headroom(table *t, u32 spare)
-{
-	u64 most = t->rest ? t->lines * NARROW_LINE / 16 * 12 : t->lines * numbers_in_line(t) / 16 * 13;
-	t->spare = spare;
-	t->most = most > spare ? most - spare : 0;
-}
-
-/* Small tables are in one room, so that its pages are large sooner; of large ones each has its own, which it
- * gives back when it has been moved. */
-static u64 *sub_open(table *t, u32 which)
-{
-	u64 bytes = bytes_of(t);
-	if (bytes > LARGE_PAGE)
-		return room_open(&t->sub[which].own, bytes);
-	u64 *first = which ? t->sub[0].key : room_open(&t->together, SHARDS * bytes);
-	return first ? first + which * (bytes / sizeof(u64)) : NULL;
-}
-
-/* Room for tables of so many lines. False: no memory, and no room. */
-static int subs_open(table *t, u64 lines, u32 rest)
-{
-	memset(t->sub, 0, sizeof t->sub);
-	memset(&t->together, 0, sizeof t->together);
-	t->lines = lines;
-	t->rest = rest;
-	table_set_headroom(t, t->spare);
 	for (u32 i = 0; i < SHARDS; i++) {
-		u64 *key = sub_open(t, i);
-		if (!key) {
-			table_close(t);
+		set->shards[i].words = open_pages(&set->shards[i].pages, count_shard_bytes(set));
+		if (!set->shards[i].words) {
+			table_close(set);
 			return 0;
 		}
-		t->sub[i].key = key;
 	}
 	return 1;
 }
 
-int table_open(table *t, u64 expected, u32 bits, int valued, u32 spare)
+/* Put all shards in one mapping, which may fill large pages. Return false if memory runs out. */
+static int map_small_shards(table *set)
 {
-	memset(t, 0, sizeof *t);
-	t->bits = bits;
-	t->valued = (u32)valued;
-	t->spare = spare;
-	if (!subs_open(t, (expected / SHARDS * 2 + 4 * (u64)spare) / numbers_in_line(t) + EXTRA_LINES, 0))
+	u64 shard_bytes = count_shard_bytes(set);
+	char *start = open_pages(&set->shared_pages, SHARDS * shard_bytes);
+	if (!start)
 		return 0;
-	for (u32 i = 0; i < SHARDS && expected >= MIN_POPULATED_KEYS; i++)
-		ask_for_pages(t, i);
+	for (u32 i = 0; i < SHARDS; i++)
+		set->shards[i].words = (u64 *)(start + i * shard_bytes);
 	return 1;
 }
 
-/* Small tables grow fast, large ones are kept full. */
-static u64 next_size(u64 lines)
+/* Give a table new, empty shards of a size and layout. Return false if memory runs out. */
+static int open_shards(table *set, u64 line_count, u32 remainder_bits)
 {
-	return lines < SMALL_TABLE ? lines * 4 : lines < LARGE_TABLE ? lines * 2 : lines / 4 * 5;
+	memset(set->shards, 0, sizeof set->shards);
+	memset(&set->shared_pages, 0, sizeof set->shared_pages);
+	set->line_count = line_count;
+	set->remainder_bits = remainder_bits;
+	table_set_headroom(set, set->headroom);
+	return count_shard_bytes(set) > LARGE_PAGE ? map_large_shards(set) : map_small_shards(set);
 }
 
-/* The bits that a narrow table of so many lines keeps of a number; 0: there is no such table. */
-static u32 rest_of(const table *t, u64 lines)
+/* Create an empty table for keys of 8 to 64 bits. Return false if memory runs out. */
+int table_open(table *set, u64 expected_keys, u32 key_bits, int has_values, u32 headroom)
 {
-	u32 told = SHARD_BITS + (u32)lowest(lines);
-	return !t->valued && t->bits > told && t->bits - told <= MOST_REST ? t->bits - told : 0;
+	memset(set, 0, sizeof *set);
+	set->key_bits = key_bits;
+	set->has_values = (u32)has_values;
+	set->headroom = headroom;
+
+	/* The expected keys take at most half of a shard, and the headroom at most a quarter. */
+	u64 shard_entries = 2 * (expected_keys / SHARDS) + 4 * (u64)headroom;
+	u64 line_count = shard_entries / count_line_entries(set) + EXTRA_LINES;
+	if (!open_shards(set, line_count, 0))
+		return 0;
+
+	if (expected_keys >= MIN_POPULATED_KEYS)
+		for (u32 i = 0; i < SHARDS; i++)
+			populate_shard(set, i);
+	return 1;
 }
 
-/* The number in an occupied place. The place behind the lines is that of the greatest. */
-static u64 key_at(const sub *s, u64 place, u64 lines)
+/* Free the memory of a table. A zeroed or closed table may be closed too. */
+void table_close(table *set)
 {
-	return place < lines * LINE ? s->key[place] - 1 : ~0ull;
+	for (u32 i = 0; i < SHARDS; i++)
+		close_pages(&set->shards[i].pages);
+	close_pages(&set->shared_pages);
+	memset(set->shards, 0, sizeof set->shards);
 }
 
-static void move_wide(table *to, const sub *from, u64 lines)
+/* ---- When and how far to grow */
+
+/* Make a table count as full `headroom` entries before a shard reaches its greatest load. */
+void table_set_headroom(table *set, u32 headroom)
 {
-	for (u64 line = 0; line <= lines * LINE; line += LINE)
-		for (u64 i = line; i < line + numbers_in_line(to) && from->key[i]; i++) {
-			int is_new;
-			u64 key = key_at(from, i, lines), *place = table_put(to, hash_key(key, to->bits), key, &is_new, 0);
-			if (to->valued)
-				*value_at(place) = *value_at(from->key + i);
-		}
+	u64 max_load;
+	if (set->remainder_bits)
+		max_load = set->line_count * NARROW_LINE_ENTRIES / 16 * NARROW_LOAD_SIXTEENTHS;
+	else
+		max_load = set->line_count * count_line_entries(set) / 16 * WIDE_LOAD_SIXTEENTHS;
+	set->headroom = headroom;
+	set->max_used = max_load > headroom ? max_load - headroom : 0;
+
+	/* If every possible key fits in its home line, the table never grows again. So a narrow table never
+	 * runs out of remainder bits, and stays narrow. */
+	if (set->remainder_bits && (1u << set->remainder_bits) <= NARROW_LINE_ENTRIES)
+		set->max_used = ~0ull;
 }
 
-static void narrow_down(table *to, const sub *from, u64 lines)
+/* Return whether a table must grow. */
+int table_is_full(const table *set)
 {
-	for (u64 i = 0; i <= lines * LINE; i++)
-		if (from->key[i])
-			narrow_put(to, hash_key(key_at(from, i, lines), to->bits), 0);
+	for (u32 i = 0; i < SHARDS; i++)
+		if (is_shard_full(set, i, 0))
+			return 1;
+	return (int)set->has_overflowed;
 }
 
-/* A number's hash is its table, its line and its rest. */
-static void move_narrow(table *to, const table *from, u32 which)
+/* Return the next size of a shard. Small tables grow fast to save time, and large ones slowly to save
+ * memory. */
+static u64 choose_line_count(u64 line_count)
 {
-	u32 shift = 64 - from->bits;
-	for (u64 i = 0; i < from->lines * NARROW_LINE; i++) {
-		u32 entry = ((const u32 *)from->sub[which].key)[i];
-		if (!entry--)
+	if (line_count < SMALL_TABLE)
+		return line_count * 4;
+	if (line_count < LARGE_TABLE)
+		return line_count * 2;
+	return line_count / 4 * 5;
+}
+
+/* Return the next size of a table's shards if they are to be narrow. It must be a power of two, so three
+ * quarters of the usual number of entries are accepted. */
+static u64 choose_narrow_line_count(const table *set)
+{
+	int is_narrow_now = set->remainder_bits != 0;
+	u64 line_entries = is_narrow_now ? NARROW_LINE_ENTRIES : LINE_WORDS;
+	u64 usual_entries = choose_line_count(set->line_count) * line_entries;
+
+	u64 line_count = is_narrow_now ? 2 * set->line_count : MIN_NARROW_LINES;
+	while (line_count * NARROW_LINE_ENTRIES < usual_entries / 4 * 3)
+		line_count *= 2;
+	return line_count;
+}
+
+/* Return the width of the remainders if a table had `line_count` narrow lines, which is a power of two.
+ * Return 0 if it cannot be narrow. */
+static u32 count_remainder_bits(const table *set, u64 line_count)
+{
+	u32 line_bits = (u32)lowest(line_count);
+	u32 implied_bits = SHARD_BITS + line_bits;
+	if (set->has_values || set->key_bits <= implied_bits)
+		return 0;
+	u32 remainder_bits = set->key_bits - implied_bits;
+	return remainder_bits <= MAX_REMAINDER_BITS ? remainder_bits : 0;
+}
+
+/* ---- Growing */
+
+/* Create the empty table into which `set` will be moved, narrow if possible. Return false if memory runs
+ * out. */
+int table_begin_growth(table *larger, const table *set)
+{
+	*larger = *set;
+	larger->has_overflowed = 0;
+	larger->generation++;
+
+	u64 narrow_lines = choose_narrow_line_count(set);
+	u32 remainder_bits = count_remainder_bits(set, narrow_lines);
+	u64 line_count = remainder_bits ? narrow_lines : choose_line_count(set->line_count);
+	return open_shards(larger, line_count, remainder_bits);
+}
+
+/* Insert the key of a wide entry into a larger table of either layout, with its value if it has one. */
+static inline void move_wide_entry(table *larger, u64 key, const u64 *old_entry)
+{
+	u64 hash = hash_key(key, larger->key_bits);
+	if (larger->remainder_bits) {
+		insert_narrow(larger, hash, 0);
+		return;
+	}
+	int is_new;
+	u64 *entry = insert_wide(larger, hash, key, &is_new, 0);
+	if (larger->has_values)
+		*locate_value(entry) = *locate_value(old_entry);
+}
+
+/* Insert all keys of one shard of a wide table into a larger table. */
+static void move_wide_shard(table *larger, const table *set, u32 index)
+{
+	const u64 *first_line = set->shards[index].words;
+	const u64 *extra_line = first_line + set->line_count * LINE_WORDS;
+	u32 line_entries = count_line_entries(set);
+
+	/* An entry is its key plus one, and a line ends at its first empty entry. */
+	for (const u64 *line = first_line; line < extra_line; line += LINE_WORDS)
+		for (u32 i = 0; i < line_entries && line[i]; i++)
+			move_wide_entry(larger, line[i] - 1, &line[i]);
+	if (*extra_line)
+		move_wide_entry(larger, ~0ull, extra_line);
+}
+
+/* Insert all keys of one shard of a narrow table into a larger narrow table. Each hash is put together from
+ * the shard, the home line and the remainder. */
+static void move_narrow_shard(table *larger, const table *set, u32 index)
+{
+	const u32 *entries = (const u32 *)set->shards[index].words;
+	remainder_field field = get_remainder_field(set);
+
+	for (u64 i = 0; i < set->line_count * NARROW_LINE_ENTRIES; i++) {
+		if (!entries[i])
 			continue;
-		u64 line = (i / NARROW_LINE - (entry >> from->rest)) & (from->lines - 1);
-		u64 number = line << from->rest | (entry & ((1u << from->rest) - 1));
-		narrow_put(to, (u64)which << SHARD_SHIFT | number << shift, 0);
+		u32 distance = (entries[i] - 1) >> set->remainder_bits;
+		u32 remainder = (entries[i] - 1) & field.mask;
+		u64 home_line = (i / NARROW_LINE_ENTRIES - distance) & (set->line_count - 1); /* wraps around */
+		u64 hash_in_shard = (home_line << set->remainder_bits | remainder) << field.shift;
+		insert_narrow(larger, (u64)index << SHARD_SHIFT | hash_in_shard, 0);
 	}
 }
 
-void table_move(table *larger, table *t, u32 which)
+/* Move one shard into the larger table. Different threads may move different shards at once. */
+void table_move_shard(table *larger, table *set, u32 index)
 {
-	sub *s = &t->sub[which];
-	ask_for_pages(larger, which);
-	if (!larger->rest)
-		move_wide(larger, s, t->lines);
-	else if (t->rest)
-		move_narrow(larger, t, which);
+	populate_shard(larger, index);
+	if (set->remainder_bits)
+		move_narrow_shard(larger, set, index);
 	else
-		narrow_down(larger, s, t->lines);
-	larger->sub[which].used = s->used;
-	room_close(&s->own);
+		move_wide_shard(larger, set, index);
+	larger->shards[index].used = set->shards[index].used;
+	close_pages(&set->shards[index].pages);
 }
 
-/* They are narrow if that is possible. */
-int table_begin(table *larger, const table *t)
+/* Replace a table by the larger one, once all shards are moved. Return false if a key was lost because it
+ * found no narrow entry, which is extremely unlikely. */
+int table_finish_growth(table *set, const table *larger)
 {
-	/* A narrow one of which so many lines are full needs more: they double. */
-	u64 lines = t->rest ? t->lines * 2 : 16, next = next_size(t->lines);
-	u64 wanted = next * (t->rest ? NARROW_LINE : LINE);
-	while (lines * NARROW_LINE < wanted / 4 * 3)
-		lines *= 2;
-	u32 rest = rest_of(t, lines);
-	*larger = *t;
-	larger->full = 0;
-	larger->grown++;
-	return subs_open(larger, rest ? lines : next, rest);
+	table_close(set);
+	*set = *larger;
+	return !set->has_overflowed;
 }
 
-int table_end(table *t, const table *larger)
-{
-	table_close(t);
-	*t = *larger;
-	return !t->full;
-}
+/* ---- Tables that one thread fills */
 
-int table_is_full(const table *t)
-{
-	u32 full = t->full;
-	for (u32 i = 0; i < SHARDS; i++)
-		full |= (u32)is_full(t, &t->sub[i], 0);
-	return (int)full;
-}
-
-/* False: no memory; what is there stays. */
-static int grow(table *t)
+/* Enlarge a table on the calling thread. Return false if memory runs out. */
+static int table_grow(table *set)
 {
 	table larger;
-	if (!table_begin(&larger, t))
+	if (!table_begin_growth(&larger, set))
 		return 0;
 	for (u32 i = 0; i < SHARDS; i++)
-		table_move(&larger, t, i);
-	return table_end(t, &larger);
+		table_move_shard(&larger, set, i);
+	return table_finish_growth(set, &larger);
 }
 
-int table_add(table *t, u64 key, u32 value)
+/* Insert a new key, with its value if the table has values, and grow the table if necessary. Return false if
+ * memory runs out, or if the key was not new. */
+int table_add(table *set, u64 key, u32 value)
 {
-	u64 hash = hash_key(key, t->bits);
-	sub *own = &t->sub[hash >> SHARD_SHIFT];
-	if (is_full(t, own, 1) && !grow(t))
+	u64 hash = hash_key(key, set->key_bits);
+	u64 shard_index = hash >> SHARD_SHIFT;
+	if (is_shard_full(set, shard_index, 1) && !table_grow(set))
 		return 0;
-	own->used++;
-	if (!t->valued)
-		return set_put(t, hash, key, 0) == NEW;
+	set->shards[shard_index].used++;
+
+	if (!set->has_values)
+		return table_insert(set, hash, key, 0) == KEY_ADDED;
 	int is_new;
-	u64 *place = table_put(t, hash, key, &is_new, 0);
-	*value_at(place) = value;
+	u64 *entry = insert_wide(set, hash, key, &is_new, 0);
+	*locate_value(entry) = value;
 	return is_new;
 }
 
-const u32 *table_find(const table *t, u64 key)
+/* Return the address of a key's value in a table with values, or NULL if the key is absent. */
+const u32 *table_find(const table *set, u64 key)
 {
-	u64 hash = hash_key(key, t->bits), wanted = key + 1;
-	const sub *s = &t->sub[hash >> SHARD_SHIFT];
-	const u64 *line = line_of(t, hash), *end = s->key + t->lines * LINE;
-	if (!wanted)
-		return *end ? value_at(end) : NULL;
-	for (;;) {
-		u32 empty, here = in_line(line, VALUED_LINE, wanted, &empty);
-		if (here)
-			return value_at(line + lowest(here));
+	u64 hash = hash_key(key, set->key_bits);
+	if (key == ~0ull) {
+		const u64 *entry = get_extra_line(set, hash);
+		return *entry ? locate_value(entry) : NULL;
+	}
+
+	for (u64 *line = get_home_line(set, hash);; line = get_next_line(set, hash, line)) {
+		u32 empty;
+		u32 matches = scan_wide_line(line, VALUED_LINE_ENTRIES, key + 1, &empty);
+		if (matches)
+			return locate_value(line + lowest(matches));
 		if (empty)
 			return NULL;
-		line = line + LINE == end ? s->key : line + LINE;
 	}
 }
