@@ -27,9 +27,10 @@ role B {
   process { first: await open; second: open := false }
 }
 role C { var y: bool = false; process { y := true } }
+role D { var z: bool = false; on start { z := true }; action undo { z := false } }
 const ON = false
 action light when ON { lit := true }
-faults { crash A at most 1; crash C when lit; lose at most 1; partition at most 1 }
+faults { crash A at most 1; crash C when y; lose M at most 1 when v > 0; partition heals at most 1 }
 """
 #: A script, a reason at its end, and an edit that makes the reason false.
 CASES = [
@@ -46,15 +47,23 @@ CASES = [
     ("A.add; B on M(1)", "no such message is in flight", None),
     ("lose M", "no such message is in flight", None),
     ("A.add; B on M", "B does not accept it: `open` is false", ("is false", "is true")),
-    ("A.add; partition {A} | {B, C}; B on M", "a partition separates A from B", None),
+    ("A.add; partition {A} | {B, C, D}; B on M", "a partition separates A from B", None),
     ("B step first", "`open` is false", ("is false", "is true")),
     ("B step second", "B is at `first: await open` (line 18)", ("B is at", "C is at")),
     ("C step; C step", "C has no running thread", ("C has", "B has")),
     ("crash A; A.add", "A is down", ("A is down", "B is down")),
-    ("crash A; crash A", "a fault budget that it needs is used up", None),
-    ("crash C", "it is not enabled: `lit` is false", ("is false", "is true")),
+    ("crash A; crash A", "A is down", None),
+    ("A.add; lose M", "it is not enabled: `v > 0` is false", ("is false", "is true")),
+    (
+        "partition {A} | {B, C, D}; heal; partition {A} | {B, C, D}",
+        "a fault budget that it needs is used up",
+        None,
+    ),
+    ("crash C", "it is not enabled: `y` is false", ("is false", "is true")),
     ("light", "it is never enabled with the constants and faults of this model", None),
     ("partition {A} | {B}", "the faults of this model allow no such step here", None),
+    ("D.undo", "D has yet to run `on start`", ("yet to", "already")),
+    ("D.start; D.start", "D has already run `on start`", ("already", "yet to")),
     ("crash B", "no step of this model can match that line", None),
 ]
 

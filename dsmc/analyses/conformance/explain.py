@@ -260,7 +260,7 @@ class Explainer(Interpreter[_Execution]):
             if not explanation or explanation["value"]:
                 continue
             text = explanation["text"]
-            if join_lines(conjunct.span):  # the text quotes the spec
+            if text == join_lines(conjunct.span):  # it quotes the spec
                 text = f"`{text}` is false"
             reasons = "; ".join(reason.strip() for reason in explanation["why"])
             at = at.add_obstacle(

@@ -7,11 +7,13 @@ Other runs may follow the script just as far, but every sentence is about the la
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import product
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import evaluate
@@ -27,13 +29,19 @@ from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.record.phrases import Phrase, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.scenarios.enact import match_steps
-from dsmc.traces.scenarios.matching import find_role, find_unmatchable, list_named_messages, may_fit
+from dsmc.traces.scenarios.matching import (
+    OF_MESSAGES,
+    find_role,
+    find_unmatchable,
+    list_named_messages,
+    may_fit,
+)
 from dsmc.traces.wording.blocked import choices
 from dsmc.traces.wording.conditions import describe_inline, join_clauses
 from dsmc.traces.wording.forever import are_apart
 from dsmc.traces.wording.impossible import list_obstacles
 from dsmc.traces.wording.titles import place
-from dsmc.traces.wording.untaken import untaken
+from dsmc.traces.wording.untaken import is_about_message, untaken
 from dsmc.traces.wording.waiting import describe_wait
 from dsmc.traces.wording.words import describe_route
 
@@ -103,14 +111,14 @@ class _StuckStep:
 
         reasons: list[str] = []
         for action in actions:
-            if is_fault or not action.origin.variants:  # a faulty copy has the same guard
+            if not action.origin.variants:  # a faulty copy has the same guard
                 reasons += self._explain_action(action)
         if is_fault and not reasons:
             return ["the faults of this model allow no such step here"]
         return reasons
 
     def _describe_status(self) -> str:
-        """Say what keeps the line's node from running any code, if anything does."""
+        """Say what keeps the line's node from taking the step, whatever its guard is, if anything does."""
         if self._lane is None:
             return ""
         name = self._trace.lanes[self._lane].name
@@ -119,7 +127,9 @@ class _StuckStep:
         if read_status(self._system, self._state, "paused").get(self._lane):
             return Phrase(name, " is paused")
         is_starting = read_status(self._system, self._state, "starting").get(self._lane)
-        if is_starting and self._line.name != "on start" and self._line.sort != "process":
+        if self._line.name == "on start":
+            return Phrase(name, " has already run `on start`") if is_starting is False else ""
+        if is_starting and self._line.sort in ("action", "message"):
             return Phrase(name, " has yet to run `on start`")
         return ""
 
@@ -176,13 +186,21 @@ class _StuckStep:
 
         # `choices` leaves a wide parameter without a value, but the line may give one.
         given = {name: v for name, v in self._wanted.items() if not isinstance(v, PartialValue)}
-        fitting = [{**given, **names} for names in candidates if self._fits(names)]
+        fitting = [{**given, **names} for names in candidates if self._fits(action, names)]
         for names in fitting:
             yield from self._explain_choice(action, names)
         if not fitting:
             yield from self._describe_domains(action, given)
 
-    def _fits(self, names: Names) -> bool:
+    def _fits(self, action: y.Action, names: Names) -> bool:
+        """Does a choice of arguments have the node, the values and the message that the line names?"""
+        if "message" in self._wanted:
+            marks = (st for st in s.walk(action.body) if isinstance(st, s.Mark))
+            return any(
+                is_about_message(self._world, mark, names, message)
+                for mark, message in product(marks, self._list_messages())
+                if mark.kind in OF_MESSAGES
+            )
         return all(fits(names[name], self._wanted[name]) for name in self._wanted.keys() & names)
 
     def _describe_domains(self, action: y.Action, given: Names) -> Iterator[str]:
@@ -206,13 +224,15 @@ class _StuckStep:
         quotable = [part for part in false if is_quotable(part.span)]
         purposes = {self._system.variable(name).purpose for name in variables_in(false)}
 
-        if quotable:
+        if y.Purpose.STATUS in purposes and (status := self._describe_status()):
+            yield status
+        elif quotable:
             facts = [fact for part in quotable for fact in Why(self._world).explain(part, names)]
             yield self._describe_disabled(action, names, describe_inline(facts))
         elif y.Purpose.BUDGET in purposes:
             yield "a fault budget that it needs is used up"
         elif self._line.sort == "fault":
-            yield from filter(None, [self._describe_status()])
+            return  # the rest concerns code that the spec has written
         elif y.Purpose.COUNTER in purposes:
             yield from self._explain_threads()
         elif not false and all(param.name in names for param in action.params):

@@ -135,7 +135,7 @@ def _list_refusals(system: System, world: World, message: Message) -> list[_Refu
         patterns = [e for p in action.params if p.name == MESSAGE for e in x.conjuncts(p.where)]
         params = (replace(p, where=x.TRUE) if p.name == MESSAGE else p for p in action.params)
         for names in choices(world, replace(action, params=tuple(params))):
-            if not _is_it(world, receipt, names, message):
+            if not is_about_message(world, receipt, names, message):
                 continue
             conditions = (*patterns, *x.conjuncts(action.guard))
             wrong = [e for e in conditions if decide(e, world, names) is False]
@@ -188,8 +188,8 @@ def _find_receipt(action: Action) -> s.Mark | None:
     return next((mark for mark in marks if mark.kind == "receive"), None)
 
 
-def _is_it(world: World, receipt: s.Mark, names: Names, message: Message) -> bool:
-    """Does the step take the message?"""
+def is_about_message(world: World, receipt: s.Mark, names: Names, message: Message) -> bool:
+    """Is this the message that a step receives or strikes, given the mark of that event?"""
     if not all(is_bound(part, names) for part in receipt.args):
         return False
     try:

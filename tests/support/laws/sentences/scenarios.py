@@ -83,6 +83,18 @@ def fails_expectation(scene, facts):
     return False
 
 
+def _list_fault_contexts(spec, state, node):
+    """A fault's condition sees the variables of its node, or the ends and fields of its message."""
+    if node:
+        return [Context(node.group.scope, state, node)]
+    contexts = [Context(spec.scope, state)]
+    for letter in state.network:
+        names = {"from": letter.sender, "to": letter.receiver}
+        names |= zip(letter.message.form.fields.names, letter.message[1:], strict=True)
+        contexts.append(Context(spec.scope, state, None, names))
+    return contexts
+
+
 def _attempt_line(scene):
     """Yield the scenes in which the code of the line's node was tried, or else the global actions."""
     spec = scene.run.follower.spec
@@ -90,7 +102,7 @@ def _attempt_line(scene):
     node = _find_node(scene, line)
     for case in scene.list_cases():
         if line.sort == "fault":
-            yield case._replace(contexts=[Context(spec.scope, case.state, node=node)])
+            yield case._replace(contexts=_list_fault_contexts(spec, case.state, node))
         elif node:
             yield case.attempt_node(node)._replace(steps=())
         else:
@@ -108,13 +120,14 @@ def has_no_argument(scene, operand):
     return any(operand(context) for case in _attempt_line(scene) for context in case.contexts)
 
 
-@REASON("{node} <is down|is paused|has yet to run `on start`>")
+@REASON("{node} <is down|is paused|has yet to run `on start`|has already run `on start`>")
 def has_status(scene, name, status):
     return any(
         {
             "is down": own.status != "up",
             "is paused": not own.is_running,
             "has yet to run `on start`": not own.has_started,
+            "has already run `on start`": own.has_started,
         }[status]
         for own in _list_node_states(scene, name)
     )
