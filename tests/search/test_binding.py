@@ -19,8 +19,8 @@ TYPES = {
     "u64": c.U64,
     "i64": c.I64,
     "double": c.DOUBLE,
-    "asked": c.OBSERVER_CALLBACK,
-    "over": c.STOP_CALLBACK,
+    "observer_callback": c.OBSERVER_CALLBACK,
+    "stop_check": c.STOP_CALLBACK,
 }
 
 

@@ -9,7 +9,7 @@
 
 extern const model dsmc_model;
 
-walk *dsmc_walk_open(const model *m, const walk_plan *plan, const u64 *best, asked ask, over is_over);
+walk *dsmc_walk_open(const model *m, const walk_plan *plan, const u64 *best, observer_callback ask, stop_check is_over);
 void dsmc_walk_adopt(walk *w, const model *m);
 int dsmc_walk_run(walk *w, double seconds);
 void dsmc_walk_stats(const walk *w, u64 *numbers, u64 *taken, u64 *enabled);

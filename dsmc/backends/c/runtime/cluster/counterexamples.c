@@ -39,7 +39,7 @@ static int has_encoded_successor(worker *w, const u64 *encoded, list *scratch)
 }
 
 /* Expand the states of a level until one has the encoded `child` as a successor, and write its handle. */
-OWN_FRAME static int scan_for_parent(worker *w, u32 level, const u64 *child, list *scratch, u64 *handle)
+NOINLINE static int scan_for_parent(worker *w, u32 level, const u64 *child, list *scratch, u64 *handle)
 {
 	const search *s = w->search;
 	u64 end = get_level_end(s, level);
@@ -57,7 +57,7 @@ OWN_FRAME static int scan_for_parent(worker *w, u32 level, const u64 *child, lis
 int dsmc_part_find_parent(search *s, u32 level, partition *local, const u64 *child, u64 *handle)
 {
 	worker *w = &s->workers[0];
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return TRACE_NO_MEMORY;
 	int status = scan_for_parent(w, level, child, &local->encoded, handle);
 	discard_regenerated(w);
@@ -69,7 +69,7 @@ int dsmc_part_find_parent(search *s, u32 level, partition *local, const u64 *chi
 u64 dsmc_part_encode(search *s, partition *local, u64 handle, const u64 **words)
 {
 	worker *w = &s->workers[0];
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return 0;
 	load_state(w, handle);
 	local->encoded.count = 0;

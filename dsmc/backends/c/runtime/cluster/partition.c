@@ -150,7 +150,7 @@ static void try_state(worker *w, u64 handle)
 }
 
 /* Try up to `count` stored states from a position, and advance that. */
-OWN_FRAME static void try_states(worker *w, u64 *position, u64 count)
+NOINLINE static void try_states(worker *w, u64 *position, u64 count)
 {
 	const search *s = w->search;
 	for (u64 i = 0; i < count && *position < s->states.count; i++) {
@@ -172,7 +172,7 @@ int dsmc_part_try(search *s, partition *local, u64 *position, u64 count)
 	memset(&local->trial_answers, 0, sizeof local->trial_answers);
 	w->ctx.memory = &local->trial_answers;
 
-	if (!AGAIN(&w->abort_point))
+	if (!SET_JUMP(&w->abort_point))
 		try_states(w, position, count);
 
 	w->ctx.memory = real_answers;

@@ -55,7 +55,7 @@ static void receive_batch(worker *w, const u64 *encoded, u64 length)
 }
 
 /* Claim batches and store their states, until none is left. */
-OWN_FRAME static void absorb_batches(worker *w, inbox *incoming)
+NOINLINE static void absorb_batches(worker *w, inbox *incoming)
 {
 	for (;;) {
 		u32 claimed = ADD(&incoming->next_batch, 1);
@@ -70,7 +70,7 @@ OWN_FRAME static void absorb_batches(worker *w, inbox *incoming)
 static void run_absorbing_task(worker *w, void *incoming)
 {
 	reset_buffers(w);
-	if (!AGAIN(&w->abort_point))
+	if (!SET_JUMP(&w->abort_point))
 		absorb_batches(w, incoming);
 }
 
@@ -106,7 +106,7 @@ static int append_saved_nodes(search *s, const u64 *pairs, u64 count)
 
 /* Store the saved states in `length` words again. They are records if the search stores fingerprints, and
  * otherwise keys. */
-OWN_FRAME static void receive_saved_states(worker *w, const u64 *saved, u64 length)
+NOINLINE static void receive_saved_states(worker *w, const u64 *saved, u64 length)
 {
 	const search *s = w->search;
 	const u64 *end = saved + length;
@@ -132,7 +132,7 @@ int dsmc_part_restore(search *s, const u64 *states, u64 state_words, const u64 *
 
 	worker *w = &s->workers[0];
 	lend_state_storage(s);
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return NO_MEMORY;
 	receive_saved_states(w, states, state_words);
 	gather_counts(s);

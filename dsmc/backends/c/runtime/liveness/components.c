@@ -13,9 +13,9 @@
 int open_component_finder(component_finder *finder, const graph *g)
 {
 	finder->graph = g;
-	finder->nodes = zeroed(g->node_count + 1, sizeof(tarjan_node));
-	finder->path = zeroed(g->node_count + 1, sizeof(tarjan_frame));
-	finder->stack = zeroed(g->node_count + 1, sizeof(u32));
+	finder->nodes = allocate_in_large_pages(g->node_count + 1, sizeof(tarjan_node));
+	finder->path = allocate_in_large_pages(g->node_count + 1, sizeof(tarjan_frame));
+	finder->stack = allocate_in_large_pages(g->node_count + 1, sizeof(u32));
 	return finder->nodes && finder->path && finder->stack;
 }
 
@@ -150,7 +150,7 @@ u32 *number_components(const graph *g)
 	component_finder finder = {0};
 	u32 *numbers = NULL;
 	if (open_component_finder(&finder, g))
-		numbers = zeroed(g->node_count + 1, sizeof(u32));
+		numbers = allocate_in_large_pages(g->node_count + 1, sizeof(u32));
 
 	if (numbers) {
 		for (u32 node = 0; node < g->node_count; node++) {

@@ -10,7 +10,7 @@
 #include "liveness/liveness.h"
 
 /* Call `advance` until it ends the job or the deadline passes, and return the status of the job. */
-OWN_FRAME static job_status advance_until(search *s, double deadline, job_step advance, void *job)
+NOINLINE static job_status advance_until(search *s, double deadline, job_step advance, void *job)
 {
 	for (u32 calls = 1;; calls++) {
 		job_status status = advance(s, job);
@@ -29,7 +29,7 @@ OWN_FRAME static job_status advance_until(search *s, double deadline, job_step a
  * Python raises the actual cause. */
 job_status run_time_slice(search *s, double seconds, job_step advance, void *job)
 {
-	if (AGAIN(&s->workers[0].abort_point))
+	if (SET_JUMP(&s->workers[0].abort_point))
 		return JOB_NO_MEMORY;
 	job_status status = advance_until(s, seconds_now() + seconds, advance, job);
 	reset_buffers(&s->workers[0]);

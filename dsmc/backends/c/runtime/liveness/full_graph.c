@@ -134,7 +134,7 @@ static void expand_node_group(worker *w, graph *g, u64 first_node, u64 count, li
 }
 
 /* List the edges of a worker's share of the nodes, which is empty at the end of the graph. */
-OWN_FRAME static void expand_graph_share(worker *w, graph_round *round)
+NOINLINE static void expand_graph_share(worker *w, graph_round *round)
 {
 	graph *g = round->graph;
 	u64 thread = (u64)(w - w->search->workers);
@@ -155,7 +155,7 @@ OWN_FRAME static void expand_graph_share(worker *w, graph_round *round)
 /* Do a worker's part of a round. If it abandons a step, its share stays incomplete. */
 static void run_graph_task(worker *w, void *round)
 {
-	if (!AGAIN(&w->abort_point))
+	if (!SET_JUMP(&w->abort_point))
 		expand_graph_share(w, round);
 	reset_buffers(w);
 }

@@ -34,14 +34,14 @@ graph *open_graph(u64 node_capacity, u32 has_fairness)
 	g->has_fairness = has_fairness;
 
 	g->node_capacity = node_capacity;
-	g->first_edge = zeroed(node_capacity + 1, sizeof(u64));
-	g->facts = zeroed(node_capacity + 1, sizeof(u64));
-	g->is_unexpanded = zeroed(node_capacity + 1, 1);
-	g->last_source = zeroed(node_capacity + 1, sizeof(u32));
+	g->first_edge = allocate_in_large_pages(node_capacity + 1, sizeof(u64));
+	g->facts = allocate_in_large_pages(node_capacity + 1, sizeof(u64));
+	g->is_unexpanded = allocate_in_large_pages(node_capacity + 1, 1);
+	g->last_source = allocate_in_large_pages(node_capacity + 1, sizeof(u32));
 
 	g->edge_capacity = FIRST_EDGES_PER_NODE * node_capacity + SPARE_ENTRIES;
-	g->targets = zeroed(g->edge_capacity, sizeof(u32));
-	g->labels = zeroed(g->edge_capacity, sizeof(u32));
+	g->targets = allocate_in_large_pages(g->edge_capacity, sizeof(u32));
+	g->labels = allocate_in_large_pages(g->edge_capacity, sizeof(u32));
 
 	int has_arrays = g->first_edge && g->facts && g->is_unexpanded && g->last_source && g->targets && g->labels;
 	if (!has_arrays || !open_numbering(&g->label_by_tag, 0)) {

@@ -24,11 +24,11 @@ static int allocate_pattern_arrays(pattern_search *result)
 {
 	const graph *g = result->graph;
 	if (g->flows) {
-		result->is_removed = zeroed(g->edge_count + 1, 1);
+		result->is_removed = allocate_in_large_pages(g->edge_count + 1, 1);
 		if (!result->is_removed)
 			return 0;
 	}
-	result->fair_components = zeroed(g->node_count + 1, sizeof(u32));
+	result->fair_components = allocate_in_large_pages(g->node_count + 1, sizeof(u32));
 	return result->fair_components && open_bfs_tree(&result->pending, g);
 }
 

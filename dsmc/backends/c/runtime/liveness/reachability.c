@@ -57,11 +57,11 @@ reverse_graph *dsmc_reach_open(const graph *g)
 	if (!reverse)
 		return NULL;
 	reverse->graph = g;
-	reverse->first_edge = zeroed(g->node_count + 1, sizeof(u64));
-	reverse->sources = zeroed(g->edge_count + 1, sizeof(u32));
-	reverse->labels = zeroed(g->edge_count + 1, sizeof(u32));
-	reverse->queue = zeroed(g->node_count + 1, sizeof(u32));
-	reverse->scratch = zeroed(g->node_count + 1, sizeof(u32));
+	reverse->first_edge = allocate_in_large_pages(g->node_count + 1, sizeof(u64));
+	reverse->sources = allocate_in_large_pages(g->edge_count + 1, sizeof(u32));
+	reverse->labels = allocate_in_large_pages(g->edge_count + 1, sizeof(u32));
+	reverse->queue = allocate_in_large_pages(g->node_count + 1, sizeof(u32));
+	reverse->scratch = allocate_in_large_pages(g->node_count + 1, sizeof(u32));
 	if (!(reverse->first_edge && reverse->sources && reverse->labels && reverse->queue && reverse->scratch)) {
 		dsmc_reach_close(reverse);
 		return NULL;

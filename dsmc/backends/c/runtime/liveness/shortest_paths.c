@@ -11,10 +11,10 @@ int open_bfs_tree(bfs_tree *tree, const graph *g)
 {
 	u64 capacity = g->node_count + 1;
 	tree->count = 0;
-	tree->nodes = zeroed(capacity, sizeof(u32));
-	tree->depths = zeroed(capacity, sizeof(u32));
-	tree->parents = zeroed(capacity, sizeof(u32));
-	tree->parent_labels = zeroed(capacity, sizeof(u32));
+	tree->nodes = allocate_in_large_pages(capacity, sizeof(u32));
+	tree->depths = allocate_in_large_pages(capacity, sizeof(u32));
+	tree->parents = allocate_in_large_pages(capacity, sizeof(u32));
+	tree->parent_labels = allocate_in_large_pages(capacity, sizeof(u32));
 	if (!tree->nodes || !tree->depths || !tree->parents || !tree->parent_labels)
 		return 0;
 

@@ -36,7 +36,7 @@ graph *dsmc_unfolding_open(graph *quotient)
 		return NULL;
 
 	unfolding *progress = allocate_zeroed(1, sizeof *progress);
-	u32 *entries = zeroed(quotient->node_count, sizeof(u32));
+	u32 *entries = allocate_in_large_pages(quotient->node_count, sizeof(u32));
 	if (!progress || !entries) {
 		deallocate(progress);
 		deallocate(entries);

@@ -56,7 +56,7 @@ typedef struct ranking {
 enum { RANKING_BITS = 13 };
 
 /* Ask an observer of histories for the number of its state after an event; ~0 if the event is impossible. */
-typedef u32 (*asked)(u32 which, u32 event, const u64 *words, u32 count);
+typedef u32 (*observer_callback)(u32 observer, u32 event, const u64 *words, u32 count);
 
 /* The settings that generated code depends on. A search has one copy, to which all its workers point, so a
  * worker cannot miss a change. They are written only while no worker runs, apart from `is_cancelled`. */
@@ -66,7 +66,7 @@ typedef struct settings {
 	volatile u32 is_cancelled;
 	u32 keeps_self_loops; /* whether liveness graphs keep the steps that change nothing */
 	u32 precision;        /* of a model with a `subsumption`: EXACT, COARSE or FEW_ZONES */
-	asked ask_observer;
+	observer_callback ask_observer;
 } settings;
 
 /* The bits of `ctx.moved`. A state is quiescent without the first, and deadlocked without both. */

@@ -12,7 +12,7 @@
  *
  *	PREFETCH(p)   starts to load a cache line
  *	LIKELY(x)     marks a condition that is usually true
- *	OWN_FRAME     prevents inlining, as into a caller of `setjmp`, whose variables a jump may clobber
+ *	NOINLINE      prevents inlining, as into a caller of `setjmp`, whose variables a jump may clobber
  *	KEEP_LOOP     prevents a short loop from being replaced by a call of `memcpy` or `memset`
  */
 #ifndef DSMC_COMPILER_H
@@ -30,7 +30,7 @@ void *memset(void *, int, size_t);
 #endif
 #define PREFETCH(p) ((void)(p))
 #define LIKELY(x) (x)
-#define OWN_FRAME
+#define NOINLINE
 #define KEEP_LOOP 0
 /* TinyCC reorders nothing, and on x86-64 every load acquires and every store releases. On other processors
  * its code has one thread. */
@@ -79,7 +79,7 @@ static inline int locked_swap_if(void *word, u64 size, void *expected, u64 value
 /* GCC drops calls of a function that only prefetches, unless it has a side effect. */
 #define PREFETCH(p) do { __builtin_prefetch(p); __asm__ volatile(""); } while (0)
 #define LIKELY(x) __builtin_expect(!!(x), 1)
-#define OWN_FRAME __attribute__((noinline))
+#define NOINLINE __attribute__((noinline))
 #define KEEP_LOOP __extension__({ __asm__(""); })
 #define LOAD(p) __atomic_load_n(p, __ATOMIC_ACQUIRE)
 #define STORE(p, v) __atomic_store_n(p, v, __ATOMIC_RELEASE)

@@ -10,7 +10,7 @@
 #include "platform/compiler.h"
 
 /* A callback that is polled during long work, and returns whether a limit has been reached. */
-typedef int (*over)(void);
+typedef int (*stop_check)(void);
 
 /* ---- Memory. A result of NULL or false means that it has run out. */
 
@@ -73,10 +73,10 @@ static inline int wait_at_most(condition *c, mutex *m, double seconds);
 
 /* ---- Jumps
  *
- * Generated code has no error results, so it is left by a jump. AGAIN(&point) is like `setjmp`: it returns 0,
- * and returns again with another value after GO_BACK(&point) on the same thread. */
+ * Generated code has no error results, so it is left by a jump. SET_JUMP(&point) is like `setjmp`: it returns 0,
+ * and returns again with another value after LONG_JUMP(&point) on the same thread. */
 
-typedef struct place { u64 words[48]; } place;
+typedef struct jump_buffer { u64 words[48]; } jump_buffer;
 
 #include "platform/posix.h"
 #include "platform/windows.h"
@@ -104,7 +104,7 @@ static inline void *in_large_pages(void *block, u64 bytes)
 }
 
 /* Allocate a zeroed array that is read at random, in large pages if it is big. Return NULL on failure. */
-static inline void *zeroed(u64 count, u64 size)
+static inline void *allocate_in_large_pages(u64 count, u64 size)
 {
 	return in_large_pages(allocate_zeroed(count, size), count * size);
 }

@@ -165,7 +165,7 @@ static inline int wait_at_most(condition *c, mutex *m, double seconds) { return 
 _Static_assert(sizeof(pthread_t) <= sizeof(os_thread), "a thread does not fit");
 _Static_assert(sizeof(pthread_mutex_t) <= sizeof(mutex), "a mutex does not fit");
 _Static_assert(sizeof(pthread_cond_t) <= sizeof(condition), "a condition does not fit");
-_Static_assert(sizeof(jmp_buf) <= sizeof(place), "a place does not fit");
+_Static_assert(sizeof(jmp_buf) <= sizeof(jump_buffer), "a jump buffer does not fit");
 
 /* Start a thread that calls `run(argument)`, with a stack of the given size. Return false on failure. */
 static inline int start_thread(os_thread *t, void *(*run)(void *), void *argument, u64 stack_bytes)
@@ -204,7 +204,7 @@ static inline int wait_at_most(condition *c, mutex *m, double seconds)
 
 /* ---- Jumps */
 
-#define AGAIN(p) _setjmp((void *)(p))
-#define GO_BACK(p) _longjmp((void *)(p), 1)
+#define SET_JUMP(p) _setjmp((void *)(p))
+#define LONG_JUMP(p) _longjmp((void *)(p), 1)
 
 #endif

@@ -198,7 +198,7 @@ static inline int wait_at_most(condition *c, mutex *m, double seconds)
  * and does not unwind. */
 
 #define JUMP_BUFFER(p) ((void *)(((u64)(p) + 15) & ~15ull))
-#define AGAIN(p) _setjmp(JUMP_BUFFER(p), NULL)
-#define GO_BACK(p) longjmp(JUMP_BUFFER(p), 1)
+#define SET_JUMP(p) _setjmp(JUMP_BUFFER(p), NULL)
+#define LONG_JUMP(p) longjmp(JUMP_BUFFER(p), 1)
 
 #endif

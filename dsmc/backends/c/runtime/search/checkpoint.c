@@ -104,7 +104,7 @@ static u64 restore_key(worker *w, u64 position)
 }
 
 /* Fill the visited set from the restored states. Return false if memory runs out, or a state occurs twice. */
-OWN_FRAME static int rebuild_visited_set(worker *w)
+NOINLINE static int rebuild_visited_set(worker *w)
 {
 	search *s = w->search;
 	for (u64 position = 0; position < s->states.count; position++)
@@ -115,7 +115,7 @@ OWN_FRAME static int rebuild_visited_set(worker *w)
 }
 
 /* Record the hits of a saved search, given by a level and a kind for each property. */
-OWN_FRAME static void restore_hits(search *s, const u32 *hit_levels, const u32 *hit_kinds)
+NOINLINE static void restore_hits(search *s, const u32 *hit_levels, const u32 *hit_kinds)
 {
 	for (u32 property = 0; property < s->model->properties; property++)
 		if (hit_kinds[property] != HIT_NONE)
@@ -131,7 +131,7 @@ int dsmc_restore(search *s, const extent *saved, const u32 *hit_levels, const u3
 	divide_frontier(s);
 	lend_state_storage(s);
 
-	if (AGAIN(&s->workers[0].abort_point))
+	if (SET_JUMP(&s->workers[0].abort_point))
 		return 0;
 	if (!rebuild_node_table(s) || !rebuild_visited_set(&s->workers[0]) || !find_overloaded(s))
 		return 0;

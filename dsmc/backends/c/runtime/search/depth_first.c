@@ -108,7 +108,7 @@ static int visit_depth_first(worker *w, u64 handle)
 
 /* Work on the top of the stack until it is empty, there is something to report, or the search must stop.
  * Return that event. */
-OWN_FRAME static int explore_stack(search *s)
+NOINLINE static int explore_stack(search *s)
 {
 	depth_first *dfs = &s->dfs;
 	u32 visits = 0;
@@ -147,7 +147,7 @@ int dsmc_run_depth_first(search *s, double seconds)
 	s->overloaded.count = 0;
 	if (s->is_abandoned || s->is_out_of_memory)
 		return get_stop_reason(s); /* a flagged state may have lost successors */
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return get_stop_reason(s);
 
 	w->may_store_early = 1;

@@ -101,7 +101,7 @@ static void expand_unit(worker *w, u64 unit)
 }
 
 /* Expand units until none is left, or the search must stop. */
-OWN_FRAME static void expand_units(worker *w)
+NOINLINE static void expand_units(worker *w)
 {
 	while (!must_stop(w->search)) {
 		u64 unit = take_unit(w);
@@ -115,7 +115,7 @@ OWN_FRAME static void expand_units(worker *w)
 static void run_expansion_task(worker *w, void *unused)
 {
 	(void)unused;
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return;
 	w->may_store_early = 1;
 	expand_units(w);
@@ -209,7 +209,7 @@ int append_new_states(search *s)
 /* ---- Overloaded states */
 
 /* Add the states of the frontier that exceed the load limit to `s->overloaded`. The worker may abort. */
-OWN_FRAME static void scan_for_overloaded(worker *w)
+NOINLINE static void scan_for_overloaded(worker *w)
 {
 	search *s = w->search;
 	u64 end = s->states.count;
@@ -228,7 +228,7 @@ int find_overloaded(search *s)
 {
 	if (!s->model->load)
 		return 1; /* every channel is bounded */
-	if (AGAIN(&s->workers[0].abort_point))
+	if (SET_JUMP(&s->workers[0].abort_point))
 		return 0;
 	scan_for_overloaded(&s->workers[0]);
 	return 1;

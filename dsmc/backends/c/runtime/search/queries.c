@@ -78,7 +78,7 @@ int dsmc_read_state(search *s, u64 handle, u64 *words)
 {
 	worker *w = &s->workers[0];
 	const model *m = s->model;
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return 0;
 	reset_buffers(w);
 	load_state(w, handle);
@@ -103,7 +103,7 @@ u32 dsmc_read_box(const search *s, u32 reference, u32 *leaves)
 }
 
 /* Return whether some stored state has a value in the bit field at an offset. The worker may abort. */
-OWN_FRAME static int scan_for_value(worker *w, u64 offset, u32 width, u64 value)
+NOINLINE static int scan_for_value(worker *w, u64 offset, u32 width, u64 value)
 {
 	const search *s = w->search;
 	for (u64 position = 0; position < s->states.count; position = next_position(s, position)) {
@@ -118,7 +118,7 @@ OWN_FRAME static int scan_for_value(worker *w, u64 offset, u32 width, u64 value)
 /* Return whether some stored state has a value in a bit field, or -1 if memory runs out. */
 int dsmc_has_value(search *s, u64 offset, u32 width, u64 value)
 {
-	if (AGAIN(&s->workers[0].abort_point))
+	if (SET_JUMP(&s->workers[0].abort_point))
 		return -1;
 	return scan_for_value(&s->workers[0], offset, width, value);
 }

@@ -70,7 +70,7 @@ int dsmc_begin(search *s)
 {
 	worker *w = &s->workers[0];
 	lend_state_storage(s);
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return get_stop_reason(s);
 
 	store_initial_states(w);
@@ -288,13 +288,13 @@ search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 max_states
 /* ---- Settings */
 
 /* Set the Python function that answers for the observers of histories. */
-void dsmc_set_observers(search *s, asked ask_observer)
+void dsmc_set_observers(search *s, observer_callback ask_observer)
 {
 	s->settings.ask_observer = ask_observer;
 }
 
 /* Set the Python function that decides whether to give up, if one state outlasts a time slice. */
-void dsmc_set_stop_check(search *s, over should_abandon)
+void dsmc_set_stop_check(search *s, stop_check should_abandon)
 {
 	s->should_abandon = should_abandon;
 }

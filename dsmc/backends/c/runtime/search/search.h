@@ -97,7 +97,7 @@ typedef struct key_group {
 typedef struct worker {
 	ctx ctx; /* comes first, so that a callback of generated code can cast it to the worker */
 	search *search;
-	place abort_point; /* where to jump if a state cannot be expanded to its end */
+	jump_buffer abort_point; /* where to jump if a state cannot be expanded to its end */
 
 	/* The loaded state, which is being expanded or examined */
 	u64 *state;
@@ -228,7 +228,7 @@ struct search {
 	u64 load_limit;
 	u64 *wanted;           /* the bit set of the properties that are still looked for */
 	double deadline;       /* of the time slice */
-	over should_abandon;   /* asked if the expansion of a state outlasts the deadline */
+	stop_check should_abandon;   /* asked if the expansion of a state outlasts the deadline */
 
 	/* The task. The driver writes these before it starts the threads. */
 	worker *workers;

@@ -389,7 +389,7 @@ static int follow_marks(tracer *trace, u64 *paths)
 /* ---- Both passes */
 
 /* Fill `paths` as `dsmc_trace` describes, and return TRACE_FOUND or TRACE_LOST. The worker may abort. */
-OWN_FRAME static int rebuild_paths(tracer *trace, u64 *paths)
+NOINLINE static int rebuild_paths(tracer *trace, u64 *paths)
 {
 	if (trace->hit_kind == HIT_KEY) {
 		for (u32 target = 0; target < trace->target_count; target++) {
@@ -401,9 +401,9 @@ OWN_FRAME static int rebuild_paths(tracer *trace, u64 *paths)
 }
 
 /* Call `rebuild_paths`, but return TRACE_NO_MEMORY if the worker aborts or runs out of nodes. */
-OWN_FRAME static int try_rebuild_paths(tracer *trace, u64 *paths)
+NOINLINE static int try_rebuild_paths(tracer *trace, u64 *paths)
 {
-	if (AGAIN(&trace->worker->abort_point))
+	if (SET_JUMP(&trace->worker->abort_point))
 		return TRACE_NO_MEMORY;
 	int status = rebuild_paths(trace, paths);
 	return trace->worker->search->is_out_of_memory ? TRACE_NO_MEMORY : status;

@@ -28,7 +28,7 @@ static void abort_expansion(worker *w)
 	w->outside.count = 0;
 	w->group.request_count = 0;
 	reset_buffers(w);
-	GO_BACK(&w->abort_point);
+	LONG_JUMP(&w->abort_point);
 }
 
 /* End the search for lack of memory, and jump to the worker's abort point. */
@@ -63,7 +63,7 @@ static void abort_at_limit(worker *w)
 
 /* Resize an array of words. If memory runs out, leave it as it is and return false.
  * If gcc inlines this, it wrongly warns of a use after free in the callers. */
-OWN_FRAME static int resize_word_array(u64 **array, u64 count)
+NOINLINE static int resize_word_array(u64 **array, u64 count)
 {
 	u64 *resized = reallocate(*array, count * sizeof(u64));
 	if (!resized)

@@ -11,7 +11,7 @@
 void fail_walk(walk *w)
 {
 	w->is_out_of_memory = 1;
-	GO_BACK(&w->recovery);
+	LONG_JUMP(&w->recovery);
 }
 
 /* Return a zeroed array of `count` elements, or end the walk. */

@@ -148,7 +148,7 @@ static int take_step(walk *w)
 }
 
 /* Take runs until the plan is finished, or pause at the milestone or the deadline. */
-OWN_FRAME static int take_runs(walk *w, double deadline)
+NOINLINE static int take_runs(walk *w, double deadline)
 {
 	for (u64 iteration = 1;; iteration++) {
 		if (!w->is_in_run) {
@@ -173,7 +173,7 @@ int dsmc_walk_run(walk *w, double seconds)
 {
 	if (w->is_out_of_memory)
 		return WALK_NO_MEMORY;
-	if (AGAIN(&w->recovery)) /* a step was abandoned */
+	if (SET_JUMP(&w->recovery)) /* a step was abandoned */
 		return w->is_out_of_memory ? WALK_NO_MEMORY : WALK_PAUSED;
 	return take_runs(w, seconds_now() + seconds);
 }

@@ -112,9 +112,9 @@ struct walk {
 	settings settings; /* those that generated code reads */
 	u64 stride;        /* the words of a state and its tag */
 	u64 milestone;     /* pause when `total_steps` reaches this; 0: never */
-	over should_stop;  /* polled while a state with many successors is expanded */
+	stop_check should_stop;  /* polled while a state with many successors is expanded */
 	memory answers;    /* of the observers */
-	place recovery;    /* where an abandoned step jumps to */
+	jump_buffer recovery;    /* where an abandoned step jumps to */
 	u32 is_out_of_memory;
 
 	u64 *initial_states;

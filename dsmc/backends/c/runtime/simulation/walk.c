@@ -13,7 +13,7 @@
 static void abandon_walk_step(ctx *c)
 {
 	walk *w = (walk *)c;
-	GO_BACK(&w->recovery);
+	LONG_JUMP(&w->recovery);
 }
 
 /* Resize the arrays that have an entry for each successor. */
@@ -63,7 +63,7 @@ void dsmc_walk_adopt(walk *w, const model *m)
 /* Allocate the arrays and arenas of a new walk. Return false if memory runs out. */
 static int allocate_walk_arrays(walk *w)
 {
-	if (AGAIN(&w->recovery))
+	if (SET_JUMP(&w->recovery))
 		return 0;
 	const model *m = w->model;
 	open_arena(&w->expansion, w);
@@ -86,7 +86,7 @@ static int allocate_walk_arrays(walk *w)
 }
 
 /* Generate the initial states, and store each once, so that they have the same indices as in Python. */
-OWN_FRAME static void store_initial_states(walk *w)
+NOINLINE static void store_initial_states(walk *w)
 {
 	ctx *c = &w->expansion.ctx;
 	clear_successors(w);
@@ -110,7 +110,7 @@ OWN_FRAME static void store_initial_states(walk *w)
 /* Find the initial states. If a limit or a lack of memory prevents that, `dsmc_walk_run` takes no run. */
 static void find_initial_states(walk *w)
 {
-	if (!AGAIN(&w->recovery))
+	if (!SET_JUMP(&w->recovery))
 		store_initial_states(w);
 	clear_hash_set(&w->visited); /* it served to find duplicates, but no run has visited a state yet */
 }
@@ -147,7 +147,7 @@ void dsmc_walk_close(walk *w)
 /* Return a walk that is ready for its first run, or NULL if memory runs out. A witness for a property is
  * recorded only if it has fewer steps than that property's entry in `step_bounds`. */
 walk *dsmc_walk_open(const model *m, const walk_plan *plan, const u64 *step_bounds,
-		     asked ask_observer, over should_stop)
+		     observer_callback ask_observer, stop_check should_stop)
 {
 	walk *w = allocate_zeroed(1, sizeof *w);
 	if (!w)

@@ -66,7 +66,7 @@ static inline u32 compress_narrow(worker *w, const box *array, u32 width)
 }
 
 /* Return the reference of a small map of boxes, such as queues, most of which are empty. */
-OWN_FRAME static u32 compress_sparse(worker *w, const box *map, const shape *type)
+NOINLINE static u32 compress_sparse(worker *w, const box *map, const shape *type)
 {
 	u64 nonempty = 0;
 	for (u32 i = 0; i < type->keys; i++)
@@ -81,7 +81,7 @@ OWN_FRAME static u32 compress_sparse(worker *w, const box *map, const shape *typ
 }
 
 /* Return the reference of a variant: the chain of its tag and its fields. */
-OWN_FRAME static u32 compress_variant(worker *w, const box *variant, const shape *type)
+NOINLINE static u32 compress_variant(worker *w, const box *variant, const shape *type)
 {
 	u32 tag = (u32)variant->item[0];
 	u32 chain = append_leaf(w, EMPTY_CHAIN, tag);
@@ -93,7 +93,7 @@ OWN_FRAME static u32 compress_variant(worker *w, const box *variant, const shape
 }
 
 /* Return the reference of an array of boxes or of wide elements. */
-OWN_FRAME static u32 compress_array(worker *w, const box *array, const shape *type)
+NOINLINE static u32 compress_array(worker *w, const box *array, const shape *type)
 {
 	u64 element_words = words_of(type->bits);
 	u32 chain = EMPTY_CHAIN;

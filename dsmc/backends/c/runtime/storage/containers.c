@@ -26,7 +26,7 @@ static int commit_list(list *array, u64 count)
 }
 
 /* Enlarge a list that is too small for `count` items. Return false if memory runs out. */
-OWN_FRAME static int grow_list(list *array, u64 count)
+NOINLINE static int grow_list(list *array, u64 count)
 {
 	if (array->is_borrowed)
 		return commit_list(array, count);

@@ -43,7 +43,7 @@ static inline u64 digest_box(const box *value, const shape *type)
 }
 
 /* Return the hash of the sequence of a variant's tag and its fields. */
-OWN_FRAME static u64 hash_variant(const box *variant, const shape *type)
+NOINLINE static u64 hash_variant(const box *variant, const shape *type)
 {
 	u64 tag = variant->item[0];
 	u64 sum = hash_at_index(tag, 0);
@@ -61,7 +61,7 @@ OWN_FRAME static u64 hash_variant(const box *variant, const shape *type)
 }
 
 /* Return the hash of the elements of an array, which are boxes if `type->of` is set. */
-OWN_FRAME static u64 hash_array(const box *array, const shape *type)
+NOINLINE static u64 hash_array(const box *array, const shape *type)
 {
 	if (!type->of)
 		return hash_words(array->item, (u64)array->count * words_of(type->bits));

@@ -52,7 +52,7 @@ static const box *find_permanent_copy(key_map *copies, const box *array, u64 has
 }
 
 /* Return the reference of a box that is stored in one piece. That of an empty box is 0. */
-OWN_FRAME u32 intern_box(worker *w, const box *value)
+NOINLINE u32 intern_box(worker *w, const box *value)
 {
 	if (!value->count)
 		return 0;

@@ -79,7 +79,7 @@ static inline u32 intern_in_table(worker *w, u64 pair, u64 hash)
 }
 
 /* Return the node of a pair that the worker's cache lacks, and cache it. */
-OWN_FRAME u32 intern_uncached_pair(worker *w, u64 pair)
+NOINLINE u32 intern_uncached_pair(worker *w, u64 pair)
 {
 	u32 node = intern_in_table(w, pair, hash_key(pair, 64));
 	cached_node *cached = NODE_CACHE_ENTRY(w, pair);

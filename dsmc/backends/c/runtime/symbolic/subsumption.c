@@ -278,7 +278,7 @@ static u64 find_key_to_expand(worker *w, const entry *kept)
 }
 
 /* Give each state of the last level an entry, and remove those from the level that subsumption drops. */
-OWN_FRAME static void filter_level(worker *w)
+NOINLINE static void filter_level(worker *w)
 {
 	search *s = w->search;
 	u64 *keys = s->states.items + get_frontier_start(s);
@@ -312,7 +312,7 @@ OWN_FRAME static void filter_level(worker *w)
 int drop_covered(search *s)
 {
 	worker *w = &s->workers[0];
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return 0;
 	filter_level(w);
 	reset_buffers(w);
@@ -360,7 +360,7 @@ static u64 find_outline_key(worker *w, const u64 *state)
 }
 
 /* Number the distinct outlines of some states from 1, and write the number for each state. */
-OWN_FRAME static void number_outlines(worker *w, const u64 *states, u64 count, u64 *outline_numbers)
+NOINLINE static void number_outlines(worker *w, const u64 *states, u64 count, u64 *outline_numbers)
 {
 	search *s = w->search;
 	key_map *outlines = &s->covering.outlines;
@@ -377,7 +377,7 @@ OWN_FRAME static void number_outlines(worker *w, const u64 *states, u64 count, u
 enum { MATCH_OUTLINE, MATCH_KEY, MATCH_WORDS };
 
 /* Collect each stored state whose outline has a number, in `covering.matches`. */
-OWN_FRAME static void collect_matches(worker *w)
+NOINLINE static void collect_matches(worker *w)
 {
 	search *s = w->search;
 	s->covering.matches.count = 0;
@@ -401,7 +401,7 @@ OWN_FRAME static void collect_matches(worker *w)
 i64 dsmc_match(search *s, const u64 *states, u64 count, u64 *outline_numbers, const u64 **matches)
 {
 	worker *w = &s->workers[0];
-	if (AGAIN(&w->abort_point))
+	if (SET_JUMP(&w->abort_point))
 		return -1;
 	number_outlines(w, states, count, outline_numbers);
 	collect_matches(w);
