@@ -11,11 +11,11 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import OUT_OF_MEMORY
-from dsmc.ir.history import UNDECIDED
+from dsmc.ir.history import BROKEN, UNDECIDED
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.native import binding
-from dsmc.search.native.observers import IMPOSSIBLE, make_resolver
+from dsmc.search.native.observers import make_resolver
 from dsmc.search.result import Store
 from tests.support.common import system_of
 
@@ -147,16 +147,17 @@ def test_a_state_with_very_many_successors(more):
 def test_a_dry_run_leaves_nothing_behind():
     from dsmc.search.cluster.partition import Model, Partition
 
-    system = system_of("""history h: register<0..1> = 0
-        role Client { process { begin h.read; end h.read -> 0 } }
-        guarantee linearizable(h)""")
+    # The initial state is quiescent, so both its step and its property query the observer.
+    system = system_of("""history h: broadcast<bool>
+        role Peer { action post { atomic { h.send(true); h.deliver(true) } } }
+        guarantee exactly_once(h)""")
     answer = make_resolver(system.observers)
 
     class Client:
         is_dry = False
 
         def __call__(self, query):
-            return IMPOSSIBLE if self.is_dry else answer(query)
+            return BROKEN if self.is_dry else answer(query)
 
         def prefetch(self, run):
             self.is_dry = True
