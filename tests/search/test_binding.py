@@ -15,6 +15,7 @@ SOURCE = "\n".join(path.read_text() for path in sorted(RUNTIME.rglob("*.[ch]")))
 TYPES = {
     "void": None,
     "int": c.INT,
+    "job_status": c.INT,
     "u32": c.U32,
     "u64": c.U64,
     "i64": c.I64,
@@ -51,7 +52,7 @@ def test_only_the_binding_names_functions_and_it_calls_all_it_declares():
 
 
 @pytest.mark.parametrize(
-    ("enum", "prefix"), [(Event, ""), (HitKind, "HIT_"), (TraceStatus, "TRACE_"), (Target, "")]
+    ("enum", "prefix"), [(Event, ""), (HitKind, "HIT_"), (TraceStatus, "TRACE_"), (Target, "MUST_")]
 )
 def test_enums_are_those_of_the_runtime(enum, prefix):
     names = [prefix + enum(value).name for value in range(len(enum))]

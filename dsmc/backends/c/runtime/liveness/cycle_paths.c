@@ -6,14 +6,14 @@
  */
 #include "liveness/liveness.h"
 
-/* The conditions on an edge. `Target` in `binding/graph.py` has the same numbers. */
-enum {
-	MUST_VISIT,           /* it enters a node with a fact */
-	MUST_TAKE,            /* it takes a strong constraint */
-	MUST_TAKE_OR_DISABLE, /* it takes a weak constraint, or enters a node that does not enable it */
-	MUST_RETURN,          /* it enters a certain node */
-	MUST_FEED,            /* it feeds a backlog */
-};
+/* The conditions on a step, as `Target` in `binding/graph.py`. The step must:
+ *
+ * - VISIT a node with a fact;
+ * - FULFIL a strong constraint, by taking it;
+ * - AVOID starving a weak constraint, by taking it or by entering a node that does not enable it;
+ * - RETURN to a node;
+ * - FEED a backlog. */
+enum { MUST_VISIT, MUST_FULFIL, MUST_AVOID, MUST_RETURN, MUST_FEED };
 
 typedef struct requirement {
 	u64 kind;
@@ -41,9 +41,9 @@ static int meets_requirement(const graph *g, const cycle_step *step, const requi
 	switch (required->kind) {
 	case MUST_VISIT:
 		return (g->facts[step->target] & subject) != 0;
-	case MUST_TAKE:
+	case MUST_FULFIL:
 		return get_constraint(g, step->label) == subject;
-	case MUST_TAKE_OR_DISABLE:
+	case MUST_AVOID: /* a weak constraint is satisfied if it is taken or disabled */
 		return get_constraint(g, step->label) == subject || !enables_constraint(g, step->target, subject);
 	case MUST_FEED:
 		if (step->label == UNFAIR)
