@@ -51,15 +51,25 @@ static inline int are_encodings_equal(const u64 *first, const u64 *second, u64 l
 
 /* Each function is described at its definition. */
 
+#ifndef __TINYC__
+#pragma GCC visibility push(hidden)
+#endif
+
 /* partition.c */
 int get_round_status(const search *s);
 void regenerate_successors(worker *w, u64 handle);
 void discard_regenerated(worker *w);
-int dsmc_part_seal(search *s);
 
 /* routing.c */
 void encode_state(worker *w, const u64 *state, list *to);
 void begin_routing(search *s, partition *local);
 void end_routing(search *s, const partition *local);
+
+#ifndef __TINYC__
+#pragma GCC visibility pop
+#endif
+
+/* Exported, since Python is a caller too. */
+int dsmc_part_seal(search *s);
 
 #endif

@@ -40,9 +40,17 @@ typedef struct component_finder {
 	u32 visited_count, component_count;
 } component_finder;
 
+#ifndef __TINYC__
+#pragma GCC visibility push(hidden)
+#endif
+
 int open_component_finder(component_finder *finder, const graph *g);
 void close_component_finder(component_finder *finder);
 int decompose_subgraph(component_finder *finder, const list *nodes, u64 start, u64 end);
 u32 *number_components(const graph *g);
+
+#ifndef __TINYC__
+#pragma GCC visibility pop
+#endif
 
 #endif

@@ -66,8 +66,7 @@ static u64 compute_candidate(effect_set *effects, const u64 *source, const u64 *
 		u64 after = target[i] & changed_fields;
 		effects->candidate[2 * i] = before;
 		effects->candidate[2 * i + 1] = after;
-		hash = hash_key(hash ^ before, 64) + i;
-		hash = hash_key(hash ^ after, 64);
+		hash = hash_key(hash + before * GOLDEN_MULTIPLIER + after, 64);
 	}
 	return hash;
 }

@@ -22,9 +22,17 @@ typedef struct effect_set {
 	u64 value_count;
 } effect_set;
 
+#ifndef __TINYC__
+#pragma GCC visibility push(hidden)
+#endif
+
 int open_effect_set(effect_set *effects, u32 state_words, const u64 *field_masks);
 void close_effect_set(effect_set *effects);
 job_status add_effect(effect_set *effects, const u64 *source, const u64 *target);
 i64 count_cyclic_effects(const effect_set *effects);
+
+#ifndef __TINYC__
+#pragma GCC visibility pop
+#endif
 
 #endif

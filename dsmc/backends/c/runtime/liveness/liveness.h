@@ -153,11 +153,14 @@ static inline int has_recurring_facts(const violation_pattern *pattern, u64 fact
 
 /* Each function is described at its definition. */
 
+#ifndef __TINYC__
+#pragma GCC visibility push(hidden)
+#endif
+
 /* graph.c */
 int open_numbering(table *numbers, u64 expected);
 graph *open_graph(u64 node_capacity, u32 has_fairness);
 graph *open_partial_graph(u64 node_capacity, u32 has_fairness);
-void dsmc_graph_close(graph *g);
 u32 find_or_add_node(graph *g, u64 key, u64 facts);
 u32 find_or_add_label(graph *g, u64 tag);
 int append_edge(graph *g, u32 target, u32 label);
@@ -183,9 +186,16 @@ void add_to_bfs_tree(bfs_tree *tree, u32 node, u32 parent, u32 label, u32 depth)
 void find_pending_nodes(bfs_tree *tree, const graph *g, const bfs_tree *reachable,
 			const violation_pattern *pattern);
 bfs_tree *create_bfs_tree(const graph *g);
-u64 dsmc_tree_path(const bfs_tree *tree, u32 last, u32 *nodes, u32 *labels);
 
 /* fair_components.c */
 int find_fair_components(pattern_search *result);
+
+#ifndef __TINYC__
+#pragma GCC visibility pop
+#endif
+
+/* Exported, since Python is a caller too. */
+void dsmc_graph_close(graph *g);
+u64 dsmc_tree_path(const bfs_tree *tree, u32 last, u32 *nodes, u32 *labels);
 
 #endif

@@ -74,7 +74,7 @@ typedef struct hash_set {
 	u64 count;
 } hash_set;
 
-/* The current run without its loops (`path.ctx`). */
+/* The current run without its loops (`path.c`). */
 typedef struct run_path {
 	u64 length, capacity; /* in states */
 	u64 *states;          /* each with its tag */
@@ -86,7 +86,7 @@ typedef struct run_path {
 	arena old_boxes;      /* open only while the boxes are compacted */
 } run_path;
 
-/* The state of the scheduler in the current run (`schedulers.ctx`). */
+/* The state of the scheduler in the current run (`schedulers.c`). */
 typedef struct run_scheduler {
 	u64 random;       /* the state of the random number generator */
 	u64 faults_from;  /* the step until which faults are postponed */
@@ -149,7 +149,11 @@ static inline u64 scramble(u64 word)
 
 /* Each function is described at its definition. */
 
-/* memory.ctx */
+#ifndef __TINYC__
+#pragma GCC visibility push(hidden)
+#endif
+
+/* memory.c */
 void fail_walk(walk *w);
 void *allocate_or_fail(walk *w, u64 count, u64 size);
 void *resize_or_fail(walk *w, void *array, u64 count, u64 size);
@@ -158,27 +162,31 @@ void open_arena(arena *a, walk *owner);
 void reset_arena(arena *a);
 void close_arena(arena *a);
 
-/* states.ctx */
+/* states.c */
 const box *copy_box_deeply(arena *to, const box *original, const shape *layout);
 void copy_state(const model *m, arena *boxes, u64 *to, const u64 *state, const u64 *parent);
 int are_states_equal(const model *m, const u64 *a, const u64 *b);
 u64 hash_state(const model *m, const u64 *state);
 
-/* hash_set.ctx */
+/* hash_set.c */
 int add_hash(hash_set *set, u64 hash);
 void clear_hash_set(hash_set *set);
 
-/* path.ctx */
+/* path.c */
 void clear_path(walk *w);
 void enter_state(walk *w, const u64 *state, u32 choice);
 void close_path(run_path *path);
 
-/* schedulers.ctx */
+/* schedulers.c */
 u64 count_actors(const walk_plan *plan);
 u32 start_scheduler(walk *w);
 u32 choose_successor(walk *w, u64 count);
 
-/* simulate.ctx */
+/* simulate.c */
 void clear_successors(walk *w);
+
+#ifndef __TINYC__
+#pragma GCC visibility pop
+#endif
 
 #endif
