@@ -117,12 +117,14 @@ class Page:
         import tempfile
 
         from dsmc.base.files import make_folder, write_named_file
+        from dsmc.reports.page_failures import group_failures
         from dsmc.traces.page.document import render_page
 
         path = self._path = self._path or Path(tempfile.mkdtemp(prefix="dsmc-")) / "report.html"
         make_folder(path.parent, for_file=path)
         title = self.sections[0].title if len(self.sections) == 1 else "Results"
-        render = partial(render_page, title, self.sections, detail=get_detail())
+        failures = group_failures(self.sections)
+        render = partial(render_page, title, self.sections, failures=failures, detail=get_detail())
         if (text := within_memory(path, render)) is None:
             return
         write_named_file(path, text)

@@ -92,6 +92,8 @@ class Document(Frozen):
     roles_of: Job | None = None
     #: The counterexamples that the terminal has shown during the search.
     printed: Sequence[Trace] = ()
+    #: What the page opens with: each unmet expectation, and the result that contradicts it, if any.
+    failures: Sequence[Cell] = ()
 
     def list_stated_caveats(self) -> set[Caveat]:
         """Return the caveats that stand among the notes, or beside a verdict in full."""

@@ -26,6 +26,11 @@ class Failure(NamedTuple):
     headline: str = ""
     places: tuple[str, ...] = ()
 
+    @property
+    def key(self) -> tuple[str, str]:
+        """What the failures that are reported as one have in common."""
+        return self.problem, self.headline
+
     def describe(self, indent: str = "  ") -> str:
         """Return a line with the models and the problem, and one with the headline."""
         lines = [f"{name_models(self.models)}: {self.problem}"]
@@ -110,9 +115,8 @@ def merge_failures(failures: Iterable[Failure]) -> list[Failure]:
     """Join the failures that have the same problem and headline, and put those with a headline last."""
     merged: dict[tuple[str, str], Failure] = {}
     for failure in failures:
-        key = (failure.problem, failure.headline)
-        earlier = merged.get(key, failure)
+        earlier = merged.get(failure.key, failure)
         models = tuple(dict.fromkeys((*earlier.models, *failure.models)))
         places = tuple(dict.fromkeys((*earlier.places, *failure.places)))
-        merged[key] = failure._replace(models=models, places=places)
+        merged[failure.key] = failure._replace(models=models, places=places)
     return sorted(merged.values(), key=lambda failure: bool(failure.headline))

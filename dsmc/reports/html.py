@@ -19,6 +19,7 @@ from dsmc.reports.excuses import list_excuse_lines
 from dsmc.traces.model import Trace
 from dsmc.traces.page import document as page
 from dsmc.traces.page.trace_view import view_trace
+from dsmc.traces.scenarios.export import name_scenario
 
 #: The figures of a page are small, and its verdicts should not wait long for one.
 _FIGURE_SECONDS = 10
@@ -28,6 +29,14 @@ def render_section(
     document: Document, basis: Basis, view: Callable[[Trace], page.Data] = view_trace
 ) -> page.Section:
     """Return the section, with the configuration below the verdicts and the warnings in full."""
+    views: dict[int, page.Data] = {}  # by the identity of the trace, so that each is drawn once
+
+    def link(result: Result | None, *, is_good: bool) -> page.Data | None:
+        if result is None or (trace := result.shown) is None:
+            return None
+        if id(trace) not in views:
+            views[id(trace)] = view(trace) | _export_scenario(document, trace)
+        return views[id(trace)] | {"good": is_good}
 
     def render_cell(cell: str | Cell) -> page.Cell:
         if isinstance(cell, str):
@@ -37,10 +46,7 @@ def render_section(
             text = f"{text}, as expected"
         if cell.remark:
             text = f"{text}; {cell.remark}"
-        linked = None
-        if trace := cell.result and cell.result.shown:
-            scenario = {"scenario": document.export(trace)} if document.export else {}
-            linked = view(trace) | scenario | {"good": cell.status == Verdict.HOLDS.value}
+        linked = link(cell.result, is_good=cell.status == Verdict.HOLDS.value)
         shown = page.Cell(click.unstyle(text), cell.status, linked, cell.is_expected)
         return _qualify(shown, cell.result) if cell.result else shown
 
@@ -59,11 +65,22 @@ def render_section(
     if not document.states_basis:
         notes += basis.render_lines(document.list_stated_caveats())
 
+    failures = []
+    for cell in document.failures:
+        is_good = cell.result is not None and cell.result.verdict is Verdict.HOLDS
+        failures.append(page.Cell(cell.text, view=link(cell.result, is_good=is_good)))
+
     summary = render_cell(document.summary)
     warnings = render_all(basis.warnings)
     return page.Section(
-        document.title, summary, table.head, rows, notes, warnings, figures, roles=roles
+        document.title, summary, table.head, rows, notes, warnings, figures, roles, failures
     )
+
+
+def _export_scenario(document: Document, trace: Trace) -> page.Data:
+    if document.export is None:
+        return {}
+    return {"scenario": document.export(trace), "scenario_name": name_scenario(trace)}
 
 
 def _qualify(cell: page.Cell, result: Result) -> page.Cell:

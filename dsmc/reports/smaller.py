@@ -96,9 +96,12 @@ def add_smaller_violations(
         )
         return export_scenario(job, trace, PurePath(report.system.file).name)
 
+    rows = _list_rows(violations)
+    failures = [Cell(name, result=cell.result) for name, cell in rows]
     return replace(
         document,
         traces=[*document.traces, *traces],
-        page_table=replace(document.table, rows=[*document.table.rows, *_list_rows(violations)]),
+        page_table=replace(document.table, rows=[*document.table.rows, *rows]),
+        failures=[*document.failures, *failures],
         export=export,
     )

@@ -4,7 +4,7 @@ import json
 import re
 from contextlib import closing
 from http.client import HTTPConnection
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 import pytest
 
@@ -71,6 +71,7 @@ def test_step_follow_filter_and_link(page, show):
     page.click("#export")
     with page.expect_download() as download:
         page.click("#download")
+    assert download.value.suggested_filename == "agreement_regression.dsm"
     assert "scenario agreement_regression impossible" in download.value.path().read_text()
 
 
@@ -201,6 +202,34 @@ def test_a_lasso_without_roles_wraps_and_its_comments_stay_text(page, show, spec
     expect(page.locator("#explanation")).to_contain_text(MARKUP)
     expect(page.locator("#source")).to_contain_text(MARKUP)
     press(page, "End j", "1 of 2")
+
+
+def test_a_long_table_opens_with_the_headline_and_its_brief_picture(page, show, spec):
+    holding = "".join(f"invariant fine{n} {{ A.1.n < {n + 4} }}\n" for n in range(9))
+    role = "role A { var n: 0..3; action up { n := 3 } }"
+    show("check", spec(f"{role}\n{holding}## {MARKUP}\ninvariant p {{ A.1.n < 2 }}"))
+    expect(page.locator(".failure h2")).to_contain_text("<img src=x")
+    picture = page.locator(".failure img")
+    expect(picture).to_be_in_viewport(ratio=0.99)
+    (view,) = json.loads(page.locator("#data").text_content())["views"]
+    assert unquote(picture.get_attribute("src")).endswith(view["brief"]["markup"])
+
+    page.emulate_media(color_scheme="dark")
+    for figure in page.locator("#results img").all():
+        expect(figure).to_have_css("filter", re.compile("invert"))
+    picture.click()
+    press(page, "", "1 of 1")
+
+
+@pytest.mark.slow
+def test_the_explorer_says_why_its_check_has_no_results(page):
+    page.route("**/api/check", lambda route: route.fulfill(json={"errors": "out of memory"}))
+    with run_explorer(COMMIT) as url:
+        page.goto(url)
+        expect(page.locator("#start")).to_have_value("1")
+        page.click("text=All results")
+        expect(page.locator("#results .errors")).to_have_text("out of memory")
+        page.goto("about:blank")
 
 
 def test_a_recorded_history(page, show, spec):

@@ -45,6 +45,53 @@ def test_errors_replace_an_old_page(run, spec, tmp_path, command):
     assert "error[D" in read_page(page)["sections"][0]["errors"]
 
 
+COUNTER = """
+const FIRST = 0
+var n: 0..3 = FIRST
+action up when n < 3 { n += 1 }
+invariant small { n < 3 }
+"""
+
+
+@pytest.fixture
+def write_page(run, spec, tmp_path):
+    def write(command, text, *options):
+        run(command, spec(text), *options, "--html", tmp_path / "page.html")
+        return read_page(tmp_path / "page.html")
+
+    return write
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_equal_headlines_are_one_failure_with_the_shortest_run(write_page, command):
+    models = """
+    model counted { expect small violated; expect states 99 }
+    model far { expect small holds }
+    model near { const FIRST = 2; expect small holds }
+    """
+    page = write_page(command, COUNTER + models)
+    violation, count = page["failures"]
+    assert "is 3" in violation["headline"]
+    far, near = violation["models"]
+    assert violation["view"] == near["view"] != far["view"]
+    assert len(page["views"]) == 3
+    assert "states 99" in count["problem"]
+    assert count["view"] is None
+
+
+def test_an_updated_count_and_an_expected_violation_are_no_failures(write_page):
+    model = "model m { expect small violated; expect states 99 }"
+    assert write_page("test", COUNTER + model, "--update")["failures"] == []
+
+
+def test_dead_code_is_a_failure_of_a_strict_test(write_page):
+    dead = "action stuck_ when n < FIRST { n := 0 }\nmodel m { expect all hold }"
+    (failure,) = write_page("test", COUNTER.replace("{ n < 3 }", "{ n < 4 }") + dead, "--strict")[
+        "failures"
+    ]
+    assert "stuck_" in failure["problem"]
+
+
 def test_a_forgotten_file_name_does_not_overwrite_a_spec(run, spec):
     first = spec(FLAG)
     assert run("check", "--html", first, spec(FLAG, "other.dsm")).exit_code == 2

@@ -54,6 +54,12 @@ def find_key(steps: dict[str, TracedStep], key: str) -> str | None:
     return None
 
 
+def describe_path(keys: Sequence[str]) -> dict[str, object]:
+    """Return what the page must know of a valid path: its keys, and the number of its initial state."""
+    start, _, _ = keys[0].partition("~")  # sampled values may follow the number
+    return {"path": keys, "start": int(start)}
+
+
 def encode_path(execution: Execution) -> list[str]:
     """Return the keys of a replayed run. They end early if a sampled choice lacks one of its values."""
     if is_too_wide(execution.system):

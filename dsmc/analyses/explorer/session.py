@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from dsmc.analyses.explorer.expressions import Expression
 from dsmc.analyses.explorer.guards import list_disabled
-from dsmc.analyses.explorer.paths import find_key, list_steps
+from dsmc.analyses.explorer.paths import describe_path, find_key, list_steps
 from dsmc.analyses.explorer.sampling import build_sampler
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -30,7 +30,7 @@ from dsmc.traces.page.document import Data, highlight
 from dsmc.traces.page.trace_view import locate, view_step, view_trace
 from dsmc.traces.replay import preview_steps, trace_path
 from dsmc.traces.runs.validate import decides
-from dsmc.traces.scenarios.export import export_scenario
+from dsmc.traces.scenarios.export import export_scenario, name_scenario
 from dsmc.traces.wording.titles import where
 
 _UNDECIDED = y.Scenario("explored", (), False)
@@ -89,7 +89,7 @@ class Session:
         trace = replace(trace, name="", headline="") if trace.is_good else trace
         view = view_trace(trace, with_story=False)
         del view["sources"]
-        return view | {"path": path.keys}
+        return view | describe_path(path.keys)
 
     def list_choices(self, keys: Sequence[str]) -> Data:
         """Return the enabled and disabled steps, and the violated properties, at the end of a path."""
@@ -120,7 +120,8 @@ class Session:
     def export(self, keys: Sequence[str]) -> Data:
         """Return a path as a scenario file for the spec's folder."""
         trace = self._build_trace(self._follow(keys))
-        return {"scenario": export_scenario(self._job, trace, PurePath(self._system.file).name)}
+        text = export_scenario(self._job, trace, PurePath(self._system.file).name)
+        return {"scenario": text, "scenario_name": name_scenario(trace)}
 
     def _follow(self, keys: Sequence[str]) -> _Path:
         """Take the steps that some keys name, as far as they are enabled."""

@@ -18,6 +18,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
 from dsmc.reports.cases import UNDECIDED, UNMET, Case, Finding, Status
 from dsmc.reports.json import describe_surprise
+from dsmc.traces.page.document import Cell
 
 
 def list_caveat_findings(report: Report) -> list[Finding]:
@@ -99,7 +100,8 @@ def _mark_failed(case: Case, failures: Sequence[Surprise]) -> Case:
     if section:
         mark = "violated" if is_certain else "unknown"
         summary = replace(section.summary, text=Status.FAILED.value, status=mark)
-        section = replace(section, summary=summary)
+        cells = [Cell(unmet.describe()) for unmet in failures if not unmet.unknown]
+        section = replace(section, summary=summary, failures=[*section.failures, *cells])
     status = Status.FAILED if is_certain else Status.UNKNOWN
     # New counts would not make the model pass.
     return replace(case, status=status, data=data, section=section, updates=())

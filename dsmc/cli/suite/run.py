@@ -102,7 +102,7 @@ def _write_page(page: Page, cases: Sequence[Case], skipped: Sequence[Skipped]) -
             page.add_failure(case.name, case.details, status)
         elif case.status is Status.UPDATED:
             summary = replace(case.section.summary, text=case.status.value, status="holds")
-            page.sections.append(replace(case.section, summary=summary))
+            page.sections.append(replace(case.section, summary=summary, failures=()))
         else:
             page.sections.append(case.section)
     if skipped:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
-from dsmc.analyses.explorer.paths import encode_path
+from dsmc.analyses.explorer.paths import describe_path, encode_path
 from dsmc.analyses.explorer.session import Session
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
@@ -18,6 +18,7 @@ from dsmc.frontend.project import Job, Overrides
 from dsmc.reports.basis import get_basis
 from dsmc.reports.commands.check import build_check_document
 from dsmc.reports.html import render_section
+from dsmc.reports.page_failures import group_failures
 from dsmc.traces.model import Trace
 from dsmc.traces.page.document import Data, pack_sections
 from dsmc.traces.page.trace_view import view_trace
@@ -88,7 +89,8 @@ def check_model(file: Path, model: str, overrides: Overrides, seconds: float) ->
             options = Options(limits=Limits(seconds=seconds))
             report = check(job, options, cache=known_answers(), on_smaller=None)
             document = build_check_document(report)
-            return pack_sections([render_section(document, get_basis(report), _view_with_path)])
+            sections = [render_section(document, get_basis(report), _view_with_path)]
+            return pack_sections(sections, group_failures(sections))
     except Mistakes as errors:
         return {"errors": render_all(errors.diagnostics)}
     return {"errors": str(describe_stop(caught.reason))}
@@ -96,7 +98,7 @@ def check_model(file: Path, model: str, overrides: Overrides, seconds: float) ->
 
 def _view_with_path(trace: Trace) -> Data:
     assert trace.execution is not None
-    return view_trace(trace) | {"path": encode_path(trace.execution)}
+    return view_trace(trace) | describe_path(encode_path(trace.execution))
 
 
 def _read(path: Path) -> bytes | None:

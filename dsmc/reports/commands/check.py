@@ -125,10 +125,12 @@ def build_check_document(
 def _omit_consequences(document: Document, report: Report, kept: Container[str]) -> Document:
     """Drop the traces of the properties that fail only because another does, unless they are `kept`."""
     traces = document.traces
+    failures = document.failures
     for result in list_consequences(report):
+        failures = [cell for cell in failures if cell.result is not result]
         if result.name not in kept:
             traces = [trace for trace in traces if trace is not result.shown]
-    return replace(document, traces=traces)
+    return replace(document, traces=traces, failures=failures)
 
 
 def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
@@ -461,7 +463,26 @@ def _build_verdicts(
 
     is_judged = job.expectations or any(unmet.accepted_by for unmet in report.surprises)
     summary = _summarise(report.surprises) if is_judged else Cell("")
-    return Document(title(report), verdicts, notes, summary=summary, export=export)
+    return Document(
+        title(report),
+        verdicts,
+        notes,
+        summary=summary,
+        export=export,
+        failures=_list_failures(report),
+    )
+
+
+def _list_failures(report: Report | Simulation | Proof) -> list[Cell]:
+    """Return each expectation that is certainly unmet, with the result that contradicts it."""
+    results = {result.name: result for result in report.results}
+    failures = []
+    for unmet in report.surprises:
+        if unmet.unknown:
+            continue
+        result = unmet.counterexamples[0] if unmet.counterexamples else results.get(unmet.property)
+        failures.append(Cell(unmet.describe(), result=result))
+    return failures
 
 
 def _describe_unmet(report: Report | Simulation | Proof) -> Iterator[Alert]:

@@ -12,7 +12,7 @@ from dsmc.base.files import format_json
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
-from dsmc.traces.page.document import Cell, Section
+from dsmc.traces.page.document import Cell, Section, list_violations
 
 __getattr__ = forward(__name__, "dsmc.cli.commands.log", "write_pictures")
 
@@ -72,5 +72,10 @@ def build_section(report: LogReport, basis: Basis) -> Section:
     )
     notes = [show_controls(line) for line in lines if line]
     return Section(
-        report.spec, Cell(report.verdict.value, status), ("subject", "verdict"), rows, notes
+        report.spec,
+        Cell(report.verdict.value, status),
+        ("subject", "verdict"),
+        rows,
+        notes,
+        failures=list_violations(rows),
     )

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from dsmc.histories import words
 from dsmc.histories.findings import Finding
 from dsmc.histories.verdict import Undecided, Violated
-from dsmc.traces.page.document import Cell, Data, Section, render_page
+from dsmc.traces.page.document import Cell, Data, Section, list_violations, render_page
 from dsmc.traces.page.trace_view import view_drawing
 from dsmc.traces.render.frame import TOP
 from dsmc.traces.render.happenings import Happening, Happenings
@@ -27,7 +27,9 @@ def render(name: str, guarantee: str, happened: Happenings, found: Violated) -> 
 
 def build_section(name: str, rows: Sequence[Sequence[Cell]], notes: Sequence[str] = ()) -> Section:
     """Return the table of a history's verdicts."""
-    return Section(name, head=("guarantee", "verdict"), rows=rows, notes=notes)
+    return Section(
+        name, head=("guarantee", "verdict"), rows=rows, notes=notes, failures=list_violations(rows)
+    )
 
 
 def build_row(finding: Finding, describe: Callable[[], Happenings]) -> tuple[Cell, Cell]:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
+from pathlib import PurePath
+from typing import TypeAlias
 
 from dsmc.base.source import NOWHERE, Span
 from dsmc.ir import types as t
@@ -12,6 +14,7 @@ from dsmc.ir.show import show
 from dsmc.ir.system import Purpose, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.formats import Detail
+from dsmc.traces.page.differences import Element, find_difference, join_elements
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.names import name_variable
 from dsmc.traces.record.changes import Values, shown
@@ -32,6 +35,9 @@ from dsmc.traces.wording.titles import where
 #: A shared map with at most this many keys gets its own card, with a row for each key.
 _EXPANDED_KEYS = 16
 
+#: The value in a row of the state panel. Only a thread or a quorum has more than one element.
+_Content: TypeAlias = list[Element]
+
 
 def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     """Return the view of a trace: a full diagram and, `with_story`, a normal and a brief one."""
@@ -47,18 +53,18 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     declared = (v.span for v in variables if v.span.source.name and not v.is_in_component)
     spans = [next(declared, NOWHERE), *map(where, trace.execution.steps)]
     steps = [
-        {**view_step(trace, step), "source": locate(span), "values": {}}
+        {**view_step(trace, step), "source": locate(span), "values": {}, "differences": {}}
         for step, span in zip(trace.steps, spans, strict=True)
     ]
 
     threads = list(_list_threads(trace, system))
-    previous: dict[int, str] = {}
+    previous: list[_Content] = []
     for view, state, step in zip(steps, trace.states, trace.steps, strict=False):
         entries = [*_list_abstract(trace, step), *_list_entries(variables, state)]
         entries += [(entry, values[step.number]) for entry, values in threads]
-        texts = {row: text for row, (_, text) in enumerate(entries)}
-        view["values"] = {row: text for row, text in texts.items() if previous.get(row) != text}
-        previous = texts
+        current = [content for _, content in entries]
+        view.update(_view_changes(previous, current))
+        previous = current
 
     operations = [{name: getattr(bar, name) for name in bar._fields} for bar in trace.operations]
     sources = {span.source.name: span.source.text for span in spans if span.source.name}
@@ -81,6 +87,20 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     }
 
 
+def _view_changes(previous: Sequence[_Content], current: Sequence[_Content]) -> Data:
+    """Return the text of each row that changes, and how it differs. The start has no `previous` rows."""
+    values = {}
+    differences = {}
+    for row, content in enumerate(current):
+        if not previous:
+            values[row] = join_elements(content)
+        elif content != previous[row]:
+            values[row] = join_elements(content)
+            segments = find_difference(previous[row], content)
+            differences[row] = [segment._asdict() for segment in segments]
+    return {"values": values, "differences": differences}
+
+
 def _view_header(trace: TraceData, story: Story) -> Data:
     """Return the title and what it leaves unsaid. `details` are the reasons that it summarises."""
     title = words.title(trace)
@@ -90,6 +110,7 @@ def _view_header(trace: TraceData, story: Story) -> Data:
     reasons = [reason for reason in reasons if reason and reason not in details]
     return {
         "headline": trace.headline,
+        "outcome": words.outcome(trace),
         "anomaly": title if words.has_own_title(trace) else "",
         "doc": " ".join(trace.doc.split())[quoted:],
         "reasons": reasons,
@@ -155,20 +176,21 @@ def locate(span: Span) -> Data | None:
     if not span.source.name:
         return None
     last, _ = span.source.position(max(span.start, span.end - 1))
-    return {"file": span.source.name, "first": span.line, "last": last}
+    file = span.source.name
+    return {"file": file, "name": PurePath(file).name, "first": span.line, "last": last}
 
 
-def _list_abstract(trace: TraceData, step: Step) -> Iterator[tuple[Data, str]]:
+def _list_abstract(trace: TraceData, step: Step) -> Iterator[tuple[Data, _Content]]:
     """Yield the rows of a refinement's abstract state. A step that it rejects has no hidden values."""
     if (first := trace.steps[0].abstract) is not None:
         values = dict(step.abstract.state if step.abstract else ())
         for name, _ in first.state:
             storage = "ghost" if name in first.hidden else "var"
             entry: Data = {"lane": None, "group": f"Abstract: {first.spec}", "storage": storage}
-            yield entry | {"name": name}, values.get(name, "?")
+            yield entry | {"name": name}, [Element(values.get(name, "?"))]
 
 
-def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list[str]]]:
+def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list[_Content]]]:
     """Yield a row, with its text in each state, for every thread that takes a step."""
     for counter in Purpose.COUNTER.select(system.variables).values():
         assert counter.owner is not None
@@ -182,7 +204,9 @@ def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list
                 yield {"lane": lane, "storage": counter.storage.value, "name": name}, texts
 
 
-def _show_thread(system: System, counter: Variable, node: int, thread: int, state: Values) -> str:
+def _show_thread(
+    system: System, counter: Variable, node: int, thread: int, state: Values
+) -> _Content:
     """Return the position of a thread and its live locals, as in `line 11, n = 0`."""
 
     def read(variable: Variable) -> tuple[Type, Value]:
@@ -194,14 +218,15 @@ def _show_thread(system: System, counter: Variable, node: int, thread: int, stat
         return of, value
 
     _, point = read(counter)
-    parts = [counter.point_titles[point]]
+    parts = [Element(counter.point_titles[point])]
     for v in system.variables:
         if point in v.shown_at and (v.owner, v.subject) == (counter.owner, counter.subject):
-            parts.append(f"{name_variable(v)} = {_show_own(v, *read(v))}")
-    return ", ".join(parts)
+            first, *others = _show_own(v, *read(v))
+            parts += [Element(first.value, label=f"{name_variable(v)} = "), *others]
+    return parts
 
 
-def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tuple[Data, str]]:
+def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tuple[Data, _Content]]:
     """Yield the rows of the state panel with their values, in the same order for every state."""
     for variable, name in variables.items():
         of = variable.type
@@ -212,22 +237,22 @@ def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tup
             for lane, own in enumerate(value, variable.owner.first):
                 yield entry | {"lane": lane, "name": name}, _show_own(variable, of.value, own)
         elif variable.is_in_component:
-            yield entry | {"group": variable.subject, "name": name}, shown(of, value)
+            yield entry | {"group": variable.subject, "name": name}, [Element(shown(of, value))]
         elif variable.purpose is Purpose.BUDGET:
-            yield entry | {"group": "Faults left", "name": name}, show(of, value)
+            yield entry | {"group": "Faults left", "name": name}, [Element(shown(of, value))]
         elif isinstance(of, t.Map) and len(value) <= _EXPANDED_KEYS:
             for key, item in zip(t.values(of.key), value, strict=True):
                 row = {"group": f"{name}[…]", "name": show(of.key, key)}
-                yield entry | row, shown(of.value, item)
+                yield entry | row, [Element(shown(of.value, item))]
         else:
-            yield entry | {"name": name}, shown(of, value)
+            yield entry | {"name": name}, [Element(shown(of, value))]
 
 
-def _show_own(variable: Variable, of: Type, value: Value) -> str:
+def _show_own(variable: Variable, of: Type, value: Value) -> _Content:
     """Return one node's value of a variable of its role."""
     if variable.purpose in (Purpose.QUORUM, Purpose.RECEIVED):
-        return ", ".join(_list_collected(of, value)) or "nothing"
-    return shown(of, value)
+        return [Element(text) for text in _list_collected(of, value)] or [Element("nothing")]
+    return [Element(shown(of, value))]
 
 
 def _list_collected(of: Type, value: Value) -> Iterator[str]:

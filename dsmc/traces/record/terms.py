@@ -39,7 +39,7 @@ class Form(enum.Enum):
     MAP = enum.auto()
 
 
-_BRACKETS = {Form.SET: "{}", Form.SEQUENCE: "[]", Form.MAP: "[]"}
+_BRACKETS = {Form.SET: ("{", "}"), Form.SEQUENCE: ("[", "]"), Form.MAP: ("[", "]")}
 
 
 class Item(NamedTuple):
@@ -55,10 +55,15 @@ class Item(NamedTuple):
         """Its field name or key, if it has one."""
         return self.name if self.key is None else str(self.key)
 
-    def __str__(self) -> str:
+    @property
+    def prefix(self) -> str:
+        """What is printed before its term: the label, or the number of copies."""
         if self.label:
-            return f"{self.label}: {self.term}"
-        return f"{self.copies} × {self.term}" if self.copies > 1 else str(self.term)
+            return f"{self.label}: "
+        return f"{self.copies} × " if self.copies > 1 else ""
+
+    def __str__(self) -> str:
+        return f"{self.prefix}{self.term}"
 
 
 class Term(NamedTuple):
@@ -69,11 +74,16 @@ class Term(NamedTuple):
     items: tuple[Item, ...] = ()
     source: Shown | None = None
 
+    @property
+    def brackets(self) -> tuple[str, str]:
+        """What is printed before and after its items."""
+        return _BRACKETS.get(self.form, ("(", ")"))
+
     def __str__(self) -> str:
         if not self.items and self.head:
             return self.head
-        brackets = _BRACKETS.get(self.form, "()")
-        return f"{self.head}{brackets[0]}{', '.join(map(str, self.items))}{brackets[1]}"
+        opening, closing = self.brackets
+        return f"{self.head}{opening}{', '.join(map(str, self.items))}{closing}"
 
     def walk(self) -> Iterator[Term]:
         """Yield the term and all terms inside it."""

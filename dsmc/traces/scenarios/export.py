@@ -66,12 +66,8 @@ _ANY_STEPS = _Line("...", is_vague=True)
 
 def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
     """Return a file that imports the spec from `spec_path`. A counterexample must be `impossible`."""
-    assert trace.execution is not None
     is_violation = trace.verdict == "violated"
-    suffix = "regression" if is_violation else "path"
-    name = make_identifier(f"{trace.property_name}_{suffix}")
-    while any(prop.name == name for prop in trace.execution.system.properties):
-        name += "_2"
+    name = name_scenario(trace)
 
     lines = []
     for asked in job.asked:
@@ -87,6 +83,16 @@ def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
     lines += [*_write_script(job, trace), "}\n", *_write_model(job, trace, name)]
     header = f'import "{spec_path}"' if can_import(spec_path) else _RENAME
     return f"{header}\n\n" + format_source(name, "\n".join(lines))
+
+
+def name_scenario(trace: TraceData) -> str:
+    """Return the name of an exported scenario, which no property of the spec has."""
+    assert trace.execution is not None
+    suffix = "regression" if trace.verdict == "violated" else "path"
+    name = make_identifier(f"{trace.property_name}_{suffix}")
+    while any(prop.name == name for prop in trace.execution.system.properties):
+        name += "_2"
+    return name
 
 
 def _write_model(job: Job, trace: TraceData, name: str) -> list[str]:

@@ -10,48 +10,85 @@ const PANELS_WIDTH = 340;
 /** The height of the cursor at a step that is not drawn. */
 const FOLD = 4;
 
-const messageRoute = (view, m) => m.because ?? `${view.lanes[m.sender]} → ${view.lanes[m.receiver]}`;
+/** Renders the band behind a step, which takes its clicks and shows the cursor. */
+function renderBand(viewer, number, { top, bottom, width }) {
+  const { title, effects } = viewer.view.steps[number];
+  const tooltip = [`${number}. ${title}`, ...effects].join("\n");
+  const isOmitted = top === bottom;
+  const attributes = {
+    class: classes("row", isOmitted && "omitted"),
+    x: 0,
+    y: isOmitted ? top - FOLD / 2 : top,
+    width,
+    height: isOmitted ? FOLD : bottom - top,
+    onclick: () => viewer.goTo(number),
+  };
+  return svg("rect", attributes, svg("title", {}, tooltip));
+}
 
-function stepTitle(view, step) {
-  const name = view.lanes[step.lane];
-  return html("div", { class: classes(step.fault && "fault") }, name && [html("b", {}, name), " "], step.title);
+/** Lets a click on an arrow follow its message. Returns the arrows by message. */
+function connectArrows(viewer, picture) {
+  const arrows = new Map();
+  for (const message of viewer.view.messages) {
+    const arrow = picture.querySelector(`#message-${message.number}`);
+    if (!arrow) continue;
+    // A thin line is hard to hit, so a wide, transparent copy takes the clicks.
+    arrow.prepend(svg("path", { class: "hit", d: arrow.querySelector("path").getAttribute("d") }));
+    arrow.onclick = () => viewer.follow(message);
+    arrows.set(message, arrow);
+  }
+  return arrows;
 }
 
 class Diagram {
-  /** `viewer` receives the clicks. */
+  /** `drawing` comes from `view_drawing` in trace_view.py, and `viewer` receives the clicks. */
   constructor(viewer, drawing) {
     const { view } = viewer;
-    const { markup, rows, head, right, nodes = [...view.lanes.keys()] } = drawing;
-    const picture = new DOMParser().parseFromString(markup, "image/svg+xml").documentElement;
-    const width = Number(picture.getAttribute("width"));
-    const find = (id) => picture.querySelector(`#${id}`);
-    picture.querySelector("title")?.remove();
+    const picture = new DOMParser().parseFromString(drawing.markup, "image/svg+xml").documentElement;
+    picture.querySelector("title")?.remove(); // it would be the tooltip of the whole diagram
 
-    Object.assign(this, { picture, width, nodes });
-    this.isDrawn = rows.map(([top, bottom]) => top < bottom);
-    this.rows = rows.map(([top, bottom], number) => svg("rect", {
-      class: classes("row", top === bottom && "omitted"), x: 0, y: top === bottom ? top - FOLD / 2 : top, width, height: bottom - top || FOLD,
-      onclick: () => viewer.go(number),
-    }, svg("title", {}, [`${number}. ${view.steps[number].title}`, ...view.steps[number].effects].join("\n"))));
-    this.steps = view.steps.map((_, number) => find(`step-${number}`));
+    this.drawing = drawing;
+    this.picture = picture;
+    this.width = picture.width.baseVal.value;
+    this.steps = view.steps.map((_, number) => picture.querySelector(`#step-${number}`));
+    this.arrows = connectArrows(viewer, picture);
     this.lanes = [...picture.querySelectorAll(".lane")];
-    this.lanes[0]?.before(svg("g", {}, this.rows));
-    this.arrows = view.messages.map((m) => [m, find(`message-${m.number}`)]).filter(([, arrow]) => arrow);
-    for (const [message, arrow] of this.arrows) {
-      arrow.prepend(svg("path", { class: "hit", d: arrow.querySelector("path").getAttribute("d") }));
-      arrow.onclick = () => viewer.follow(message);
-    }
+    // The node of each drawn lane. A node with several threads can have several lanes.
+    this.nodes = drawing.nodes ?? [...view.lanes.keys()];
+    this.bands = drawing.rows.map(([top, bottom], number) =>
+      renderBand(viewer, number, { top, bottom, width: this.width }));
+    this.lanes[0]?.before(svg("g", {}, this.bands));
+  }
 
-    const names = picture.cloneNode();
-    configure(names, { class: "lane-names", viewBox: `0 0 ${width} ${head}`, height: head }, [
-      svg("rect", { width, height: head, fill: "#fff" }), this.lanes.map((lane) => lane.cloneNode(true)),
-    ]);
-    const withLanesInView = `(100cqw - ${TEXT_WIDTH}px) * ${width / (right || width)}`;
-    const least = `clamp(${width * MIN_SCALE}px, ${withLanesInView}, ${width * LEGIBLE_SCALE}px)`;
-    const style = `max-width: ${width}px; min-width: ${least}`;
-    const { scrollTop, scrollLeft } = $("#diagram");
+  /** Replaces the diagram on the page, and keeps the scroll position. */
+  show() {
+    const container = $("#diagram");
+    const { scrollLeft, scrollTop } = container;
+    const style = `max-width: ${this.width}px; min-width: ${this.computeMinWidth()}`;
     this.placePanels();
-    fill($("#diagram"), html("div", { style }, names, picture)).scrollTo(scrollLeft, scrollTop);
+    fill(container, html("div", { style }, this.renderLaneNames(), this.picture));
+    container.scrollTo(scrollLeft, scrollTop);
+  }
+
+  /** Returns the CSS width at which the lanes just fit in the container, within the limits on the scale. */
+  computeMinWidth() {
+    const lanesWidth = this.drawing.right || this.width;
+    const fitting = `(100cqw - ${TEXT_WIDTH}px) * ${this.width / lanesWidth}`;
+    return `clamp(${this.width * MIN_SCALE}px, ${fitting}, ${this.width * LEGIBLE_SCALE}px)`;
+  }
+
+  /** Renders a copy of the tops of the lanes, which stays in view while the diagram scrolls. */
+  renderLaneNames() {
+    const height = this.drawing.head;
+    const background = svg("rect", { width: this.width, height, fill: "#fff" });
+    const lanes = this.lanes.map((lane) => lane.cloneNode(true));
+    const attributes = { class: "lane-names", viewBox: `0 0 ${this.width} ${height}`, height };
+    return configure(this.picture.cloneNode(), attributes, [background, lanes]);
+  }
+
+  isDrawn(step) {
+    const [top, bottom] = this.drawing.rows[step];
+    return top < bottom;
   }
 
   /** Narrows the panels for a wide diagram, or moves them below it. The explorer has its choices there. */
@@ -70,18 +107,22 @@ class Diagram {
     }
   }
 
+  /** Puts the cursor on a step. Highlights the followed message, or else the messages of the step. */
   select(step, followed) {
-    this.rows.forEach((row, number) => row.setAttribute("aria-current", number === step));
+    this.bands.forEach((band, number) => band.setAttribute("aria-current", number === step));
     for (const [message, arrow] of this.arrows) {
-      const isActive = followed ? message === followed : message.sent === step || message.ended === step;
-      arrow.classList.toggle("active", isActive);
+      const belongsToStep = message.sent === step || message.ended === step;
+      arrow.classList.toggle("active", followed ? message === followed : belongsToStep);
     }
-    this.picture.classList.toggle("following", this.arrows.some(([message]) => message === followed));
-    reveal($("#diagram"), this.rows[step], Math.min(110, $("#diagram").clientHeight / 3));
-    const marker = this.steps.findLast((row, number) => row && number <= step)?.querySelector("circle");
-    if (marker) {
-      const [inner, outer] = [marker, $("#diagram")].map((element) => element.getBoundingClientRect());
-      $("#diagram").scrollLeft += Math.min(Math.max(inner.right + 60 - outer.right, 0), inner.left - 60 - outer.left);
-    }
+    this.picture.classList.toggle("following", this.arrows.has(followed));
+    this.scrollTo(step);
+  }
+
+  /** Scrolls to the band of a step, and sideways to the circle of the last step that is drawn up to there. */
+  scrollTo(step) {
+    const container = $("#diagram");
+    reveal(container, this.bands[step], { margin: Math.min(110, container.clientHeight / 3) });
+    const lastDrawn = this.steps.slice(0, step + 1).findLast(Boolean);
+    reveal(container, lastDrawn?.querySelector("circle"), { margin: 60, sideways: true });
   }
 }

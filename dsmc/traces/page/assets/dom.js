@@ -13,6 +13,7 @@ function fill(element, ...children) {
   return element;
 }
 
+/** Sets the attributes and children of an element. An attribute that is a function is an event handler. */
 function configure(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element[name] = value;
@@ -32,36 +33,48 @@ const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
 const markCode = (text) => text.split("`").map((part, n) => (n % 2 ? html("code", {}, part) : part));
 const sentence = (text, style) => html("p", { class: style }, markCode(text));
 
-/** Scrolls only the given container, and only as far as needed. */
-function reveal(container, element, margin = 0) {
+function renderTable(head, rows) {
+  const titles = head.map((title) => html("th", {}, title));
+  return html("table", {}, html("tr", {}, titles), rows);
+}
+
+/** Scrolls a container just far enough to show an element. If that is too large, its start is shown. */
+function reveal(container, element, { margin, sideways = false }) {
   if (!element) return;
   const outer = container.getBoundingClientRect();
   const inner = element.getBoundingClientRect();
-  const below = inner.bottom + margin - outer.bottom;
-  container.scrollTop += Math.min(Math.max(below, 0), inner.top - margin - outer.top);
+  const [start, end] = sideways ? ["left", "right"] : ["top", "bottom"];
+  const toShowEnd = Math.max(0, inner[end] + margin - outer[end]);
+  const toAlignStart = inner[start] - margin - outer[start];
+  container.scrollBy({ [start]: Math.min(toShowEnd, toAlignStart) });
 }
 
 async function copyText(button, text) {
-  const label = (button.dataset.label ??= button.textContent);
+  button.dataset.label ??= button.textContent;
   try {
     await navigator.clipboard.writeText(text);
     button.textContent = "Copied";
-    setTimeout(() => (button.textContent = label), 1200);
+    setTimeout(() => (button.textContent = button.dataset.label), 1200);
   } catch {
     prompt("Copy this:", text);
   }
 }
 
+/** Returns the parameters after the `#` of the page's URL, such as `{ trace: "0", step: "4" }`. */
 const readAddress = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
-const makeAddress = (values) =>
-  "#" + new URLSearchParams(Object.entries(values).filter(([, value]) => value != null && value !== ""));
 
-function onKey(findAction) {
+function makeAddress(parameters) {
+  const present = Object.entries(parameters).filter(([, value]) => value != null && value !== "");
+  return `#${new URLSearchParams(present)}`;
+}
+
+/** Binds keys to actions. They apply while the viewer is in use and the reader is not typing. */
+function bindKeys(actions) {
   addEventListener("keydown", (event) => {
     const isTyping = event.target.matches("input:not([type=range]), select");
     const isInactive = $("#viewer").hidden || $("#viewer").inert || $("dialog[open]");
     if (isTyping || isInactive || event.ctrlKey || event.metaKey || event.altKey) return;
-    const action = findAction(event.key);
+    const action = actions[event.key];
     if (!action) return;
     event.preventDefault();
     action();

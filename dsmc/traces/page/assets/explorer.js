@@ -1,9 +1,12 @@
 // The entry point of `dsmc explore`. The address holds the model and the path, so every position has a link.
+// A path is a list of keys: one for the initial state, and one for each step (see analyses/explorer/paths.py).
 
 const POLL_MS = 400;
 const CHOICE_PAGE = 100;
+/** The keys from 1 to this digit take the first choices. */
+const LAST_SHORTCUT = 9;
 
-const viewer = new Viewer(() => enqueue(inspect));
+const viewer = new Viewer(() => enqueue(inspectStep));
 const undoStack = [];
 const watches = new Set();
 let version; // of the files on the server
@@ -15,61 +18,88 @@ let queue = Promise.resolve();
 
 /** Runs tasks one at a time, so that a late response cannot overwrite a newer one. */
 function enqueue(task) {
-  return (queue = queue.then(task).catch((error) => setMessage("#errors", error.message)));
+  queue = queue.then(task).catch((error) => setMessage("#errors", error.message));
+  return queue;
 }
 
 function setMessage(selector, text) {
-  fill($(selector), text).hidden = !text;
+  fill($(selector), text);
+  $(selector).hidden = !text;
 }
 
-async function request(method, { path = "", text = "", model = readAddress().model ?? spec?.model ?? "" } = {}) {
+/** Asks the server about the current model. The answer has `errors` if the request failed there. */
+async function request(method, { path = "", text = "" } = {}) {
+  const model = readAddress().model ?? spec?.model ?? "";
   try {
     const response = await fetch(`/api/${method}`, { method: "POST", body: JSON.stringify({ model, path, text }) });
     return await response.json();
   } catch {
-    version = null;
+    version = null; // so that everything is loaded again when the server is back
     throw new Error("The server does not answer. Is dsmc explore still running?");
   }
 }
 
-async function call(method, values) {
+async function requestOrThrow(method, values) {
   const data = await request(method, values);
   if (data.errors) throw new Error(data.errors);
   return data;
 }
 
-const currentPath = () => viewer.view.path.slice(0, viewer.step + 1).join("_");
-const linkTo = (trace) =>
-  makeAddress({ model: spec.model, property: results.views[trace].name, path: results.views[trace].path.join("_") });
-const findTrace = ({ property, path }) =>
-  results?.views.findIndex((view) => view.name === property && view.path.join("_") === path) ?? -1;
+const encodePath = (keys) => keys.join("_");
+const decodePath = (path) => path?.split("_") ?? [];
+const currentPath = () => encodePath(viewer.view.path.slice(0, viewer.step + 1));
 
+/** Returns the address of a trace of the check, given its number. */
+function linkTo(trace) {
+  const view = results.views[trace];
+  return makeAddress({ model: spec.model, property: view.name, path: encodePath(view.path) });
+}
+
+/** Returns the number of the trace of the check that an address names, or -1. */
+function findTrace({ property, path }) {
+  if (!results) return -1;
+  return results.views.findIndex((view) => view.name === property && encodePath(view.path) === path);
+}
+
+/** Reloads the model if a file has changed, and asks for the results until the check has ended. */
 async function poll() {
-  const latest = (await call("version")).version;
-  if (latest !== version) {
-    version = latest;
+  const latest = await requestOrThrow("version");
+  if (latest.version !== version) {
+    version = latest.version;
     await loadModel();
     await route();
   }
-  if (!spec || results) return;
+  if (spec && !results) await pollCheck();
+}
+
+async function pollCheck() {
   const data = await request("check");
   if (data.running) return;
-  const summary = { text: "not checked", status: "unknown" };
-  const failure = { title: spec.title, summary, head: [], rows: [], notes: [], errors: data.errors };
-  results = data.errors ? { sections: [failure], views: [] } : data;
-  if (readAddress().results || findTrace(readAddress()) >= 0) await route();
+  results = data.errors ? describeFailedCheck(data.errors) : data;
+
+  const address = readAddress();
+  const needsResults = address.results || findTrace(address) >= 0;
+  if (needsResults) await route();
   else showTabs();
 }
 
-/** If the spec has errors, the last view stays on the page, greyed out. */
+/** Returns results that only say why there are no verdicts. */
+function describeFailedCheck(errors) {
+  const summary = { text: "not checked", status: "unknown" };
+  const section = { title: spec.title, summary, head: [], rows: [], notes: [], figures: [], errors };
+  return { failures: [], sections: [section], views: [] };
+}
+
+/** Loads the model that the address names. If the spec has errors, the last view stays on the page, greyed out. */
 async function loadModel() {
   spec = results = choices = null;
   fill($("#tabs"));
   $("#viewer").inert = $("#results").inert = true;
-  spec = await call("describe");
+  spec = await requestOrThrow("describe");
   $("#viewer").inert = $("#results").inert = false;
   fill($("#title"), spec.title);
-  fill($("#models"), spec.models.map((name) => html("option", {}, name))).value = spec.model;
+  fill($("#models"), spec.models.map((name) => html("option", {}, name)));
+  $("#models").value = spec.model;
   $("#models").hidden = !spec.model;
   $("#starts").hidden = spec.starts === 1;
   $("#start").max = spec.starts;
@@ -77,30 +107,42 @@ async function loadModel() {
 }
 
 function showTabs() {
+  if (!results) {
+    fill($("#tabs"), muted("Checking…"));
+    return;
+  }
   const address = readAddress();
   const toggle = address.results
     ? badge({ text: "‹ Back to the path" }, viewer.hash ?? makeAddress({ model: spec.model }))
     : badge({ text: "All results" }, makeAddress({ ...address, results: "all" }));
-  fill($("#tabs"), results
-    ? [toggle, verdictTabs(results.sections[0], linkTo, findTrace(address))]
-    : muted("Checking…"));
+  fill($("#tabs"), toggle, renderTabs(results.sections[0], linkTo, findTrace(address)));
 }
 
+/** Shows what the address names: a path of a model, or the results of its check. */
 async function route() {
   viewer.saveAddress();
   const { hash } = location;
   const address = readAddress();
-  if (!spec || (address.model ?? spec.model) !== spec.model) await loadModel();
-  const view = results?.views[findTrace(address)] ?? (await call("view", { path: address.path }));
-  if (location.hash !== hash) return route();
+  const isLoaded = spec && (address.model == null || address.model === spec.model);
+  if (!isLoaded) await loadModel();
+
+  const traceOfCheck = results?.views[findTrace(address)];
+  const view = traceOfCheck ?? (await requestOrThrow("view", { path: address.path }));
+  if (location.hash !== hash) return route(); // the reader has moved on while the server answered
+
+  const isCut = view.path.length < decodePath(address.path).length;
+  const notice = `Step ${view.path.length} of this path is no longer enabled, so the path ends before it.`;
+  setMessage("#notice", isCut ? notice : "");
   setMessage("#errors", "");
-  const missing = view.path.length;
-  const isCut = missing < (address.path?.split("_").length ?? 0);
-  setMessage("#notice", isCut && `Step ${missing} of this path is no longer enabled, so the path ends before it.`);
   showTabs();
-  if (address.results && results) return showResults(results.sections, linkTo);
-  $("#start").value = parseInt(view.path[0], 10) + 1;
-  $("#undo").disabled = !undoStack.length && view.path.length === 1;
+  if (address.results && results) showResults(results, linkTo);
+  else showPath(view, address);
+}
+
+function showPath(view, address) {
+  const hasSteps = view.path.length > 1;
+  $("#undo").disabled = !hasSteps && undoStack.length === 0;
+  $("#start").value = view.start + 1;
   choices = null;
   viewer.show(view, spec.sources, { ...address, model: spec.model, results: null });
 }
@@ -108,10 +150,10 @@ async function route() {
 async function visit(hash) {
   history.pushState(null, "", hash);
   await route();
-  await inspect();
+  await inspectStep();
 }
 
-const addressOf = (path) => makeAddress({ model: spec.model, path, hide: [...viewer.hiddenLanes].join("-") });
+const addressOf = (path) => makeAddress({ model: spec.model, path, hide: viewer.describePosition().hide });
 
 function changePath(path) {
   undoStack.push(viewer.hash);
@@ -119,16 +161,22 @@ function changePath(path) {
 }
 
 /** Restores the path before the last change. If there was none, removes the last step. */
-const undo = () => visit(undoStack.pop() ?? addressOf(viewer.view.path.slice(0, -1).join("_")));
+function undo() {
+  if (undoStack.length > 0) return visit(undoStack.pop());
+  const shorterPath = encodePath(viewer.view.path.slice(0, -1));
+  return visit(addressOf(shorterPath));
+}
 
-async function inspect() {
+/** Loads the choices and the values of the watched expressions, after the selected step. */
+async function inspectStep() {
   const path = currentPath();
   if (!spec || choices?.path === path) return;
-  choices = { ...(await call("choices", { path })), path };
+  choices = { ...(await requestOrThrow("choices", { path })), path };
   showChoices();
   await showWatches();
 }
 
+/** Returns the choices that contain every word in the search box. */
 function filterChoices(list) {
   const words = $("#choice-filter").value.toLowerCase().split(/\s+/);
   return list.filter(({ lane, title, fault, effects = [] }) => {
@@ -137,52 +185,93 @@ function filterChoices(list) {
   });
 }
 
-function showConjunct({ text, value, why }) {
-  const [style, symbol] = value ? ["true", "✓ "] : value === false ? ["fault", "✗ "] : ["muted", "? "];
-  return html("div", {}, html("code", { class: style }, symbol, text), why.map((line) => sentence(line, "why")));
+/** Renders one condition of a guard, with the reasons for its value. The value may be unknown. */
+function renderConjunct({ text, value, why }) {
+  let condition;
+  if (value == null) condition = html("code", { class: "muted" }, "? ", text);
+  else if (value) condition = html("code", { class: "true" }, "✓ ", text);
+  else condition = html("code", { class: "fault" }, "✗ ", text);
+  return html("div", {}, condition, why.map((line) => sentence(line, "why")));
 }
 
+function renderDisabledChoice(choice) {
+  return html("div", { class: "item", onmousemove: () => showSource(viewer.sources, choice.source) },
+    renderStepTitle(viewer.view, choice),
+    html("div", {}, choice.conjuncts.map(renderConjunct)));
+}
+
+function renderEnabledChoice(choice, index) {
+  const title = renderStepTitle(viewer.view, choice);
+  const isNext = choice.key === viewer.view.path[viewer.step + 1];
+  if (isNext) title.append(" ", html("mark", {}, "next in this path"));
+
+  const path = encodePath([choices.path, choice.key]);
+  const attributes = {
+    class: "item",
+    onmousemove: () => showSource(viewer.sources, choice.source),
+    onclick: () => enqueue(() => changePath(path)),
+  };
+  const shortcut = index < LAST_SHORTCUT ? index + 1 : null;
+  const effects = html("div", { class: "effects" }, choice.effects.join(" · "));
+  return html("button", attributes, html("kbd", {}, shortcut), title, effects);
+}
+
+/** Lists the enabled or the disabled steps, at most `limit` of them. */
 function showChoices(limit = CHOICE_PAGE) {
   if (!choices) return;
-  const { path, enabled, disabled, violated } = choices;
+  const { enabled, disabled, violated } = choices;
   configure($("#show-enabled"), { "aria-pressed": !showsDisabled }, `Enabled (${enabled.length})`);
   configure($("#show-disabled"), { "aria-pressed": showsDisabled }, `Disabled (${disabled.length})`);
   fill($("#violations"), violated.map((name) => badge({ text: `${name} is violated here`, status: "violated" })));
-  const list = filterChoices(showsDisabled ? disabled : enabled);
-  const items = list.slice(0, limit).map((choice, n) => {
-    const attributes = { class: "item", onmousemove: () => showSource(viewer.sources, choice.source) };
-    const title = stepTitle(viewer.view, choice);
-    if (showsDisabled) return html("div", attributes, title, html("div", {}, choice.conjuncts.map(showConjunct)));
-    if (choice.key === viewer.view.path[viewer.step + 1]) title.append(" ", html("mark", {}, "next in this path"));
-    return html("button", { ...attributes, onclick: () => enqueue(() => changePath(`${path}_${choice.key}`)) },
-      html("kbd", {}, n < 9 && n + 1), title, html("div", { class: "effects" }, choice.effects.join(" · ")));
-  });
-  const more = html("button", { class: "more", onclick: () => showChoices(limit * 4) },
-    `Show more (${list.length - limit} left)`);
-  const sampled = spec.sampled && !showsDisabled && sentence("Wide ranges show only a sample of their values.", "muted");
-  fill($("#choice-list"), items, list.length > limit && more, !list.length && sentence("No steps.", "muted empty"), sampled);
+
+  const matching = filterChoices(showsDisabled ? disabled : enabled);
+  const items = matching.slice(0, limit).map(showsDisabled ? renderDisabledChoice : renderEnabledChoice);
+  if (matching.length === 0) items.push(sentence("No steps.", "muted empty"));
+  if (matching.length > limit) {
+    const label = `Show more (${matching.length - limit} left)`;
+    items.push(html("button", { class: "more", onclick: () => showChoices(limit * 4) }, label));
+  }
+  if (spec.sampled && !showsDisabled) items.push(sentence("Wide ranges show only a sample of their values.", "muted"));
+  fill($("#choice-list"), items);
 }
 
-function takeChoice(index) {
-  const choice = !showsDisabled && choices && filterChoices(choices.enabled)[index];
-  return choice && changePath(`${choices.path}_${choice.key}`);
+/** Takes the enabled step at an index of the list, if there is one. */
+async function takeChoice(index) {
+  if (showsDisabled || !choices) return;
+  const choice = filterChoices(choices.enabled)[index];
+  if (choice) await changePath(encodePath([choices.path, choice.key]));
 }
 
+/** Evaluates the watched expressions after the selected step, and lists them, the newest first. */
 async function showWatches() {
   const items = [];
   for (const text of [...watches].reverse()) {
-    const { value, why = [], error, errors } = await request("evaluate", { path: currentPath(), text });
-    if (errors) watches.delete(text); // it hit a limit, and would do so again at every step
-    const remove = () => {
-      watches.delete(text);
-      enqueue(showWatches);
-    };
-    items.push(html("div", { class: "item" },
-      html("div", {}, html("code", {}, text, value && [muted(" ⇒ "), html("b", {}, value)]),
-        !value && sentence(error ?? errors, "fault"), why.map((line) => sentence(line, "why"))),
-      html("button", { "aria-label": `Remove ${text}`, onclick: remove }, "×")));
+    const answer = await request("evaluate", { path: currentPath(), text });
+    if (answer.errors) watches.delete(text); // it hit a limit, and would do so again at every step
+    items.push(renderWatch(text, answer));
   }
   fill($("#watches .scroll"), items);
+}
+
+/** Renders an expression with its value, its own `error`, or the `errors` that stopped the request. */
+function renderWatch(text, { value, why = [], error, errors }) {
+  const remove = () => {
+    watches.delete(text);
+    enqueue(showWatches);
+  };
+  const outcome = value
+    ? html("code", {}, text, muted(" ⇒ "), html("b", {}, value))
+    : [html("code", {}, text), sentence(error ?? errors, "fault")];
+  return html("div", { class: "item" },
+    html("div", {}, outcome, why.map((line) => sentence(line, "why"))),
+    html("button", { "aria-label": `Remove ${text}`, onclick: remove }, "×"));
+}
+
+/** Offers the path as a scenario. A trace of the check comes with its own. */
+async function exportScenario() {
+  const { view } = viewer;
+  if (view.scenario) showScenario(view);
+  else showScenario(await requestOrThrow("scenario", { path: encodePath(view.path) }));
 }
 
 for (const button of [$("#show-enabled"), $("#show-disabled")]) {
@@ -197,10 +286,7 @@ $("#undo").onclick = () => enqueue(undo);
 $("#reset").onclick = () => enqueue(() => changePath(viewer.view.path[0]));
 $("#start").onchange = ({ target }) => enqueue(() => changePath(String(target.value - 1)));
 $("#models").onchange = ({ target }) => (location.hash = makeAddress({ model: target.value }));
-$("#export").onclick = () => enqueue(async () => {
-  const { scenario, path } = viewer.view;
-  showScenario(scenario ?? (await call("scenario", { path: path.join("_") })).scenario);
-});
+$("#export").onclick = () => enqueue(exportScenario);
 $("#watches form").onsubmit = (event) => {
   event.preventDefault();
   const text = $("#expression").value.trim();
@@ -208,7 +294,11 @@ $("#watches form").onsubmit = (event) => {
   $("#expression").select();
   enqueue(showWatches);
 };
-onKey((key) => (key === "u" ? $("#undo").onclick : /^[1-9]$/.test(key) && (() => enqueue(() => takeChoice(key - 1)))));
+
+const shortcuts = { u: () => enqueue(undo) };
+for (let digit = 1; digit <= LAST_SHORTCUT; digit++) shortcuts[digit] = () => enqueue(() => takeChoice(digit - 1));
+bindKeys(shortcuts);
+
 addEventListener("hashchange", ({ oldURL }) => {
   undoStack.push(new URL(oldURL).hash || "#");
   enqueue(route);

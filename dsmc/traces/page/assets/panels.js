@@ -1,115 +1,133 @@
-// The side panels: state, messages, source, and the table of a recorded history.
+// The side panels for the current step, the messages, the source, and the table of a recorded history.
 
 const HISTORY_PAGE = 200;
-/** A card with more characters in a line than this takes the whole width. */
-const WIDE_CARD = 34;
 
-/** Marks what changed: single elements if the shape is the same or the value only grew, else all of it. */
-function showChange(before, after) {
-  if (before === undefined || before === after) return after;
-  const [old, now] = [before, after].map((text) => text.split(/(, |: |[()[\]{}])/).filter(Boolean));
-  const replace = (was, is) => [html("del", {}, was), " ", html("mark", {}, is)];
-  const isWord = (part) => /\w/.test(part);
-  if (old.length === now.length && now.every((part, n) => part === old[n] || (isWord(part) && isWord(old[n])))) {
-    return now.map((part, n) => (part === old[n] ? part : replace(old[n], part)));
+function renderStepTitle(view, step) {
+  const node = view.lanes[step.lane];
+  return html("div", { class: classes(step.fault && "fault") }, node && [html("b", {}, node), " "], step.title);
+}
+
+/** Shows what the current step does, and the operations of its node that are in progress. */
+function showStep(viewer) {
+  const { view, step: number } = viewer;
+  const step = view.steps[number];
+  const lines = [...step.effects];
+  for (const { lane, begun, ended, text } of view.operations) {
+    const isInProgress = begun < number && number < (ended ?? Infinity);
+    if (lane === step.lane && isInProgress) lines.push(`during ${text}`);
   }
-  const tail = [];
-  while (old.length && old.at(-1) === now.at(-1)) tail.unshift(old.pop() && now.pop());
-  if (!old.every((part, n) => part === now[n])) return replace(before, after);
-  return [old, html("mark", {}, now.slice(old.length)), tail];
+  fill($("#step"),
+    renderStepTitle(view, step),
+    viewer.isOmitted(number) && muted("This diagram leaves out this step."),
+    lines.map((line) => html("div", { class: "effects" }, line)));
 }
 
-function showState({ view, step, hiddenLanes }) {
-  const state = view.states[step];
-  const previous = view.states[step - 1]?.values ?? [];
-  const groups = new Map(view.lanes.filter(Boolean).map((_, lane) => [lane, []]));
-  view.entries.forEach((entry, index) => {
-    const key = entry.lane ?? entry.group;
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key).push({ ...entry, value: showChange(previous[index], state.values[index]) });
-  });
-  const isFaded = (key) => hiddenLanes.has(key) || hiddenLanes.has(view.lanes.indexOf(key)); // a node or a component
-  const isShown = ([key, entries]) => !isFaded(key) && (entries.length > 0 || state.down.includes(key));
-  const cards = [...groups].filter(isShown).map(([key, entries]) => {
-    const widest = (measure) => entries.reduce((most, entry) => Math.max(most, measure(entry)), 0);
-    const width = Math.max(20, widest((entry) => entry.name.length) + widest((entry) => view.widths.get(entry.name)) + 6);
-    const isStrip = width > WIDE_CARD && entries.length <= 3;
-    const style = classes("card", key === view.steps[step].lane && "acting", isStrip && "wide");
-    return html("div", { class: style, style: `--width: ${width > WIDE_CARD ? "100%" : `${width}ch`}` },
-      html("h3", {}, view.lanes[key] ?? key, state.down.includes(key) && html("span", { class: "fault" }, state.byzantine.includes(key) ? "Byzantine" : "down")),
-      html("dl", {}, entries.map(({ name, storage, value }) =>
-        [html("dt", { class: storage, title: storage }, name), html("dd", {}, value)])));
-  });
-  const panel = $("#state .scroll");
-  const { scrollTop } = panel;
-  fill($("#state h2"), step ? `State after step ${step}` : "Initial state");
-  fill(panel, state.partition && html("p", { class: "badge unknown empty" }, `Partition: ${state.partition}`),
-    html("div", { class: "cards" }, cards));
-  panel.scrollTop = scrollTop;
-  // The panel only grows, so that the panels below it stay in place while stepping.
-  view.stateHeight = Math.max(view.stateHeight ?? 0, $(".cards").offsetTop + $(".cards").offsetHeight + 34);
-  $("#state").style.flexBasis = `${view.stateHeight}px`;
-  reveal(panel, panel.querySelector(".acting"), 4);
-  reveal(panel, panel.querySelector(".acting mark") ?? panel.querySelector("mark"), 8);
-}
-
-/** Shows one page of a history, by default the one around the current step. */
-function showHistory(viewer, from) {
+/** Shows the part of a history around the current step, or else around the violation. */
+function showHistory(viewer) {
   const { history, steps } = viewer.view;
-  const current = steps[viewer.step].row;
-  const first = Math.max(0, from ?? (current ?? history.involved[0] ?? 0) - HISTORY_PAGE / 2);
-  const turn = (label, to) => html("button", { class: "more", onclick: () => showHistory(viewer, to) }, label);
-  const rows = history.rows.slice(first, first + HISTORY_PAGE).map((cells, offset) => {
-    const row = first + offset;
-    const step = steps.findIndex((one) => one.row === row);
-    return html("tr", {
-      class: classes(history.involved.includes(row) && "fault"),
-      "aria-current": row === current,
-      onclick: step < 0 ? null : () => viewer.go(step),
-    }, cells.map((cell) => html("td", {}, cell)));
-  });
-  fill($("#state h2"), "History ", muted(history.rows.length));
-  const panel = fill($("#state .scroll"),
-    first > 0 && turn("Earlier", first - HISTORY_PAGE),
-    html("table", {}, html("tr", {}, history.head.map((title) => html("th", {}, title))), rows),
-    first + HISTORY_PAGE < history.rows.length && turn("Later", first + HISTORY_PAGE));
-  reveal(panel, panel.querySelector("[aria-current=true]") ?? panel.querySelector(".fault"), 80);
+  const middleRow = steps[viewer.step].row ?? history.involved[0] ?? 0;
+  showHistoryPage(viewer, middleRow - HISTORY_PAGE / 2);
 }
 
+function showHistoryPage(viewer, firstRow) {
+  const { history } = viewer.view;
+  const start = Math.max(0, firstRow);
+  const end = Math.min(start + HISTORY_PAGE, history.rows.length);
+  const rows = [];
+  for (let row = start; row < end; row++) rows.push(renderHistoryRow(viewer, row));
+
+  const renderPageButton = (label, row) =>
+    html("button", { class: "more", onclick: () => showHistoryPage(viewer, row) }, label);
+  const panel = $("#state .scroll");
+  fill($("#state h2"), "History ", muted(history.rows.length));
+  fill(panel,
+    start > 0 && renderPageButton("Earlier", start - HISTORY_PAGE),
+    renderTable(history.head, rows),
+    end < history.rows.length && renderPageButton("Later", end));
+  reveal(panel, panel.querySelector("[aria-current=true]") ?? panel.querySelector(".fault"), { margin: 80 });
+}
+
+/** Renders an operation of a history. A click selects its first step, if the diagram has it. */
+function renderHistoryRow(viewer, row) {
+  const { history, steps } = viewer.view;
+  const firstStep = steps.findIndex((step) => step.row === row);
+  const attributes = {
+    class: classes(history.involved.includes(row) && "fault"),
+    "aria-current": row === steps[viewer.step].row,
+    onclick: firstStep < 0 ? null : () => viewer.goTo(firstStep),
+  };
+  return html("tr", attributes, history.rows[row].map((cell) => html("td", {}, cell)));
+}
+
+/** Returns the messages that are in flight after a step, the newest first. */
+function listInFlight(messages, step) {
+  const inFlight = messages.filter(({ sent, ended }) => sent <= step && step < (ended ?? Infinity));
+  return inFlight.sort((a, b) => b.sent - a.sent);
+}
+
+/** Shows the messages in flight. The "messages" of a history are the dependencies between its operations. */
 function showMessages(viewer) {
   const { view, step, followed, hiddenLanes } = viewer;
-  const all = view.messages.filter((m) => view.history || (m.sent <= step && (m.ended ?? Infinity) > step));
-  const listed = all.filter((m) => !hiddenLanes.has(m.sender) || !hiddenLanes.has(m.receiver));
-  const label = (m) => html("code", {}, m.text);
-  const jump = (text, to) => html("button", { onclick: () => viewer.go(to) }, `${text} step ${to}`);
-  $("#messages").hidden = !followed && view.messages.every((m) => m.sent === m.ended);
-  fill($("#messages h2"), view.history ? "Dependencies " : "Messages in flight ",
-    muted(listed.length, listed.length < all.length && ` of ${all.length}`));
-  fill($("#messages .scroll"), (view.history ? listed : listed.sort((a, b) => b.sent - a.sent)).map((m) =>
-    html("button", { class: "item", "aria-pressed": m === followed, onclick: () => viewer.follow(m) },
-      label(m), muted(messageRoute(view, m)), m.copy_of != null && muted("(duplicate)"),
-      !view.history && m.sent === step && html("mark", {}, "new"))));
+  const isSynchronous = view.messages.every(({ sent, ended }) => sent === ended);
+  $("#messages").hidden = isSynchronous && !followed;
+
+  const all = view.history ? view.messages : listInFlight(view.messages, step);
+  const listed = all.filter(({ sender, receiver }) => !hiddenLanes.has(sender) || !hiddenLanes.has(receiver));
+  const count = listed.length < all.length ? `${listed.length} of ${all.length}` : all.length;
+  fill($("#messages h2"), view.history ? "Dependencies " : "Messages in flight ", muted(count));
+  fill($("#messages .scroll"), listed.map((message) => renderMessage(viewer, message)));
+}
+
+function renderMessage(viewer, message) {
+  const { view, step, followed } = viewer;
+  const route = message.because ?? `${view.lanes[message.sender]} → ${view.lanes[message.receiver]}`;
+  const isNew = !view.history && message.sent === step;
+  const attributes = { class: "item", "aria-pressed": message === followed, onclick: () => viewer.follow(message) };
+  return html("button", attributes,
+    html("code", {}, message.text),
+    muted(route),
+    message.copy_of != null && muted("(duplicate)"),
+    isNew && html("mark", {}, "new"));
+}
+
+/** Shows the message that the reader follows, with a button for each of its ends. */
+function showFollowed(viewer) {
+  const { view, followed } = viewer;
   $("#followed").hidden = !followed;
   if (!followed) return;
-  const [start, end] = view.history ? ["from", "to"] : ["sent in", `${followed.fate} in`];
-  fill($("#followed"), label(followed), jump(start, followed.sent),
-    followed.ended == null ? " still in flight at the end" : jump(end, followed.ended),
+
+  const renderJump = (label, step) => html("button", { onclick: () => viewer.goTo(step) }, `${label} step ${step}`);
+  const startLabel = view.history ? "from" : "sent in";
+  const endLabel = view.history ? "to" : `${followed.fate} in`;
+  fill($("#followed"),
+    html("code", {}, followed.text),
+    renderJump(startLabel, followed.sent),
+    followed.ended == null ? " still in flight at the end" : renderJump(endLabel, followed.ended),
     html("button", { "aria-label": "Stop following", onclick: () => viewer.follow(null) }, "×"));
 }
 
+/** The lines in the source panel. They are rendered again only when a step is in another file. */
 let shownSource;
 
+/** Shows a file, and highlights the lines from `place.first` to `place.last`, which count from 1. */
 function showSource(sources, place) {
   const panel = $("#source .scroll");
   const lines = place && sources[place.file];
-  const name = lines ? `${place.file.split(/[\\/]/).at(-1)}:${place.first}` : "this step has no source line";
-  configure($("#source h2"), { title: place?.file ?? "" }, ["Source ", muted(name)]);
-  if (lines && lines !== shownSource) {
+  const label = lines ? `${place.name}:${place.first}` : "this step has no source line";
+  configure($("#source h2"), { title: place?.file ?? "" }, ["Source ", muted(label)]);
+  for (const row of panel.querySelectorAll(".current")) row.classList.remove("current");
+  if (!lines) return;
+
+  if (lines !== shownSource) {
     shownSource = lines;
-    fill(panel, html("pre", {}, lines.map((tokens) =>
-      html("div", { class: "line" }, tokens.map(([style, text]) => html("span", { class: style }, text))))));
+    fill(panel, html("pre", {}, lines.map(renderSourceLine)));
   }
-  const rows = panel.querySelectorAll(".line");
-  rows.forEach((row, n) => row.classList.toggle("current", Boolean(lines) && n + 1 >= place.first && n < place.last));
-  if (lines) panel.scrollTop = rows[Math.max(0, place.first - 2)]?.offsetTop;
+  const highlighted = [...panel.querySelectorAll(".line")].slice(place.first - 1, place.last);
+  for (const row of highlighted) row.classList.add("current");
+  const lineAbove = highlighted[0]?.previousElementSibling;
+  panel.scrollTop = lineAbove?.offsetTop ?? 0;
+}
+
+function renderSourceLine(tokens) {
+  return html("div", { class: "line" }, tokens.map(([style, text]) => html("span", { class: style }, text)));
 }

@@ -1,31 +1,50 @@
 // The entry point of a page written by --html.
 
-const { sections, views, sources, histories } = JSON.parse($("#data").textContent);
-for (const { history } of views) if (history) history.rows = histories[history.rows];
+const results = JSON.parse($("#data").textContent);
+for (const { history } of results.views) {
+  // Several views can share the rows of a history, so the data has only their number here.
+  if (history) history.rows = results.histories[history.rows];
+}
 const viewer = new Viewer();
 const pageTitle = $("#title").textContent;
 const linkTo = (trace) => makeAddress({ trace });
 
-/** A page with a single short list of verdicts opens at its first counterexample, an unexpected one if it can. */
-function findDefaultTrace() {
-  const isShortList = sections[0]?.head.length === 2 && sections[0].rows.length <= MAX_TABS;
-  if (location.hash || sections.length !== 1 || !isShortList || sections[0].figures.length) return undefined;
-  const violations = sections[0].rows.flat().filter((cell) => cell.status === "violated" && cell.view != null);
-  return (violations.find((cell) => !cell.expected) ?? violations[0])?.view;
+/**
+ * Returns the number of the view at which the page opens, or null if it opens at the results.
+ * The results are skipped only if the viewer and its tabs can show every verdict and failure.
+ */
+function findDefaultTrace({ sections, failures }) {
+  if (sections.length !== 1) return null;
+  const [section] = sections;
+  if (!fitsInTabs(section) || section.figures.length > 0) return null;
+  if (failures.some((failure) => failure.view == null)) return null;
+  if (failures.length > 0) return failures[0].view;
+
+  const violations = section.rows.flat().filter((cell) => cell.status === "violated" && cell.view != null);
+  const first = violations.find((cell) => !cell.expected) ?? violations[0];
+  return first?.view ?? null;
 }
 
+/** Shows what the address names: a trace, or else the results. */
 function route() {
   const address = readAddress();
-  const trace = parseInt(address.trace ?? findDefaultTrace());
-  const section = sections.find(({ rows }) => rows.flat().some((cell) => cell.view === trace));
-  fill($("#title"), section?.title ?? pageTitle);
-  fill($("#tabs"), section && [badge({ text: "‹ All results" }, "#results"), verdictTabs(section, linkTo, trace)]);
-  if (!section) return showResults(sections, linkTo);
-  reveal($("#tabs"), $("#tabs [aria-current=true]"), 2);
-  $("#export").hidden = !views[trace].scenario;
-  viewer.show(views[trace], sources, { ...address, trace });
+  const trace = location.hash ? parseInt(address.trace) : findDefaultTrace(results);
+  const view = results.views[trace];
+  if (!view) {
+    fill($("#title"), pageTitle);
+    fill($("#tabs"));
+    showResults(results, linkTo);
+    return;
+  }
+
+  const section = results.sections[view.section];
+  fill($("#title"), section.title);
+  fill($("#tabs"), badge({ text: "‹ All results" }, "#results"), renderTabs(section, linkTo, trace));
+  reveal($("#tabs"), $("#tabs [aria-current=true]"), { margin: 2 });
+  $("#export").hidden = !view.scenario;
+  viewer.show(view, results.sources, { ...address, trace });
 }
 
-$("#export").onclick = () => showScenario(viewer.view.scenario);
+$("#export").onclick = () => showScenario(viewer.view);
 addEventListener("hashchange", route);
 route();

@@ -1,6 +1,9 @@
-// The tables of verdicts, and the tabs that lead to a section's traces.
+// The results: what failed, the tables of verdicts, and the tabs that lead to a section's traces.
+// Throughout, `linkTo` gives the address of a view by its number.
 
 const MAX_TABS = 8;
+/** With more sections than this, those that are as expected start folded. */
+const MAX_OPEN_SECTIONS = 3;
 const SYMBOLS = { holds: "✓ ", violated: "✗ ", unknown: "? " };
 
 function badge({ text, status, expected, qualified }, href, isCurrent) {
@@ -9,46 +12,91 @@ function badge({ text, status, expected, qualified }, href, isCurrent) {
   return html(href ? "a" : "span", attributes, SYMBOLS[status], text);
 }
 
-const figure = (alt, svg) => html("img", { class: "figure", alt, src: `data:image/svg+xml,${encodeURIComponent(svg)}` });
+function renderFigure(alt, markup) {
+  return html("img", { class: "figure", alt, src: `data:image/svg+xml,${encodeURIComponent(markup)}` });
+}
 
-/** `linkTo` gives the address of a view by its number. Sections that need attention come first. */
-function showResults(sections, linkTo) {
-  const isExpected = (section) => section.summary.status === "holds";
-  const showCell = (cell) => (cell.status ? badge(cell, cell.view == null ? null : linkTo(cell.view)) : cell.text);
-  const showNotes = (cell) => (cell.notes ?? []).map((note) => sentence(note));
-  const isQualified = (section) => section.rows.flat().some((cell) => cell.qualified);
-  const showSection = (section) =>
-    html("details", { open: sections.length <= 3 || !isExpected(section) ? "" : null },
-      html("summary", {}, html("h2", {}, section.title), badge({ ...section.summary, qualified: isQualified(section) })),
-      section.rows.length > 0 && html("table", {},
-        html("tr", {}, section.head.map((title) => html("th", {}, title))),
-        section.rows.map((row) => html("tr", {}, row.map((cell) => html("td", {}, showCell(cell), showNotes(cell)))))),
-      section.notes.map((note) => sentence(note, "muted")),
-      section.figures.map(([alt, svg]) => figure(alt, svg)),
-      section.roles ? figure("The roles, with their messages and calls", section.roles) : null,
-      section.errors && html("pre", { class: "errors" }, section.errors));
-  const expected = sections.filter(isExpected);
+/** Shows the failures, then the sections that need attention, and then the others. */
+function showResults({ failures, sections, views }, linkTo) {
+  const expected = sections.filter(({ summary }) => summary.status === "holds");
+  const others = sections.filter(({ summary }) => summary.status !== "holds");
+  const hasTally = sections.length > 1 && expected.length > 0;
+  const hasRoomForAll = sections.length <= MAX_OPEN_SECTIONS;
   fill($("#results"),
-    !sections.length && sentence("Nothing was checked."),
-    sections.length > 1 && expected.length > 0 && sentence(`${expected.length} of ${sections.length} as expected`),
-    [...sections.filter((section) => !isExpected(section)), ...expected].map(showSection));
+    sections.length === 0 && sentence("Nothing was checked."),
+    failures.length > 1 && sentence(`${failures.length} different failures`),
+    failures.map((failure, index) => renderFailure(failure, views, linkTo, { isOpen: index === 0 })),
+    hasTally && sentence(`${expected.length} of ${sections.length} as expected`),
+    others.map((section) => renderSection(section, linkTo, { isOpen: true })),
+    expected.map((section) => renderSection(section, linkTo, { isOpen: hasRoomForAll })));
   $("#results").hidden = false;
   $("#viewer").hidden = true;
 }
 
-/** A short list of verdicts is shown whole; of a larger table, only the cells with a trace. */
-function verdictTabs({ head, rows }, linkTo, current) {
-  const isList = head.length === 2;
-  const linked = new Set();
-  return rows.map(([name, ...cells]) => cells.map((cell, column) => {
-    if (isList && linked.has(cell.view)) return null;
-    if (cell.view != null) linked.add(cell.view);
-    if (cell.view == null && !(isList && rows.length <= MAX_TABS)) return null;
-    const text = isList ? name.text : `${name.text}, ${head[column + 1]}`;
-    const tab = cell.view == null
-      ? badge({ ...cell, text })
-      : badge({ ...cell, text }, linkTo(cell.view), cell.view === current);
-    tab.title = [cell.text, ...(cell.notes ?? [])].join("\n");
-    return tab;
-  }));
+/** Renders a failure: its headline, the models that have it, and a picture that `isOpen` or folded. */
+function renderFailure(failure, views, linkTo, { isOpen }) {
+  const heading = html("div", { class: "heading" },
+    html("h2", {}, markCode(failure.headline || failure.problem)),
+    failure.headline && sentence(failure.problem, "muted"),
+    failure.models.map((model) => renderVerdict(model, linkTo)));
+  const card = html("article", { class: "failure" }, heading);
+  if (failure.view == null) return card;
+
+  const view = views[failure.view];
+  const { markup } = view.brief ?? view.diagram;
+  const model = failure.models.find((cell) => cell.view === failure.view);
+  const caption = failure.models.length > 1 ? `The shortest run, in ${model.text}` : "The run";
+  const href = linkTo(failure.view);
+  card.append(html("details", { open: isOpen ? "" : null },
+    html("summary", {}, caption, " · ", html("a", { href }, "Step through it")),
+    html("a", { href }, renderFigure(failure.headline, markup))));
+  return card;
+}
+
+function renderSection(section, linkTo, { isOpen }) {
+  const qualified = section.rows.flat().some((cell) => cell.qualified);
+  const rows = section.rows.map((cells) => html("tr", {}, cells.map((cell) => renderCell(cell, linkTo))));
+  return html("details", { open: isOpen ? "" : null },
+    html("summary", {}, html("h2", {}, section.title), badge({ ...section.summary, qualified })),
+    rows.length > 0 && renderTable(section.head, rows),
+    section.notes.map((note) => sentence(note, "muted")),
+    section.figures.map(([alt, markup]) => renderFigure(alt, markup)),
+    section.roles && renderFigure("The roles, with their messages and calls", section.roles),
+    section.errors && html("pre", { class: "errors" }, section.errors));
+}
+
+function renderCell(cell, linkTo) {
+  const content = cell.status ? renderVerdict(cell, linkTo) : cell.text;
+  return html("td", {}, content, cell.notes?.map((note) => sentence(note)));
+}
+
+/** Renders a cell as a badge, which links to its trace if it has one. */
+function renderVerdict(cell, linkTo, currentView) {
+  if (cell.view == null) return badge(cell);
+  return badge(cell, linkTo(cell.view), cell.view === currentView);
+}
+
+/** A list has a name and one verdict in each row. Other tables have several columns of verdicts. */
+const isList = (section) => section.head.length === 2;
+const fitsInTabs = (section) => isList(section) && section.rows.length <= MAX_TABS;
+
+/** Renders a tab for each trace of a section. A short list also gets one for each other verdict. */
+function renderTabs(section, linkTo, currentView) {
+  const [, ...columnTitles] = section.head;
+  const linkedViews = new Set();
+  const tabs = [];
+  for (const [name, ...verdicts] of section.rows) {
+    for (const [column, cell] of verdicts.entries()) {
+      const hasTrace = cell.view != null;
+      if (!hasTrace && !fitsInTabs(section)) continue;
+      if (isList(section) && linkedViews.has(cell.view)) continue; // a clause with the run of its property
+      if (hasTrace) linkedViews.add(cell.view);
+
+      const text = isList(section) ? name.text : `${name.text}, ${columnTitles[column]}`;
+      const tab = renderVerdict({ ...cell, text }, linkTo, currentView);
+      tab.title = [cell.text, ...(cell.notes ?? [])].join("\n");
+      tabs.push(tab);
+    }
+  }
+  return tabs;
 }

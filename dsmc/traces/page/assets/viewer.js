@@ -1,26 +1,15 @@
-// Steps through one view. The address keeps the diagram, the step, the hidden lanes and the followed message.
+// Steps through one view: the data of a trace (trace_view.py) or of a recorded history (history.py).
+// The address keeps the diagram, the step, the hidden lanes and the followed message.
 
 /** Browsers ignore a page that changes its address too often, as holding a key would. */
 const ADDRESS_INTERVAL_MS = 350;
 const DETAILS = ["brief", "normal", "full"];
+const DEFAULT_DETAIL = document.body.dataset.detail;
 
-/** Adds the full state after each step and the widest value of each variable. */
-function prepareView(view) {
-  let state = { values: [], down: [], byzantine: [], partition: "" };
-  view.widths = new Map();
-  view.states = view.steps.map(({ values = {}, crashed = [], byzantine = [], restarted = [], partition }) => {
-    for (const [index, text] of Object.entries(values)) {
-      const { name } = view.entries[index];
-      view.widths.set(name, Math.max(view.widths.get(name) ?? 0, text.length));
-    }
-    state = {
-      values: Object.assign([...state.values], values),
-      down: [...state.down.filter((lane) => !restarted.includes(lane)), ...crashed],
-      byzantine: [...state.byzantine, ...byzantine],
-      partition: partition ?? state.partition,
-    };
-    return state;
-  });
+/** Returns the level of detail that an address asks for. There, the full level is `steps=all`. */
+function readDetail({ steps }) {
+  if (steps === "all") return "full";
+  return DETAILS.includes(steps) ? steps : DEFAULT_DETAIL;
 }
 
 function showHeader({ headline, anomaly, good, reasons, details = [], doc }) {
@@ -33,128 +22,173 @@ function showHeader({ headline, anomaly, good, reasons, details = [], doc }) {
   ]);
 }
 
-function showScenario(text) {
-  fill($("#scenario pre"), text);
-  $("#copy-scenario").onclick = (event) => copyText(event.target, text);
-  $("#download").onclick = () => html("a", {
-    href: `data:application/octet-stream,${encodeURIComponent(text)}`,
-    download: `${text.match(/^scenario (\w+)/m)[1]}.dsm`,
-  }).click();
+function showScenario({ scenario, scenario_name: name }) {
+  const href = `data:application/octet-stream,${encodeURIComponent(scenario)}`;
+  fill($("#scenario pre"), scenario);
+  $("#copy-scenario").onclick = (event) => copyText(event.target, scenario);
+  $("#download").onclick = () => html("a", { href, download: `${name}.dsm` }).click();
   $("#scenario").showModal();
 }
 
 class Viewer {
+  /** `onStep` is called whenever a step has been selected. */
   constructor(onStep = () => {}) {
     this.onStep = onStep;
-    const next = ($("#next").onclick = () => this.move(1));
-    const previous = ($("#previous").onclick = () => this.move(-1));
-    const keys = {
-      ArrowRight: next, ArrowDown: next, j: next,
-      ArrowLeft: previous, ArrowUp: previous, k: previous,
-      PageDown: () => this.move(10),
-      PageUp: () => this.move(-10),
-      Home: ($("#first").onclick = () => this.go(0)),
-      End: ($("#last").onclick = () => this.go(this.last)),
-      a: () => this.toggleDetail("full"),
-      b: () => this.toggleDetail("brief"),
-      f: () => this.goToFault(),
-      "[": () => this.travel("ended", "sent"),
-      "]": () => this.travel("sent", "ended"),
-      Escape: () => this.follow(null),
-      "?": ($("#show-help").onclick = () => $("#help").showModal()),
-    };
-    onKey((key) => keys[key]);
-    for (const detail of DETAILS) $(`#${detail}`).onclick = () => this.showDiagram(detail);
+    this.connectControls();
+    this.connectKeys();
     addEventListener("resize", () => this.diagram?.placePanels());
-    $("#slider").oninput = (event) => this.go(Number(event.target.value));
+  }
+
+  connectControls() {
+    $("#first").onclick = () => this.goTo(0);
+    $("#previous").onclick = () => this.move(-1);
+    $("#next").onclick = () => this.move(1);
+    $("#last").onclick = () => this.goTo(this.lastStep);
+    $("#slider").oninput = (event) => this.goTo(Number(event.target.value));
     $("#link").onclick = (event) => copyText(event.target, new URL(this.hash, location.href).href);
+    $("#show-help").onclick = () => $("#help").showModal();
+    for (const detail of DETAILS) $(`#${detail}`).onclick = () => this.showDiagram(detail);
     for (const heading of document.querySelectorAll("aside h2")) {
       heading.onclick = () => heading.parentElement.classList.toggle("folded");
     }
   }
 
-  /** Shows a view at the position that the address gives. */
+  connectKeys() {
+    const next = () => this.move(1);
+    const previous = () => this.move(-1);
+    bindKeys({
+      ArrowRight: next, ArrowDown: next, j: next,
+      ArrowLeft: previous, ArrowUp: previous, k: previous,
+      PageDown: () => this.move(10),
+      PageUp: () => this.move(-10),
+      Home: () => this.goTo(0),
+      End: () => this.goTo(this.lastStep),
+      a: () => this.toggleDetail("full"),
+      b: () => this.toggleDetail("brief"),
+      f: () => this.goToFault(),
+      "[": () => this.goAlongMessage({ from: "ended", to: "sent" }),
+      "]": () => this.goAlongMessage({ from: "sent", to: "ended" }),
+      Escape: () => this.follow(null),
+      "?": () => $("#help").showModal(),
+    });
+  }
+
+  /** Shows a view at the position that the address gives, by default at its last step. */
   show(view, sources, address) {
-    prepareView(view);
-    Object.assign(this, { view, sources, address, last: view.steps.length - 1 });
-    this.step = clamp(parseInt(address.step ?? this.last) || 0, 0, this.last);
+    this.view = view;
+    this.sources = sources;
+    this.address = address;
+    this.statePanel = new StatePanel(view);
+    this.lastStep = view.steps.length - 1;
+
+    const requestedStep = parseInt(address.step ?? this.lastStep) || 0;
+    this.step = clamp(requestedStep, 0, this.lastStep);
     this.hiddenLanes = new Set(address.hide?.split("-").map(Number));
     this.followed = view.messages[parseInt(address.message)];
+
     $("#results").hidden = true;
     $("#viewer").hidden = false;
     $("#source").hidden = Boolean(view.history);
-    $("#slider").max = this.last;
+    $("#slider").max = this.lastStep;
     $("#detail").hidden = !view.story;
     showHeader(view);
-    const detail = address.steps === "all" ? "full" : address.steps;
-    this.showDiagram(DETAILS.includes(detail) ? detail : document.body.dataset.detail);
+    this.showDiagram(readDetail(address));
   }
 
   /** Shows the diagram at a level of detail. Some views have only the full one. */
   showDiagram(detail) {
     const drawings = { brief: this.view.brief, normal: this.view.story, full: this.view.diagram };
     this.detail = drawings[detail] ? detail : "full";
-    const isDefault = !drawings.normal || this.detail === document.body.dataset.detail;
-    this.address.steps = isDefault ? null : this.detail.replace("full", "all");
     for (const level of DETAILS) $(`#${level}`).setAttribute("aria-pressed", level === this.detail);
     this.diagram = new Diagram(this, drawings[this.detail]);
-    this.draw();
+    this.diagram.show();
+    this.hideLanes(this.hiddenLanes);
   }
 
   toggleDetail(detail) {
     this.showDiagram(this.detail === detail ? "normal" : detail);
   }
 
-  draw() {
-    const { view, hiddenLanes } = this;
-    const lanes = [...view.lanes.keys()].filter((lane) => !hiddenLanes.has(lane));
-    this.visibleSteps = [...view.steps.keys()].filter((number) => {
-      const { lane, values = {} } = view.steps[number];
-      const changesVisibleNode = Object.keys(values).some((index) => lanes.includes(view.entries[index].lane));
-      return !hiddenLanes.has(lane) || changesVisibleNode || number === this.step;
-    });
-    $("#filters").hidden = view.lanes.length < 2;
-    fill($("#filters"),
-      view.lanes.map((name, lane) => html("button", {
-        "aria-pressed": !hiddenLanes.has(lane),
-        title: "Fade this lane and skip its steps. Shift-click keeps only this lane.",
-        onclick: (event) => this.toggleLane(lane, event.shiftKey),
-      }, name)),
-      hiddenLanes.size > 0 && html("button", { onclick: () => this.hideLanes([]) }, "Show all"));
-    this.diagram.filter(hiddenLanes, this.visibleSteps);
-    this.go(this.step);
-  }
-
-  toggleLane(toggled, alone) {
-    const isHidden = (lane) => (alone ? lane !== toggled : this.hiddenLanes.has(lane) !== (lane === toggled));
-    this.hideLanes([...this.view.lanes.keys()].filter(isHidden));
-    $("#filters").children[toggled].focus();
-  }
-
+  /** Hides exactly these lanes. */
   hideLanes(lanes) {
     this.hiddenLanes = new Set(lanes);
-    this.draw();
+    this.showLaneButtons();
+    this.filterSteps();
+    this.goTo(this.step);
   }
 
-  go(number) {
+  showLaneButtons() {
+    const buttons = this.view.lanes.map((name, lane) => html("button", {
+      "aria-pressed": !this.hiddenLanes.has(lane),
+      title: "Fade this lane and skip its steps. Shift-click keeps only this lane.",
+      onclick: (event) => {
+        if (event.shiftKey) this.keepOnlyLane(lane);
+        else this.toggleLane(lane);
+        $("#filters").children[lane].focus(); // the clicked button has been replaced
+      },
+    }, name));
+    const showAll = html("button", { onclick: () => this.hideLanes([]) }, "Show all");
+    $("#filters").hidden = buttons.length < 2;
+    fill($("#filters"), buttons, this.hiddenLanes.size > 0 && showAll);
+  }
+
+  toggleLane(lane) {
+    const hidden = new Set(this.hiddenLanes);
+    if (hidden.has(lane)) hidden.delete(lane);
+    else hidden.add(lane);
+    this.hideLanes(hidden);
+  }
+
+  keepOnlyLane(kept) {
+    this.hideLanes([...this.view.lanes.keys()].filter((lane) => lane !== kept));
+  }
+
+  filterSteps() {
+    this.visibleSteps = [...this.view.steps.keys()].filter((number) => this.isVisible(number));
+    this.diagram.filter(this.hiddenLanes, this.visibleSteps);
+  }
+
+  /** A step of a hidden lane is visible only if it is selected, or changes a node that is not hidden. */
+  isVisible(number) {
+    const { lane, values = {} } = this.view.steps[number];
+    if (number === this.step || !this.hiddenLanes.has(lane)) return true;
+    const changedEntries = Object.keys(values).map((index) => this.view.entries[index]);
+    return changedEntries.some((entry) => entry.lane != null && !this.hiddenLanes.has(entry.lane));
+  }
+
+  /** Selects a step, and updates every panel. */
+  goTo(number) {
     this.step = number;
-    if (!this.visibleSteps.includes(number)) return this.draw();
-    const { view } = this;
-    const step = view.steps[number];
+    if (!this.visibleSteps.includes(number)) this.filterSteps();
+
     $("#slider").value = number;
-    fill($("#position"), `Step ${number} of ${this.last}`);
-    const open = (view.operations ?? []).filter((o) => o.lane === step.lane && o.begun < number && number < (o.ended ?? Infinity));
-    const lines = [...step.effects, ...open.map(({ text }) => `during ${text}`)];
-    fill($("#step"), stepTitle(view, step),
-      this.isOmitted(number) && muted("This diagram leaves out this step."),
-      lines.map((line) => html("div", { class: "effects" }, line)));
+    fill($("#position"), `Step ${number} of ${this.lastStep}`);
+    showStep(this);
     showMessages(this);
-    (view.history ? showHistory : showState)(this);
-    showSource(this.sources, step.source);
+    showFollowed(this);
+    if (this.view.history) showHistory(this);
+    else this.statePanel.show(number, this.hiddenLanes);
+    showSource(this.sources, this.view.steps[number].source);
     this.diagram.select(number, this.followed);
+
     this.onStep();
-    const position = { step: number, hide: [...this.hiddenLanes].join("-"), message: this.followed?.number };
-    this.hash = makeAddress({ ...this.address, ...position });
+    this.saveAddressSoon();
+  }
+
+  /** Returns the parameters of the address that lead back to what is shown now. */
+  describePosition() {
+    const hasDefaultDetail = !this.view.story || this.detail === DEFAULT_DETAIL;
+    const detailName = this.detail === "full" ? "all" : this.detail;
+    return {
+      steps: hasDefaultDetail ? null : detailName,
+      step: this.step,
+      hide: [...this.hiddenLanes].join("-"),
+      message: this.followed?.number,
+    };
+  }
+
+  saveAddressSoon() {
+    this.hash = makeAddress({ ...this.address, ...this.describePosition() });
     this.replacedHash = location.hash;
     this.timer ??= setTimeout(() => this.saveAddress(), ADDRESS_INTERVAL_MS);
   }
@@ -167,33 +201,44 @@ class Viewer {
   }
 
   isOmitted(number) {
-    return this.detail !== "full" && !this.diagram.isDrawn[number];
+    return this.detail !== "full" && !this.diagram.isDrawn(number);
   }
 
+  /** Moves by a number of drawn steps. In a run that repeats forever, the cycle restarts after the last. */
   move(distance) {
-    const steps = this.visibleSteps.filter((number) => !this.isOmitted(number) || [0, this.step, this.last].includes(number));
-    const index = steps.indexOf(this.step) + distance;
-    const wraps = distance === 1 && index === steps.length && this.view.loop != null;
-    const cycleStart = wraps ? steps.find((number) => number > this.view.loop) : null;
-    this.go(cycleStart ?? steps[clamp(index, 0, steps.length - 1)]);
+    const neverSkipped = [0, this.step, this.lastStep];
+    const stops = this.visibleSteps.filter((number) => neverSkipped.includes(number) || !this.isOmitted(number));
+    const { loop } = this.view;
+    if (loop != null && distance === 1 && this.step === stops.at(-1)) {
+      const cycleStart = stops.find((number) => number > loop);
+      this.goTo(cycleStart ?? this.step);
+    } else {
+      const index = clamp(stops.indexOf(this.step) + distance, 0, stops.length - 1);
+      this.goTo(stops[index]);
+    }
   }
 
   goToFault() {
     const faults = this.visibleSteps.filter((number) => this.view.steps[number].fault);
-    this.go(faults.find((number) => number > this.step) ?? faults[0] ?? this.step);
+    this.goTo(faults.find((number) => number > this.step) ?? faults[0] ?? this.step);
   }
 
+  /** Follows a message, or stops if it is null or already followed. */
   follow(message) {
     this.followed = message === this.followed ? null : message;
-    this.go(this.step);
+    this.goTo(this.step);
   }
 
-  /** Goes to one end of the followed message, or from there along the next message of the causal chain. */
-  travel(from, to) {
-    const leadsAway = (message) => message?.[to] != null && message[to] !== this.step;
-    const message = [this.followed, ...this.view.messages.filter((m) => m[from] === this.step)].find(leadsAway);
-    if (!message) return;
-    this.followed = message;
-    this.go(message[to]);
+  /**
+   * Goes to one end of the followed message, or from there along the next message of the causal chain.
+   * `from` and `to` give the direction: they name the fields of a message that hold its two steps.
+   */
+  goAlongMessage({ from, to }) {
+    const candidates = this.view.messages.filter((message) => message[from] === this.step);
+    if (this.followed) candidates.unshift(this.followed);
+    const leadingAway = candidates.find((message) => message[to] != null && message[to] !== this.step);
+    if (!leadingAway) return;
+    this.followed = leadingAway;
+    this.goTo(leadingAway[to]);
   }
 }
