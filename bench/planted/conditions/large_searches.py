@@ -1,0 +1,105 @@
+"""The parts of the search and its storage in C that only large state spaces reach."""
+
+from bench.planted.edits import Edit, Fault
+
+_TEST = "backends/test_large_searches.py::test_"
+_GROWTH = f"{_TEST}growing_tables_keep_each_state_once"
+_WORKERS = f"{_TEST}the_states_of_every_worker_are_collected"
+_RESUME = f"{_TEST}a_search_resumes_with_other_workers"
+
+_SEARCH = "backends.c.runtime.search"
+_STORAGE = "backends.c.runtime.storage"
+
+FAULTS = {
+    "table growth: no line is full": Fault(
+        f"{_GROWTH}[wide]",
+        Edit(f"{_STORAGE}.table", "i < line_entries &&", "i < line_entries - 1 &&"),
+    ),
+    "table growth: no key has all bits set": Fault(
+        f"{_TEST}a_word_of_ones_survives_growth",
+        Edit(f"{_STORAGE}.table", "if (*extra_line)", "if (0)"),
+    ),
+    "table growth: a narrow entry is in its home line": Fault(
+        f"{_GROWTH}[narrow]",
+        Edit(f"{_STORAGE}.table", "NARROW_LINE_ENTRIES - distance", "NARROW_LINE_ENTRIES"),
+    ),
+    "table growth: pending probes need no new lines": Fault(
+        f"{_GROWTH}[wide]",
+        Edit(f"{_STORAGE}.growth", "relocate_probes(&s->workers[i]);", ";"),
+        Edit(f"{_STORAGE}.table", "unmap_pages(pages->start, pages->bytes);", ";"),
+    ),
+    "table growth: a batch sees one layout": Fault(
+        f"{_GROWTH}[wide]", Edit(f"{_SEARCH}.expand", "visited->generation != generation", "0")
+    ),
+    "table growth: restoring adds no nodes": Fault(
+        f"{_TEST}tables_grow_while_canonical_forms_are_renewed",
+        Edit(
+            f"{_SEARCH}.checkpoint",
+            "restore_counts(s, saved);",
+            "restore_counts(s, saved); s->task_threads = 0;",
+        ),
+    ),
+    "tree compression: a cached node is of the same pair": Fault(
+        f"{_GROWTH}[tree]", Edit(f"{_STORAGE}.compression", "(cached->pair != pair) | ", "")
+    ),
+    "fingerprints: the last words do not matter": Fault(
+        f"{_GROWTH}[fingerprints]",
+        Edit(
+            f"{_STORAGE}.fingerprints",
+            "hash_words(state, m->packed)",
+            "hash_words(state, m->packed - 2)",
+        ),
+    ),
+    "workers: each one finishes its own share": Fault(
+        _WORKERS, Edit(f"{_SEARCH}.level", "i < s->share_count", "i < 1")
+    ),
+    "workers: a pause ends a level": Fault(
+        _WORKERS, Edit(f"{_SEARCH}.search", "if (s->is_pausing || ", "if (")
+    ),
+    "workers: only the first finds states": Fault(
+        _WORKERS, Edit(f"{_SEARCH}.level", "if (!pool_new_states(s))", "if (0)")
+    ),
+    "workers: only the first finds hits": Fault(
+        f"{_TEST}the_hits_of_every_worker_are_collected",
+        Edit(f"{_SEARCH}.level", "s->workers[i].hits[kind]", "s->workers[0].hits[kind]"),
+    ),
+    "early storing: the step has no choices left": Fault(
+        f"{_TEST}successors_are_stored_in_the_middle_of_a_step",
+        Edit(
+            f"{_SEARCH}.expand",
+            "c->made = interrupted.made;",
+            "c->made = c->at = interrupted.at = 0;",
+        ),
+    ),
+    "early storing: no successor is outside the search": Fault(
+        f"{_TEST}successors_are_stored_in_the_middle_of_a_step",
+        Edit(
+            f"{_SEARCH}.expand",
+            "check_outside_states(w);\n\tif (is_depth",
+            "w->outside.count = 0;\n\tif (is_depth",
+        ),
+    ),
+    "depth-first: a state is checked when it is stored early": Fault(
+        f"{_TEST}a_depth_first_path_ends_at_its_hit",
+        Edit(f"{_SEARCH}.expand", "if (is_depth_first(w->search))", "if (0)"),
+    ),
+    "spilling: the unfinished level is empty": Fault(
+        f"{_TEST}spilled_states_are_still_read[tree]",
+        Edit(f"{_STORAGE}.spill", "new_states.count = new_words;", "new_count = 0;"),
+    ),
+    "traces: the nearest state is a predecessor": Fault(
+        f"{_TEST}a_quick_trace_is_a_shortest_run[nearest]",
+        Edit(f"{_SEARCH}.trace", "targets &= find_reached_targets(trace, handle);", ""),
+    ),
+    "traces: no two predecessors are equally near": Fault(
+        f"{_TEST}the_nearest_predecessors_do_not_depend_on_the_workers",
+        Edit(f"{_SEARCH}.trace", "own_fingerprint < best->fingerprint", "0"),
+    ),
+    "traces: a hurried scan needs no mark": Fault(
+        f"{_TEST}a_quick_trace_is_a_shortest_run[hurried]",
+        Edit(f"{_SEARCH}.trace", "is_hurried && reached == trace->all_targets", "is_hurried"),
+    ),
+    "resuming: the visited set starts empty": Fault(
+        _RESUME, Edit(f"{_SEARCH}.checkpoint", "!rebuild_visited_set(&s->workers[0])", "0")
+    ),
+}

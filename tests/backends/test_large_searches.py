@@ -1,0 +1,237 @@
+"""The mechanisms of the C search that only large state spaces reach, on specs with known counts.
+
+The runtime has lowered thresholds, and is compiled by TinyCC. Its workers take turns instead of running in
+threads, so every test is quick and repeatable. `tests/search/test_machines.py` has real threads.
+"""
+
+import ctypes
+import math
+import mmap
+from contextlib import ExitStack, closing
+from itertools import pairwise, product
+
+import pytest
+
+from dsmc.backends.c.codegen.generate import generate
+from dsmc.backends.c.codegen.layout import Layout
+from dsmc.backends.c.toolchain import build, selftest, tier
+from dsmc.backends.codec import width
+from dsmc.reduce.symmetry.detect import find_group
+from dsmc.search.native.binding import Event, Search
+from dsmc.search.native.code import NativeCode
+from tests.support.common import system_of
+from tests.support.miniature import THRESHOLDS
+
+VARIABLES = "int turn, maps_fail, has_filled_table;\n"
+EDITS = {
+    # Each task goes to the next worker.
+    "THREADS ? MAX_THREADS : 1": "MAX_THREADS",
+    "is_parallel && s->worker_count >": "0 && s->worker_count >",
+    "task(&s->workers[0], argument)": "task(&s->workers[turn++ % s->worker_count], argument)",
+    # A table cannot grow once `maps_fail` is set.
+    "= map_pages(pages->bytes)": "= maps_fail ? 0 : map_pages(pages->bytes)",
+    # An insertion into a full table is noted, instead of probing forever.
+    "line = get_next_line(set, hash, line);": """line = get_next_line(set, hash, line);
+        if (line == get_home_line(set, hash)) { has_filled_table = 1; *is_new = 0; return line; }""",
+}
+
+
+class SmallRuntime:
+    def __init__(self, resources, thresholds):
+        defines = "".join(f"#define {name} {value}\n" for name, value in thresholds.items())
+        self._text = defines + VARIABLES + build.search_text()
+        for old, new in EDITS.items():
+            assert self._text.count(old) == 1
+            self._text = self._text.replace(old, new)
+        self._resources = resources
+        for name in ("turn", "maps_fail", "has_filled_table"):
+            self.get_variable(name).value = 0
+
+    def get_variable(self, name):
+        return ctypes.c_int.from_address(tier._in_memory(self._text).address(name))
+
+    def open(self, spec, *, uses_symmetry=False, **options):
+        """Open a search for all properties of a spec."""
+        system = system_of(spec)
+        layout = Layout(system)
+        source = generate(system, layout, find_group(system) if uses_symmetry else ())
+        code = self._resources.enter_context(closing(NativeCode(source, "tcc", self._text)))
+        properties = frozenset(range(len(system.properties)))
+        return self._resources.enter_context(Search(code, system, layout, properties, **options))
+
+    def explore(self, spec, **options):
+        search = self.open(spec, max_states=10_000, **options)
+        search.begin()
+        finish(search)
+        return search
+
+
+@pytest.fixture
+def runtime(monkeypatch, request):
+    """Return a `SmallRuntime`. An indirect parameter overrides some of its thresholds."""
+    monkeypatch.setattr(selftest, "require_tinycc", lambda _: None)
+    with ExitStack() as resources:
+        yield SmallRuntime(resources, THRESHOLDS | getattr(request, "param", {}))
+
+
+def advance(search):
+    """Expand a few states, so that most levels have several pauses."""
+    return search.advance(math.inf, milestone=search.counts().transitions + 8)
+
+
+def finish(search, after_slice=lambda: None):
+    while (event := advance(search)) in (Event.PAUSED, Event.DECIDED):
+        after_slice()
+    assert event is Event.FINISHED
+
+
+def restore(search, saved):
+    extent = saved.extent()
+    arrays = search.view_arrays(extent)
+    for name, contents in saved.view_arrays(extent).items():
+        arrays[name][:] = contents
+    search.restore(extent, saved.list_decisions())
+
+
+def write_grid(top):
+    """Return a spec of four counters modulo 5. Their declared `top` decides how a state is stored."""
+    counters = (
+        f"var {name}: 0..{top}\naction raise_{name} {{ {name} := ({name} + 1) mod 5 }}\n"
+        for name in "abcd"
+    )
+    return "".join(counters) + "reachable corner { a == 4 and b == 4 and c == 4 and d == 4 }\n"
+
+
+def assert_is_whole_grid(search):
+    counts = search.counts()
+    assert (counts.states, counts.transitions) == (5**4, 4 * 5**4)
+    assert [hit.level for hit in search.list_decisions().values()] == [17]
+
+
+def read_counters(search, key):
+    """Return the values of a state whose variables are all integers from 0."""
+    bits = search.decode(key)
+    fields = [search.layout.packed[name] for name in sorted(search.layout.packed)]
+    return tuple((bits >> field.offset) % 2 ** width(field.type) for field in fields)
+
+
+def trace_only_hit(search, seconds=1e9, **options):
+    ((prop, hit),) = search.list_decisions().items()
+    return [read_counters(search, key) for key in search.find_trace(prop, hit, seconds, **options)]
+
+
+NARROW = write_grid(2**6 - 1)
+TREE = write_grid(2**60 - 1)
+STORES = {
+    "narrow": (NARROW, False),
+    "wide": (write_grid(2**15 - 1), False),
+    "tree": (TREE, False),
+    "fingerprints": (TREE, True),
+}
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_growing_tables_keep_each_state_once(runtime, store):
+    spec, fingerprints = STORES[store]
+    assert_is_whole_grid(runtime.explore(spec, fingerprints=fingerprints))
+    assert not runtime.get_variable("has_filled_table").value
+
+
+def test_a_word_of_ones_survives_growth(runtime):
+    spec = """var full: set<0..127> = {k for k in 0..127}
+    var n: 0..99
+    action count { n := (n + 1) mod 100; full := {k for k in 0..127} }
+    action remove when n in full and full.len == 128 { full := {k for k in 0..127 if k != n} }
+    """
+    assert runtime.explore(spec).counts().states == 200
+
+
+def test_the_states_of_every_worker_are_collected(runtime):
+    search = runtime.explore(TREE, threads=3)
+    assert_is_whole_grid(search)
+    assert search.counts().unreduced == 5**4
+
+
+def test_the_hits_of_every_worker_are_collected(runtime):
+    witnesses = "".join(f"reachable is_{n} {{ n == {n} }}\n" for n in range(6))
+    search = runtime.explore(
+        f"var n: 0..5\naction up when n < 5 {{ n += 1 }}\n{witnesses}", threads=3
+    )
+    assert [hit.level for hit in search.list_decisions().values()] == [1, 2, 3, 4, 5, 6]
+
+
+#: One step has 64 successors, half of which are outside the search.
+FAN = """var a: 0..8
+var b: 0..8
+action spread when a == 0 { pick x in 1..8; pick y in 1..8; a := x; b := y }
+explore while b <= 4
+"""
+
+
+def test_successors_are_stored_in_the_middle_of_a_step(runtime):
+    search = runtime.explore(FAN + "invariant inside { not (a == 1 and b == 5) }")
+    stored = {read_counters(search, search.get_key(n)) for n in range(search.counts().states)}
+    assert stored == {(0, 0), *product(range(1, 9), range(1, 5))}
+    assert len(search.list_decisions()) == 1
+
+
+def test_a_depth_first_path_ends_at_its_hit(runtime):
+    search = runtime.open(FAN + "reachable early { a == 1 and b == 2 }")
+    search.begin()
+    search.switch_to_depth_first()
+    finish(search)
+    assert search.counts().states == 33
+    assert trace_only_hit(search) == [(0, 0), (1, 2)]
+
+
+@pytest.mark.skipif(mmap.ALLOCATIONGRANULARITY > 4096, reason="the lowered page size is 4 KiB")
+@pytest.mark.parametrize("store", ["tree", "fingerprints"])
+def test_spilled_states_are_still_read(runtime, store, tmp_path):
+    spec, fingerprints = STORES[store]
+    search = runtime.open(spec, fingerprints=fingerprints, threads=2)
+    search.begin()
+    with (tmp_path / "states").open("w+b") as file:
+        finish(search, lambda: search.spill(file.fileno()))
+        assert (tmp_path / "states").stat().st_size > 0
+        assert_is_whole_grid(search)
+        assert trace_only_hit(search) == trace_only_hit(runtime.explore(spec))
+
+
+@pytest.mark.parametrize("options", [{"nearest": True}, {"seconds": 0}], ids=["nearest", "hurried"])
+def test_a_quick_trace_is_a_shortest_run(runtime, options):
+    path = trace_only_hit(runtime.explore(NARROW), **options)
+    assert (path[0], path[-1]) == ((0, 0, 0, 0), (4, 4, 4, 4))
+    assert [math.dist(before, after) for before, after in pairwise(path)] == [1] * 16
+
+
+def test_the_nearest_predecessors_do_not_depend_on_the_workers(runtime):
+    searches = [runtime.explore(NARROW, threads=threads) for threads in (1, 2, 3)]
+    assert len({tuple(trace_only_hit(search, nearest=True)) for search in searches}) == 1
+
+
+def test_a_search_resumes_with_other_workers(runtime):
+    saved = runtime.open(TREE, threads=3)
+    saved.begin()
+    while saved.counts().states < 200:
+        advance(saved)
+
+    resumed = runtime.open(TREE, threads=2)
+    restore(resumed, saved)
+    finish(resumed)
+    assert_is_whole_grid(resumed)
+
+
+#: Each state has only one counter above 0, and the canonical forms have it in a fixed place.
+ONE_COUNTER = """symbols S[4]
+var count: map<S, 0..{top}> = [s: 0 for s in S]
+action up(s in S) when {guard} and count[s] < 200 {{ count[s] += 1 }}
+"""
+
+
+def test_tables_grow_while_canonical_forms_are_renewed(runtime):
+    saved = runtime.explore(ONE_COUNTER.format(top=2**60 - 1, guard="s == S.2"))
+    resumed = runtime.open(ONE_COUNTER.format(top=2**60 - 1, guard="true"), uses_symmetry=True)
+    resumed.renew_forms()
+    restore(resumed, saved)
+    assert resumed.counts().nodes > 1.5 * saved.counts().nodes
+    assert not runtime.get_variable("has_filled_table").value
