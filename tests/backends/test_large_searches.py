@@ -235,3 +235,14 @@ def test_tables_grow_while_canonical_forms_are_renewed(runtime):
     restore(resumed, saved)
     assert resumed.counts().nodes > 1.5 * saved.counts().nodes
     assert not runtime.get_variable("has_filled_table").value
+
+
+@pytest.mark.parametrize(
+    "runtime", [{"MAX_BUFFERED_STATES": 256}], indirect=True, ids=["one batch"]
+)
+def test_a_table_that_cannot_grow_ends_the_search(runtime):
+    search = runtime.open("var n: 0..200\naction spread when n == 0 { pick k in 1..200; n := k }")
+    search.begin()
+    runtime.get_variable("maps_fail").value = 1
+    assert advance(search) is Event.NO_MEMORY
+    assert not runtime.get_variable("has_filled_table").value

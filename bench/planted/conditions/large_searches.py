@@ -39,6 +39,10 @@ FAULTS = {
             "restore_counts(s, saved); s->task_threads = 0;",
         ),
     ),
+    "table growth: there is always memory": Fault(
+        f"{_TEST}a_table_that_cannot_grow_ends_the_search",
+        Edit(f"{_STORAGE}.growth", "grow_together(s);", "grow_together(s); return;"),
+    ),
     "tree compression: a cached node is of the same pair": Fault(
         f"{_GROWTH}[tree]", Edit(f"{_STORAGE}.compression", "(cached->pair != pair) | ", "")
     ),

@@ -172,7 +172,7 @@ static inline int insert_visited(worker *w, u64 hash, u64 key)
 	search *s = w->search;
 	for (;;) {
 		int result = table_insert(&s->visited, hash, key, s->task_threads > 1);
-		if (result != KEY_NOT_PLACED || LOAD(&s->is_out_of_memory))
+		if (result != KEY_NOT_PLACED)
 			return result == KEY_ADDED;
 		grow_tables(w);
 	}

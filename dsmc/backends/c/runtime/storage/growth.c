@@ -12,7 +12,7 @@
  *    the move, and the move before the later ones.
  * 2. Nobody waits forever. Every worker either arrives or leaves, and both check whether all have arrived.
  * 3. The only pointers into a table that outlive a wait are in `worker.probes`. They are computed again.
- * 4. A failure sets `is_out_of_memory`, so that the level is never finished.
+ * 4. A failure sets `is_out_of_memory`, so that the level is never finished, and all insertions end.
  */
 #include "search/search.h"
 
@@ -170,7 +170,8 @@ static void grow_together(search *s)
 	unlock_mutex(&barrier->lock);
 }
 
-/* Wait until no worker is inserting, and grow the tables that are full. */
+/* Wait until no worker is inserting, and grow the tables that are full. The worker aborts if memory has run
+ * out, because further insertions could fill a table, and would then probe forever. */
 void grow_tables(worker *w)
 {
 	search *s = w->search;
@@ -178,6 +179,9 @@ void grow_tables(worker *w)
 		grow_alone(s);
 	else
 		grow_together(s);
+
+	if (LOAD(&s->is_out_of_memory))
+		abort_out_of_memory(w);
 }
 
 /* Announce that a worker has finished its task, so that the others no longer wait for it. */

@@ -50,11 +50,8 @@ static inline u32 allocate_node(search *s, u64 pair)
 static inline u32 intern_in_table(worker *w, u64 pair, u64 hash)
 {
 	search *s = w->search;
-	if (w->needs_growth) {
+	if (w->needs_growth)
 		grow_tables(w);
-		if (LOAD(&s->is_out_of_memory))
-			abort_out_of_memory(w);
-	}
 
 	int is_new;
 	u32 *value = locate_value(insert_wide(&s->nodes, hash, pair, &is_new, s->task_threads > 1));
