@@ -22,6 +22,7 @@ from dsmc.search.native.code import NativeCode
 from tests.support.common import system_of
 from tests.support.miniature import THRESHOLDS
 
+CONTINUING = (Event.PAUSED, Event.DECIDED)
 VARIABLES = "int turn, maps_fail, has_filled_table;\n"
 EDITS = {
     # Each task goes to the next worker.
@@ -79,9 +80,9 @@ def advance(search):
     return search.advance(math.inf, milestone=search.counts().transitions + 8)
 
 
-def finish(search, after_slice=lambda: None):
-    while (event := advance(search)) in (Event.PAUSED, Event.DECIDED):
-        after_slice()
+def finish(search):
+    while (event := advance(search)) in CONTINUING:
+        pass
     assert event is Event.FINISHED
 
 
@@ -99,13 +100,13 @@ def write_grid(top):
         f"var {name}: 0..{top}\naction raise_{name} {{ {name} := ({name} + 1) mod 5 }}\n"
         for name in "abcd"
     )
-    return "".join(counters) + "reachable corner { a == 4 and b == 4 and c == 4 and d == 4 }\n"
+    return "".join(counters) + "reachable target { a == 1 and b == 2 and c == 3 and d == 4 }\n"
 
 
 def assert_is_whole_grid(search):
     counts = search.counts()
     assert (counts.states, counts.transitions) == (5**4, 4 * 5**4)
-    assert [hit.level for hit in search.list_decisions().values()] == [17]
+    assert [hit.level for hit in search.list_decisions().values()] == [11]
 
 
 def read_counters(search, key):
@@ -122,19 +123,24 @@ def trace_only_hit(search, seconds=1e9, **options):
 
 NARROW = write_grid(2**6 - 1)
 TREE = write_grid(2**60 - 1)
-STORES = {
-    "narrow": (NARROW, False),
-    "wide": (write_grid(2**15 - 1), False),
-    "tree": (TREE, False),
-    "fingerprints": (TREE, True),
-}
+with_each_store = pytest.mark.parametrize(
+    "fingerprints", [False, True], ids=["tree", "fingerprints"]
+)
 
 
-@pytest.mark.parametrize("store", STORES)
-def test_growing_tables_keep_each_state_once(runtime, store):
-    spec, fingerprints = STORES[store]
-    assert_is_whole_grid(runtime.explore(spec, fingerprints=fingerprints))
+@pytest.mark.parametrize("bits", [24, 56], ids=["narrow", "wide"])
+def test_a_growing_table_keeps_each_state_once(runtime, bits):
+    """Every state is found five times, so one that the table has lost is counted again."""
+    spec = f"""var n: 0..{2**bits - 1}
+    action scatter(k in 0..4) {{ n := (5 * n + k) mod 8192 }}
+    """
+    assert runtime.explore(spec).counts().states == 8192
     assert not runtime.get_variable("has_filled_table").value
+
+
+@with_each_store
+def test_states_of_several_words_have_their_own_keys(runtime, fingerprints):
+    assert_is_whole_grid(runtime.explore(TREE, fingerprints=fingerprints))
 
 
 def test_a_word_of_ones_survives_growth(runtime):
@@ -185,23 +191,26 @@ def test_a_depth_first_path_ends_at_its_hit(runtime):
 
 
 @pytest.mark.skipif(mmap.ALLOCATIONGRANULARITY > 4096, reason="the lowered page size is 4 KiB")
-@pytest.mark.parametrize("store", ["tree", "fingerprints"])
-def test_spilled_states_are_still_read(runtime, store, tmp_path):
-    spec, fingerprints = STORES[store]
-    search = runtime.open(spec, fingerprints=fingerprints, threads=2)
+@with_each_store
+@pytest.mark.parametrize("threads", [1, 2])
+def test_spilled_states_are_still_read(runtime, threads, fingerprints, tmp_path):
+    search = runtime.open(TREE, fingerprints=fingerprints, threads=threads)
     search.begin()
     with (tmp_path / "states").open("w+b") as file:
-        finish(search, lambda: search.spill(file.fileno()))
+        while (event := advance(search)) in CONTINUING:
+            if search.counts().states > search.count_stored_before(level=99):
+                assert search.spill(file.fileno())  # in the middle of a level
+        assert event is Event.FINISHED
         assert (tmp_path / "states").stat().st_size > 0
         assert_is_whole_grid(search)
-        assert trace_only_hit(search) == trace_only_hit(runtime.explore(spec))
+        assert trace_only_hit(search) == trace_only_hit(runtime.explore(TREE))
 
 
 @pytest.mark.parametrize("options", [{"nearest": True}, {"seconds": 0}], ids=["nearest", "hurried"])
 def test_a_quick_trace_is_a_shortest_run(runtime, options):
     path = trace_only_hit(runtime.explore(NARROW), **options)
-    assert (path[0], path[-1]) == ((0, 0, 0, 0), (4, 4, 4, 4))
-    assert [math.dist(before, after) for before, after in pairwise(path)] == [1] * 16
+    assert (path[0], path[-1]) == ((0, 0, 0, 0), (1, 2, 3, 4))
+    assert [math.dist(before, after) for before, after in pairwise(path)] == [1] * 10
 
 
 def test_the_nearest_predecessors_do_not_depend_on_the_workers(runtime):

@@ -3,7 +3,8 @@
 from bench.planted.edits import Edit, Fault
 
 _TEST = "backends/test_large_searches.py::test_"
-_GROWTH = f"{_TEST}growing_tables_keep_each_state_once"
+_GROWTH = f"{_TEST}a_growing_table_keeps_each_state_once"
+_KEYS = f"{_TEST}states_of_several_words_have_their_own_keys"
 _WORKERS = f"{_TEST}the_states_of_every_worker_are_collected"
 _RESUME = f"{_TEST}a_search_resumes_with_other_workers"
 
@@ -44,10 +45,10 @@ FAULTS = {
         Edit(f"{_STORAGE}.growth", "grow_together(s);", "grow_together(s); return;"),
     ),
     "tree compression: a cached node is of the same pair": Fault(
-        f"{_GROWTH}[tree]", Edit(f"{_STORAGE}.compression", "(cached->pair != pair) | ", "")
+        f"{_KEYS}[tree]", Edit(f"{_STORAGE}.compression", "(cached->pair != pair) | ", "")
     ),
     "fingerprints: the last words do not matter": Fault(
-        f"{_GROWTH}[fingerprints]",
+        f"{_KEYS}[fingerprints]",
         Edit(
             f"{_STORAGE}.fingerprints",
             "hash_words(state, m->packed)",
@@ -58,7 +59,7 @@ FAULTS = {
         _WORKERS, Edit(f"{_SEARCH}.level", "i < s->share_count", "i < 1")
     ),
     "workers: a pause ends a level": Fault(
-        _WORKERS, Edit(f"{_SEARCH}.search", "if (s->is_pausing || ", "if (")
+        _WORKERS, Edit(f"{_SEARCH}.search", "s->is_pausing || s->is_out", "s->is_out")
     ),
     "workers: only the first finds states": Fault(
         _WORKERS, Edit(f"{_SEARCH}.level", "if (!pool_new_states(s))", "if (0)")
@@ -88,7 +89,7 @@ FAULTS = {
         Edit(f"{_SEARCH}.expand", "if (is_depth_first(w->search))", "if (0)"),
     ),
     "spilling: the unfinished level is empty": Fault(
-        f"{_TEST}spilled_states_are_still_read[tree]",
+        f"{_TEST}spilled_states_are_still_read[1-tree]",
         Edit(f"{_STORAGE}.spill", "new_states.count = new_words;", "new_count = 0;"),
     ),
     "traces: the nearest state is a predecessor": Fault(
