@@ -342,7 +342,7 @@ final { true }
 """
     trace = checked(text).result("linearizable").trace
     assert trace is not None
-    told = ["#0 `read → 1` by Client", "#1 `write 0 …` by Client (thread 1)"]
+    told = ["#0 `read → 1` by Client (thread 0)", "#1 `write 0 …` by Client (thread 1)"]
     assert list(trace.reasons[:2]) == told
 
 

@@ -120,6 +120,9 @@ guarantee reliable(b)""")
     ending = [tag.text for tag in build_story(trace).tags if tag.step is None]
     assert ending == ["2 never delivered", label]
 
+    (buffer,) = trace.buffers
+    assert find_falsehoods(replace(trace, buffers=(replace(buffer, now="0"),)))
+
 
 def test_a_crash_during_recovery_loses_its_write(explain):
     trace = explain("""history tx: transactions<1..1, 0..1> = 0
@@ -143,6 +146,19 @@ def test_transactions_are_named_after_their_processes(explain, tmp_path):
     (job,) = load(tmp_path / "s.dsm")
     outcomes = confirm_sentences(job, replace(trace, diagnosis=wrong))
     assert any(outcome.differences for outcome in outcomes)
+
+
+@pytest.mark.slow
+def test_the_sessions_of_a_database_are_named_after_their_processes(explain):
+    trace = explain("""import "std/database.dsm"
+use db: Database<1..1, bool>
+role Shop {
+  proc claim() { db.begin(); let row = db.read(1); db.write(1, true); db.commit() }
+  process web { claim() }
+  process batch { claim() }
+}
+guarantee serializable(db)""")
+    assert {name for name, _ in trace.anomaly.transactions} == {"Shop (web)", "Shop (batch)"}
 
 
 def test_a_session_that_the_spec_numbers_keeps_its_number(explain):

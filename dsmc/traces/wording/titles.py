@@ -205,7 +205,7 @@ def _of_a_node(
 ) -> Origin:
     """Return the origin with a text that says what is received, from whom and how."""
     if origin.fault == "outage" and not origin.node:
-        return replace(origin, text=f"outage of {' and '.join(origin.struck_roles)}")
+        return replace(origin, text=fill("outage of {}", join(" and ", origin.struck_roles)))
     first = next((event.kind for event in traced.events if event.kind in ("send", "receive")), "")
     is_caller = first == "send" and origin.fault != BYZANTINE  # of a synchronous handler
     if not (step.received and origin.receives) or is_caller:

@@ -7,7 +7,7 @@ from dsmc.ir.names import written
 from dsmc.ir.stmt import binds, walk
 from dsmc.ir.system import Purpose
 from dsmc.traces.formats import Detail
-from dsmc.traces.record.data import STATE, WITNESS
+from dsmc.traces.record.data import CITED, STATE, WITNESS
 from dsmc.traces.story.build import build_story
 from tests.support.pictures.bystanders import fails_without
 from tests.support.pictures.clutter import find_clutter
@@ -47,8 +47,6 @@ class Comparison:
         varying = {v.subject for v in Purpose.SETTING.select(self.run.system.variables).values()}
         self._constants = {name: text for name, text in trace.constants if name not in varying}
         self.falsehoods, self.counts = [], Counter()
-        ending = (tag.text for tag in build_story(trace).tags if tag.step is None)
-        self._final_labels = {text for text in ending if " = " in text}
         self._steps = self._assign_steps()
         for line in self.picture.lines:
             if repeated := list_repeated(line):
@@ -139,6 +137,8 @@ class Comparison:
             self._expect("time", "own clock" in self.picture.legend, "no clock is named")
             for name, value in (one.split("=") for one in text.split()):
                 history = run.find_history(name, run.find_actor(number))
+                if history is None and any(run.find_history(name, node) for node in run.nodes):
+                    continue  # the reading is from a row above, whose node has this clock
                 self._expect("time", history[number].head == value, f"step {number} is at {text}")
 
     def _check_bar(self, bar):
@@ -411,9 +411,7 @@ class Comparison:
 
     def _check_label(self, label):
         """The labels of a line are stacked, from a little above it."""
-        if label.text in self._final_labels:
-            self._check_state(label.text, _get_node(label.lane), self.run.length)
-        elif " = " in label.text:
+        if " = " in label.text:
             line = self.picture.find_line(label.y + 12, label.lane)
             steps = self._steps[line.number if line else self.picture.lines[-1].number]
             self._check_state(label.text, _get_node(label.lane), steps[-1])
@@ -428,8 +426,10 @@ class Comparison:
         for arrow in arrows:
             self._expect("brief", {arrow.sent, arrow.ended} - {None} <= drawn, arrow.label)
         for tag in story.tags:
-            if tag.emphasis in (STATE, WITNESS):
-                node = _get_node(story.name_lane(tag.lane))
+            node = _get_node(story.name_lane(tag.lane))
+            if tag.step is None and tag.emphasis == CITED:  # the final value of a buffer
+                self._check_state(tag.text, node, self.run.length)
+            elif tag.emphasis in (STATE, WITNESS):
                 if tag.text.startswith("reads "):
                     self._check_state(tag.text.removeprefix("reads "), node, tag.step - 1)
                 elif self._is_change(tag.text):
