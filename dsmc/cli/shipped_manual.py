@@ -19,6 +19,8 @@ from dsmc.frontend.prelude.library import SHIPPED
 _DOCS = SHIPPED / "docs"
 _CHANGELOG_PAGE = "changelog"
 _CHANGELOG_FILE = "CHANGELOG.md"
+#: The folders of docs/ whose pages `dsmc manual` lists.
+_TITLES_BY_FOLDER = {"": "Pages:", "reference": "Reference:"}
 #: The end of a release's anchor, which may be left out: `0.5.0` finds `0.5.0 (2026-12-29)`.
 _DATE = re.compile(r"-\d{4}-\d\d-\d\d$")
 # Each pattern also matches code, so that nothing inside code is taken for a heading or a link.
@@ -29,9 +31,36 @@ _LINK = re.compile(
     re.MULTILINE,
 )
 _MARKER = re.compile(r"^<!-- .* -->\n\n?", re.MULTILINE)
+#: The name that a page had in an earlier release, and the one that it has now.
+_MOVED_PAGES = {
+    "cli": "reference/cli",
+    "design/components": "reference/components",
+    "design/failure-types": "reference/failure-types",
+    "design/formats": "reference/formats",
+    "design/semantics": "reference/semantics",
+    "operators": "reference/operators",
+}
 #: The page and anchor that a section had in an earlier release, and those that it has now.
 _MOVED_SECTIONS = {
-    ("drive", "a-complete-exchange"): ("design/drive", "a-complete-exchange"),
+    ("design/README", "semantics-methods-and-formats"): ("design/README", "methods"),
+    ("design/analyses", "stricter-readings"): ("reference/guarantees", "stricter-readings"),
+    ("design/drive", "a-complete-exchange"): ("reference/drive", "a-complete-exchange"),
+    ("design/drive", "corner-cases-of-requests"): ("reference/drive", "corner-cases-of-requests"),
+    ("design/drive", "errors"): ("reference/drive", "errors"),
+    ("design/drive", "implementing-labels-and-components"): (
+        "reference/drive",
+        "implementing-labels-and-components",
+    ),
+    ("design/drive", "skipped-conditions"): ("reference/drive", "skipped-conditions"),
+    ("design/drive", "the-programs-process"): ("reference/drive", "the-programs-process"),
+    ("design/logs", "files"): ("reference/logs", "files"),
+    ("design/logs", "node-ids"): ("reference/logs", "node-ids"),
+    ("design/logs", "rules"): ("reference/logs", "rules"),
+    ("design/logs", "timestamps"): ("reference/logs", "timestamps"),
+    ("design/logs", "values"): ("reference/logs", "values"),
+    ("design/logs", "verdicts"): ("reference/logs", "verdicts"),
+    ("design/logs", "the-driver"): ("reference/drive", "python-objects"),
+    ("drive", "a-complete-exchange"): ("reference/drive", "a-complete-exchange"),
     ("drive", "testing-code-in-any-language"): ("drive", "testing-code"),
     ("logs", "generated-tests"): ("drive", "python-objects"),
     ("logs", "other-languages"): ("drive", "testing-code"),
@@ -71,12 +100,32 @@ def list_headings(markdown: str) -> list[Heading]:
     ]
 
 
+def _is_listed(name: str) -> bool:
+    """Return whether a page is part of the manual or the reference, unlike a design note or an index."""
+    folder, stem = posixpath.split(name)
+    return folder in _TITLES_BY_FOLDER and stem != "README"
+
+
 def render_index() -> str:
     """Return the name and the first sentence of each page, without the design notes."""
-    pages = {name: markdown for name, markdown in read_pages().items() if "/" not in name}
+    pages = {name: markdown for name, markdown in read_pages().items() if _is_listed(name)}
+    lines = []
+    for folder, title in _TITLES_BY_FOLDER.items():
+        group = {name: text for name, text in pages.items() if posixpath.dirname(name) == folder}
+        lines += [title, *_summarise_pages(group), ""]
+    lines += [
+        "Print one with: dsmc manual PAGE [SECTION]",
+        "Start with `dsmc manual tutorial` or `dsmc manual brief`.",
+        "`dsmc manual design/README` lists the design notes.",
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def _summarise_pages(pages: dict[str, str]) -> list[str]:
+    """Return the lines of a table with each page's name and first sentence."""
     column = max(map(len, pages)) + 4
     width = max(60, shutil.get_terminal_size((120, 0)).columns - 1)
-    lines = ["Pages:"]
+    lines = []
     for name, markdown in pages.items():
         opening = _LINK.sub(lambda link: link["text"] or link[0], markdown.split("\n\n")[1])
         sentence = re.split(r"(?<=\.)\s", " ".join(opening.split()))[0]
@@ -84,13 +133,7 @@ def render_index() -> str:
         lines += textwrap.wrap(
             sentence, width, initial_indent=label, subsequent_indent=" " * column
         )
-    lines += [
-        "",
-        "Print one with: dsmc manual PAGE [SECTION]",
-        "Start with `dsmc manual tutorial` or `dsmc manual brief`.",
-        "`dsmc manual design/README` lists the design notes.",
-    ]
-    return "\n".join(lines) + "\n"
+    return lines
 
 
 def render_page(name: str, section: str = "") -> str:
@@ -101,6 +144,7 @@ def render_page(name: str, section: str = "") -> str:
     pages = read_pages()
     name, _, anchor = name.partition("#")
     name = name.removeprefix("docs/").removesuffix(".md").replace("CHANGELOG", _CHANGELOG_PAGE)
+    name = _MOVED_PAGES.get(name, name)
     if f"{name}/README" in pages:
         name += "/README"
     if name not in pages:
@@ -143,10 +187,10 @@ def _suggest_page(name: str, pages: dict[str, str]) -> str:
         f"dsmc manual {page} {heading.anchor}"
         for page, markdown in pages.items()
         for heading in list_headings(markdown)
-        if heading.anchor in anchors and "/" not in page
+        if heading.anchor in anchors and _is_listed(page)
     ]
     manual = {
-        page: text for page, text in pages.items() if "/" not in page and page != _CHANGELOG_PAGE
+        page: text for page, text in pages.items() if _is_listed(page) and page != _CHANGELOG_PAGE
     }
     if not (commands or find_topic(name, {page: page for page in manual})):
         commands = _search_sections(name, manual)

@@ -15,7 +15,9 @@ pytestmark = pytest.mark.quick
 
 
 def test_reference_page_is_current():
-    assert (ROOT / "docs/cli.md").read_text(encoding="utf-8") == cli_page(), "run `make docs`"
+    assert (ROOT / "docs/reference/cli.md").read_text(encoding="utf-8") == cli_page(), (
+        "run `make docs`"
+    )
 
 
 @pytest.fixture

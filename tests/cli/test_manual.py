@@ -44,7 +44,8 @@ def list_messages(source):
 def test_the_index_says_what_each_page_is_for(run):
     entries = re.findall(r"(?m)^  (\S+) +(.*(?:\n   +.*)*)", run().stdout)
     names = ["changelog", *(path.stem for path in ROOT.glob("docs/*.md"))]
-    assert [name for name, _ in entries] == sorted(names)
+    reference = [f"reference/{path.stem}" for path in ROOT.glob("docs/reference/[a-z]*.md")]
+    assert [name for name, _ in entries] == sorted(names) + sorted(reference)
     assert [name for name, text in entries if not re.fullmatch(r"(?s)[\w`][^|]*\.", text)] == []
 
 
@@ -87,7 +88,7 @@ def test_a_folder_stands_for_its_index(run):
         (["fautls"], "did you mean `faults`?"),
         (["liveness"], "`dsmc manual properties liveness`"),
         (["D313"], "`dsmc explain D313`"),
-        (["check"], "`dsmc manual cli dsmc-check`"),
+        (["check"], "`dsmc manual reference/cli dsmc-check`"),
         (["faults", "timer"], "did you mean `timers`?"),
         (["faults", "xyzzy"], "`node-faults`"),
         (["../ARCHITECTURE"], "`dsmc manual` lists the pages"),
@@ -132,7 +133,7 @@ def test_broken_citations_are_detected():
 
 
 def test_messages_and_help_cite_pages_by_a_command_that_works():
-    texts = [PAGES["cli"]]  # generated from every command's help
+    texts = [PAGES["reference/cli"]]  # generated from every command's help
     for path in (ROOT / "dsmc").rglob("*.py"):
         source = path.read_text(encoding="utf-8")
         if path.name != "docgen.py" and re.search(r"manual|docs/", source):
@@ -144,6 +145,15 @@ def test_messages_and_help_cite_pages_by_a_command_that_works():
     assert PAGE_FILE.findall(text) == [], "cite a page as `dsmc manual PAGE [SECTION]`"
     assert ("limits", "language-limits") in CITATION.findall(text)
     assert list_broken_citations(text) == []
+
+
+def test_a_moved_page_and_its_sections_are_found_under_its_old_name():
+    for old, new in shipped_manual._MOVED_PAGES.items():
+        last_section = shipped_manual.list_headings(PAGES[new])[-1].anchor
+        for section in ("", last_section):
+            assert shipped_manual.render_page(old, section) == shipped_manual.render_page(
+                new, section
+            )
 
 
 def test_a_moved_section_is_found_under_its_old_name():

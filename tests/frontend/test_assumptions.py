@@ -214,7 +214,7 @@ def test_misuse(lowered, code, text):
 
 
 def test_every_failure_type_has_a_model():
-    taxonomy, _, examples = read_page("design/failure-types").partition("\n## ")
+    taxonomy, _, examples = read_page("reference/failure-types").partition("\n## ")
     families = re.findall(r"^\* \*\*\w+:\*\* (.*)\.$", taxonomy, re.MULTILINE)
     types = ", ".join(families).split(", ")
     models = re.findall(r"^model (\w+) .*naive violated", examples, re.MULTILINE)

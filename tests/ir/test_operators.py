@@ -79,11 +79,11 @@ def test_tuples_are_ordered_by_the_first_difference(
 
 
 def test_reference_page_is_current() -> None:
-    """docs/operators.md is printed from the table."""
+    """docs/reference/operators.md is printed from the table."""
     from dsmc.cli.docgen import operators_page
     from tests.support.common import ROOT
 
-    assert (ROOT / "docs/operators.md").read_text(encoding="utf-8") == operators_page()
+    assert (ROOT / "docs/reference/operators.md").read_text(encoding="utf-8") == operators_page()
 
 
 def test_problems_are_sorted_and_unique() -> None:

@@ -60,7 +60,13 @@ def test_source_paths_exist(page: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("index", "pattern"), [("README.md", "docs/*.md"), ("docs/design/README.md", "docs/*/*.md")]
+    ("index", "pattern"),
+    [
+        ("README.md", "docs/*.md"),
+        ("docs/reference/README.md", "docs/reference/*.md"),
+        ("docs/design/README.md", "docs/design/*.md"),
+        ("docs/design/README.md", "docs/adr/*.md"),
+    ],
 )
 def test_index_lists_every_page(index: str, pattern: str) -> None:
     page = ROOT / index

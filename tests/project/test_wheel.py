@@ -104,7 +104,9 @@ def test_it_prints_the_manual(package, run):
     assert guide.endswith("From the wheel.\n")
     assert "causal_order.svg in dsmc's repository" in guide
     assert str(docs / "payment.svg") in run("manual", "tutorial")
-    assert "\n  faults " in run("manual")
+    index = run("manual")
+    assert "\n  faults " in index
+    assert "\n  reference/formats " in index
 
 
 def test_it_prints_the_changelog(package, run):

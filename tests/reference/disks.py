@@ -1,4 +1,4 @@
-"""What a crash leaves of a buffered variable (faults.md and design/semantics.md)."""
+"""What a crash leaves of a buffered variable (faults.md and reference/semantics.md)."""
 
 from itertools import product
 from typing import NamedTuple

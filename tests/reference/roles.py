@@ -316,7 +316,7 @@ def name_server_step(action, node):
 
 
 def list_unattended(spec, state):
-    """Yield (node, action) for the shared steps that no node is there to take (design/components.md)."""
+    """Yield (node, action) for the shared steps that no node is there to take (reference/components.md)."""
     hosts = defaultdict(list)
     for node in spec.nodes:
         for action in list_shared(node.group):

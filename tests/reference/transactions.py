@@ -1,4 +1,4 @@
-"""Transactions of components (design/components.md, "Transactions").
+"""Transactions of components (reference/components.md, "Transactions").
 
 The state has the instance, key and undo procedure of each thread's open transaction, and the effects that
 each key has deferred. An effect is a statement with the locals and variables that it saw.

@@ -135,7 +135,7 @@ def test_unfinished_coverage_does_not_say_never(run):
 
 
 def test_the_keys_of_coverage_are_documented(run):
-    page = (ROOT / "docs/design/formats.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/formats.md").read_text(encoding="utf-8")
     section = page.partition("the key `coverage` has")[2].partition("An entry of")[0]
     coverage = as_data(run(PAY, coverage=True))["coverage"]
     assert coverage["counted"] is False

@@ -1,4 +1,4 @@
-"""Saves the run of a mismatch as JSON, and finds it again in a spec. docs/design/formats.md has the format.
+"""Saves the run of a mismatch as JSON, and finds it again in a spec. See docs/reference/formats.md.
 
 A step is described by what happens in it, and not by its action's generated name, which has a line
 number. So a saved run stays valid while the spec is edited in ways that leave this run alone.

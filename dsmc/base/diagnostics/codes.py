@@ -1662,7 +1662,7 @@ CODES: dict[str, Page] = {
         " is missing, and no write can depend on another key. There are no leases, times to live or"
         " watches. Versions are hashes without an order, and a whole listing has none."
         " A design that relies on one of these may hold here and fail on S3."
-        " `dsmc manual design/components` lists the calls of each product.",
+        " `dsmc manual reference/components` lists the calls of each product.",
         _BUCKET + "role R { process { if s3.delete(0) { s3.put(1, true) } } }",
         _BUCKET + "role R { process { s3.delete(0); s3.put(1, true) } }",
     ),

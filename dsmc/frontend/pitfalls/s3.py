@@ -1,6 +1,6 @@
 """Warns of what a `Store` with `CONTENT_VERSIONS` offers, but S3 does not.
 
-The table in docs/design/components.md lists these restrictions. The model numbers the ETags of a key in
+The table in docs/reference/components.md lists these restrictions. The model numbers the ETags of a key in
 the order in which they first occur, so a design that uses them as fencing tokens would otherwise hold.
 """
 

@@ -1,7 +1,7 @@
 """The session guarantees of Terry et al. (1994), checked on what the reads of a history return.
 
 A history does not show which writes a replica held, so each session's reads must be explained by some
-order of the writes. As under PRAM, sessions need not agree on that order. docs/design/semantics.md states
+order of the writes. As under PRAM, sessions need not agree on that order. docs/reference/semantics.md states
 the differences from the paper.
 """
 

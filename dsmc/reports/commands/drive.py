@@ -92,7 +92,7 @@ def _list_notes(report: DriveReport) -> list[str | Alert]:
 
 
 def build_data(report: DriveReport) -> dict[str, Any]:
-    """Return the JSON report, as docs/design/formats.md describes it."""
+    """Return the JSON report, as docs/reference/formats.md describes it."""
     not_compared = {
         "components": list(report.omissions.components),
         "cancellations": list(report.omissions.cancellations),

@@ -18,7 +18,7 @@ class HashableDict(dict[Any, Any]):
 
 
 def decode_value(type: Type, value: Value) -> Any:
-    """Return the value in the form that docs/design/formats.md describes."""
+    """Return the value in the form that docs/reference/formats.md describes."""
     match type:
         case t.Bool():
             return bool(value)

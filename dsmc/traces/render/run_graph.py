@@ -6,7 +6,7 @@ If step 1 of A sends a message that step 2 of B receives, the graph is
                     │ message
     start1 ─lane→ step2 ─lane→ end1
 
-It has every step and message, even those that the picture leaves out. docs/design/formats.md lists
+It has every step and message, even those that the picture leaves out. docs/reference/formats.md lists
 the kinds and their attributes.
 """
 

@@ -148,7 +148,9 @@ def test_the_python_service_of_the_manual_conforms(monkeypatch):
 
 
 def read_exchange():
-    lines = [json.loads(line[2:]) for line in find_blocks("design/drive", "text")[0].splitlines()]
+    lines = [
+        json.loads(line[2:]) for line in find_blocks("reference/drive", "text")[0].splitlines()
+    ]
     return lines[::2], lines[1::2]
 
 

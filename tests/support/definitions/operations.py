@@ -1,7 +1,7 @@
 """Consistency models by their definitions, for histories of a few operations.
 
 Linearizability follows Herlihy and Wing (1990), the causal models Bouajjani et al. (2017), and the session
-guarantees Terry et al. (1994), with the differences that docs/design/semantics.md states.
+guarantees Terry et al. (1994), with the differences that docs/reference/semantics.md states.
 """
 
 from __future__ import annotations

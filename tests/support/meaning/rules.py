@@ -187,50 +187,50 @@ def _allow_missing_states(lowered, expected, found):
 RULES = (
     Rule(
         "merged copies",
-        "design/semantics",
+        "reference/semantics",
         "dsmc merges a newly sent message with an identical one in flight",
         _hide_copied_messages,
     ),
     Rule(
         "unread suspicions",
-        "design/semantics",
+        "reference/semantics",
         "A detector watches only the roles that the spec passes to `suspects`",
         _hide_unread_suspicions,
     ),
     Rule(
         "late crash",
-        "design/semantics",
+        "reference/semantics",
         "a crash after the last effect becomes a step of its own",
         _split_late_crashes,
     ),
     Rule(
         "early crash",
-        "design/semantics",
+        "reference/semantics",
         "a final crash on taking a synchronous message becomes a step before the sender's",
         _split_early_crashes,
     ),
     Rule(
         "merged call",
-        "design/semantics",
+        "reference/semantics",
         "The steps are merged into one only if at most one has an effect",
         _merge_lost_calls,
     ),
     Rule(
         "primed assertions",
-        "design/semantics",
+        "reference/semantics",
         "Several assertions on one line get primes, in no particular order",
         _sort_assertions,
     ),
     Rule(
         "idle assertion",
-        "design/semantics",
+        "reference/semantics",
         "An `assert` or a deadline's check that is constantly true, or in code that cannot run, "
         "may be missing from the report",
         _drop_idle_assertions,
     ),
     Rule(
         "cut loop",
-        "design/semantics",
+        "reference/semantics",
         "even if a range error or `explore while` would end a later round",
         _allow_cut_loops,
     ),

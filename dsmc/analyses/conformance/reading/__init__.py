@@ -1,4 +1,4 @@
-"""Reads logs as the events of a spec. docs/design/logs.md describes the formats."""
+"""Reads logs as the events of a spec. docs/reference/logs.md describes the formats."""
 
 from __future__ import annotations
 

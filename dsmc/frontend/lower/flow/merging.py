@@ -1,4 +1,4 @@
-"""Which statements of a process take no step of their own. docs/design/semantics.md states the rules.
+"""Which statements of a process take no step of their own. docs/reference/semantics.md states the rules.
 
 Example: `end h.read -> v` joins the step that has computed `v`. No node sees the end of an operation, and
 the earliest end is the strictest. A `begin` is a step, since others may act between two operations.
