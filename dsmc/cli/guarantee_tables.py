@@ -22,6 +22,8 @@ _HISTORIES = {
     Subject.SAGA: "s",
     Subject.REPLICAS: "c",
 }
+#: The guarantees that mainly serve as stricter readings of others.
+_STRICTER_READINGS = ("serializable_effects", "no_lost_effect", "no_uncommitted_read")
 
 
 def list_guarantee_tables() -> dict[str, dict[str, str]]:
@@ -30,7 +32,8 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
     levels = list_declarations(Subject.TRANSACTIONS, Family.ISOLATION)
     anomalies = list_declarations(Subject.TRANSACTIONS, Family.ANOMALY)
     operations = [row for row in in_specs if row.subject is Subject.OPERATIONS]
-    events = [row for row in in_specs if row not in (*operations, *levels, *anomalies)]
+    variants = [row for row in in_specs if _belongs_in_reference(row)]
+    events = [row for row in in_specs if row not in (*operations, *levels, *anomalies, *variants)]
     stated: _Columns = {"Guarantee": _render_call, "Requirement": _render_requirement}
     named: _Columns = {"Name": lambda row: f"`{row.name}`", "Definition": lambda row: row.meaning}
     cited: _Columns = {"Implies": _render_implied, "Source": lambda row: row.source}
@@ -41,6 +44,7 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
             "levels": _render_table([row for row in levels if row in in_specs], named | cited),
             "anomalies": _render_table(anomalies, named | {"Source": cited["Source"]}),
         },
+        "reference/guarantees.md": {"variants": _render_table(variants, stated | cited)},
         "histories.md": {
             "workloads": _render_table(
                 list_declarations(Subject.OPERATIONS, Family.WORKLOAD), named
@@ -50,6 +54,11 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
             "levels": _render_table([row for row in levels if row.is_for_recordings], named),
         },
     }
+
+
+def _belongs_in_reference(declaration: Declaration) -> bool:
+    is_commit_clause = declaration.subject is Subject.COMMIT and bool(declaration.variant)
+    return is_commit_clause or declaration.name in _STRICTER_READINGS
 
 
 def _render_table(declarations: Iterable[Declaration], columns: _Columns) -> str:
