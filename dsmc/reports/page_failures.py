@@ -12,11 +12,8 @@ def group_failures(sections: Sequence[Section]) -> list[FailureGroup]:
     """Join equal failures as the terminal does. Those with a counterexample come first."""
     found: list[tuple[Failure, Cell]] = []
     for section in sections:
-        for cell in _list_failures(section):
-            headline = ""
-            if cell.view:
-                headline = cell.view["anomaly"] or cell.view.get("outcome", cell.view["headline"])
-            failure = Failure((section.title,), cell.text, headline)
+        for cell in _join_equal_headlines(_list_failures(section)):
+            failure = Failure((section.title,), cell.text, _get_headline(cell))
             found.append((failure, Cell(section.title, "violated", cell.view)))
 
     groups = []
@@ -30,6 +27,27 @@ def group_failures(sections: Sequence[Section]) -> list[FailureGroup]:
 
 def _list_failures(section: Section) -> Sequence[Cell]:
     """Return the failures that a section states. If it fails without any, its verdicts must say why."""
-    if section.summary.status == "violated" and not section.failures:
-        return list_violations(section.rows) or [section.summary]
-    return section.failures
+    if section.failures or section.summary.status != "violated":
+        return section.failures
+    if section.errors and not section.rows:
+        return [Cell("not checked because of the errors below")]
+    return list_violations(section.rows) or [section.summary]
+
+
+def _join_equal_headlines(failures: Sequence[Cell]) -> list[Cell]:
+    """Make one failure of an anomaly that violates several guarantees, with a line for each of them."""
+    joined: dict[str, Cell] = {}
+    for failure in failures:
+        key = _get_headline(failure) or failure.text
+        if earlier := joined.get(key):
+            joined[key] = Cell(f"{earlier.text}\n{failure.text}", view=earlier.view)
+        else:
+            joined[key] = failure
+    return list(joined.values())
+
+
+def _get_headline(failure: Cell) -> str:
+    """Return the title of a failure's run, without the number of steps, in which models may differ."""
+    if failure.view is None:
+        return ""
+    return str(failure.view["anomaly"] or failure.view.get("outcome", ""))

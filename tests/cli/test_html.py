@@ -79,6 +79,15 @@ def test_equal_headlines_are_one_failure_with_the_shortest_run(write_page, comma
     assert count["view"] is None
 
 
+def test_an_anomaly_that_violates_several_guarantees_is_one_failure(run, spec, tmp_path):
+    history = "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value 2}"
+    run("history", "check", spec(history, "h.edn"), "--html", tmp_path / "page.html")
+    failures = read_page(tmp_path / "page.html")["failures"]
+    (failure,) = (failure for failure in failures if "Phantom value" in failure["headline"])
+    assert "linearizable" in failure["problem"]
+    assert "causal" in failure["problem"]
+
+
 def test_an_updated_count_and_an_expected_violation_are_no_failures(write_page):
     model = "model m { expect small violated; expect states 99 }"
     assert write_page("test", COUNTER + model, "--update")["failures"] == []
