@@ -113,7 +113,6 @@ bench: $(DEV)
 	$(BIN)/python -m bench.liveness --limit 60 --runs 3
 	$(BIN)/python -m bench.histories
 	$(BIN)/python -m bench.logs
-	$(BIN)/python -m bench.drive
 	$(BIN)/python -m bench.drive_bugs
 	$(BIN)/python -m bench.refinement
 	$(BIN)/python -m bench.tolerate

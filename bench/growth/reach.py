@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -16,6 +16,7 @@ from bench.peers.page import MAIN_PAGE, put, render_section, table
 _COLUMNS = ("design", "what grows", "largest size", "CPU seconds", "next size")
 _NOTES = """\
 * One constant of the model `base` in `bench/growth` is raised by one at a time. The others keep their values.
+* The saga's orders share only their fault budgets, so dsmc checks them one at a time. They grow in fives.
 * A size counts if a default check on one thread verifies every property within {limit} CPU seconds."""
 
 
@@ -26,6 +27,12 @@ class Dimension(NamedTuple):
     constant: str
     counts: str
     first: int
+    step: int = 1
+
+    def list_sizes(self, count: int) -> list[int]:
+        """Return `count` sizes to try: the first, and then the multiples of the step above it."""
+        below = self.first - self.first % self.step
+        return [self.first, *(below + self.step * index for index in range(1, count))]
 
     def time_size(self, size: int, limit: float) -> Timing:
         """Check the design with this value of the constant."""
@@ -38,13 +45,13 @@ DIMENSIONS = (
     Dimension("causal", "SENDS", "messages of each process", first=1),
     Dimension("twopc", "SHARDS", "shards", first=2),
     Dimension("twopc", "COORDINATORS", "transactions", first=1),
-    Dimension("saga", "ORDERS", "orders", first=1),
+    Dimension("saga", "ORDERS", "independent orders", first=1, step=5),
     Dimension("quorum", "N", "replicas", first=3),
     Dimension("quorum", "READERS", "readers", first=1),
 )
 
 
-def climb(time_size: Callable[[int], Timing], sizes: range) -> dict[int, Timing]:
+def climb(time_size: Callable[[int], Timing], sizes: Iterable[int]) -> dict[int, Timing]:
     """Time one size after another, up to and including the first that is not decided."""
     timings = {}
     for size in sizes:
@@ -68,7 +75,7 @@ def main() -> int:
     """Grow each selected dimension and write the table. Return 1 if a check went wrong."""
     parser = page_parser("bench.growth.reach", "Find the largest sizes that are verified in time.")
     parser.add_argument("--limit", type=int, default=60, help="CPU seconds per check")
-    parser.add_argument("--sizes", type=int, default=8, help="the most sizes to try in a row")
+    parser.add_argument("--sizes", type=int, default=12, help="the most sizes to try in a row")
     parser.set_defaults(output=MAIN_PAGE)
     args = parser.parse_args()
     dimensions = [
@@ -84,7 +91,7 @@ def main() -> int:
     cells = []
     is_any_wrong = False
     for dimension in dimensions:
-        sizes = range(dimension.first, dimension.first + args.sizes)
+        sizes = dimension.list_sizes(args.sizes)
         timings = climb(partial(dimension.time_size, limit=args.limit), sizes)
         is_any_wrong |= any(timing.is_wrong for timing in timings.values())
         cells.append([dimension.design, dimension.counts, *render_reach(timings)])

@@ -41,13 +41,23 @@ class Others:
 
 
 def _describe_source() -> str:
-    """Name the last commit that changed dsmc, because a version number also covers unreleased code."""
+    """Name the version of dsmc, and the last commit that changed it."""
     git = ["git", "-C", str(Path(dsmc.__file__).parent)]
     commit = _said([*git, "log", "-1", "--format=%H", "--", "."])[0] if shutil.which("git") else ""
     if not re.fullmatch(r"[0-9a-f]+", commit):
-        return f"dsmc {dsmc.__version__}"
+        return _describe_version()
     is_edited = bool(_said([*git, "status", "--porcelain", "--", "."])[0])
-    return f"dsmc at commit {commit[:8]}" + ", with uncommitted changes" * is_edited
+    return (
+        f"{_describe_version()}, at commit {commit[:8]}" + ", with uncommitted changes" * is_edited
+    )
+
+
+def _describe_version() -> str:
+    """Name the version. Its number stays the same until the next release, so ask the changelog too."""
+    changelog = Path(dsmc.__file__).parent.with_name("CHANGELOG.md")
+    if changelog.exists() and "\n## Unreleased\n" in changelog.read_text(encoding="utf-8"):
+        return f"dsmc {dsmc.__version__} with later changes"
+    return f"dsmc {dsmc.__version__}"
 
 
 def _others_seconds() -> float:

@@ -4,7 +4,7 @@ import pytest
 
 from bench.growth.__main__ import DESIGNS, render_row
 from bench.growth.comparison import compare_options
-from bench.growth.reach import DIMENSIONS, climb, render_reach
+from bench.growth.reach import DIMENSIONS, Dimension, climb, render_reach
 from bench.growth.timing import Ending, Timing, time_check
 from dsmc import load
 from dsmc.frontend.compile import program_of
@@ -43,6 +43,11 @@ def test_sizes_rise_until_one_is_not_decided():
     assert reach(range(1, 9)) == ["2", "25.0", "cut off after 60.0"]
     assert reach(range(1, 2)) == ["1", "5.0", "not tried"]
     assert reach(range(3, 9))[0] == "none"
+
+
+def test_sizes_are_the_first_and_then_multiples_of_the_step():
+    assert Dimension("saga", "N", "nodes", first=3).list_sizes(3) == [3, 4, 5]
+    assert Dimension("saga", "N", "orders", first=1, step=5).list_sizes(3) == [1, 5, 10]
 
 
 @pytest.mark.slow

@@ -45,7 +45,7 @@ def test_the_index_lists_every_page() -> None:
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.parent.name)
 def test_each_section_is_beside_its_benchmark_and_says_how_it_was_measured(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
-    method = r"\* `python -m ([\w.]+).*\n\* [\d-]+\n\* .* of memory\n\* dsmc "
+    method = r"\* `python -m ([\w.]+).*\n\* [\d-]+\n\* .* of memory\n\* dsmc \d+\.\d+"
     outputs = [parser(module, "").get_default("output") for module in re.findall(method, text)]
     assert outputs == [page] * len(re.findall(r"(?m)^# ", text))
 
@@ -59,9 +59,17 @@ def test_a_section_names_the_commit_that_it_measured(tmp_path: Path, monkeypatch
     git = ["git", "-C", str(tmp_path), "-c", "user.name=A", "-c", "user.email=a@example.org"]
     for command in ("init", "add .", "commit --no-gpg-sign -m first", "rev-parse HEAD"):
         printed = subprocess.check_output([*git, *command.split()], text=True)
-    assert f"dsmc at commit {printed[:8]}" in heading(None)
+    assert f"dsmc {dsmc.__version__}, at commit {printed[:8]}" in heading(None)
     source.write_text("edited = True\n")
-    assert f"dsmc at commit {printed[:8]}, with uncommitted changes" in heading(None)
+    assert f"dsmc {dsmc.__version__}, at commit {printed[:8]}, with uncommitted changes" in heading(
+        None
+    )
+
+
+def test_a_section_says_if_the_version_has_unreleased_changes(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(dsmc, "__file__", str(tmp_path / "dsmc/__init__.py"))
+    (tmp_path / "CHANGELOG.md").write_text("# Changelog\n\n## Unreleased\n")
+    assert f"dsmc {dsmc.__version__} with later changes" in heading(None)
 
 
 def test_table() -> None:
