@@ -123,16 +123,20 @@ def trace_only_hit(search, seconds=1e9, **options):
 
 NARROW = write_grid(2**6 - 1)
 TREE = write_grid(2**60 - 1)
+with_long_batches = pytest.mark.parametrize(
+    "runtime", [{"MAX_BUFFERED_STATES": 256}], indirect=True, ids=["batched"]
+)
 with_each_store = pytest.mark.parametrize(
     "fingerprints", [False, True], ids=["tree", "fingerprints"]
 )
 
 
+@with_long_batches
 @pytest.mark.parametrize("bits", [24, 56], ids=["narrow", "wide"])
 def test_a_growing_table_keeps_each_state_once(runtime, bits):
-    """Every state is found five times, so one that the table has lost is counted again."""
+    """Every state is found nine times, so one that the table has lost is counted again."""
     spec = f"""var n: 0..{2**bits - 1}
-    action scatter(k in 0..4) {{ n := (5 * n + k) mod 8192 }}
+    action scatter(k in 0..8) {{ n := (9 * n + k) mod 8192 }}
     """
     assert runtime.explore(spec).counts().states == 8192
     assert not runtime.get_variable("has_filled_table").value
@@ -246,9 +250,7 @@ def test_tables_grow_while_canonical_forms_are_renewed(runtime):
     assert not runtime.get_variable("has_filled_table").value
 
 
-@pytest.mark.parametrize(
-    "runtime", [{"MAX_BUFFERED_STATES": 256}], indirect=True, ids=["one batch"]
-)
+@with_long_batches
 def test_a_table_that_cannot_grow_ends_the_search(runtime):
     search = runtime.open("var n: 0..200\naction spread when n == 0 { pick k in 1..200; n := k }")
     search.begin()

@@ -13,7 +13,7 @@ _STORAGE = "backends.c.runtime.storage"
 
 FAULTS = {
     "table growth: no line is full": Fault(
-        f"{_GROWTH}[wide]",
+        f"{_GROWTH}[wide-batched]",
         Edit(f"{_STORAGE}.table", "i < line_entries &&", "i < line_entries - 1 &&"),
     ),
     "table growth: no key has all bits set": Fault(
@@ -21,16 +21,17 @@ FAULTS = {
         Edit(f"{_STORAGE}.table", "if (*extra_line)", "if (0)"),
     ),
     "table growth: a narrow entry is in its home line": Fault(
-        f"{_GROWTH}[narrow]",
+        f"{_GROWTH}[narrow-batched]",
         Edit(f"{_STORAGE}.table", "NARROW_LINE_ENTRIES - distance", "NARROW_LINE_ENTRIES"),
     ),
     "table growth: pending probes need no new lines": Fault(
-        f"{_GROWTH}[wide]",
+        f"{_GROWTH}[wide-batched]",
         Edit(f"{_STORAGE}.growth", "relocate_probes(&s->workers[i]);", ";"),
         Edit(f"{_STORAGE}.table", "unmap_pages(pages->start, pages->bytes);", ";"),
     ),
     "table growth: a batch sees one layout": Fault(
-        f"{_GROWTH}[wide]", Edit(f"{_SEARCH}.expand", "visited->generation != generation", "0")
+        f"{_GROWTH}[wide-batched]",
+        Edit(f"{_SEARCH}.expand", "visited->generation != generation", "0"),
     ),
     "table growth: restoring adds no nodes": Fault(
         f"{_TEST}tables_grow_while_canonical_forms_are_renewed",
