@@ -108,7 +108,9 @@ def retell(
     from dsmc.traces.wording.scenarios import explain_stuck_line
 
     line = quote(write_span(prop.steps[stuck].span))
-    why = [fill("after {}, the scenario cannot continue with {}", StepRef(trace.length), line)]
+    why: list[str] = [
+        fill("after {}, the scenario cannot continue with {}", StepRef(trace.length), line)
+    ]
     with contain_defect(_EXPLAINING):
         why += explain_stuck_line(machine, trace, run.states[-1], prop, stuck)
     return replace(

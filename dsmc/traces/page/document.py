@@ -142,7 +142,7 @@ class _Packer:
             self._numbers[id(cell.view)] = first_number + distinct.index(cell.view)
 
         for view in distinct:
-            packed = view | {"section": section_number}
+            packed: Data = view | {"section": section_number}
             self.sources.update(packed.pop("sources"))
             if history := view.get("history"):
                 number = self.histories.setdefault(history["rows"], len(self.histories))

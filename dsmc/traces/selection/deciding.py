@@ -73,7 +73,7 @@ class DecidingWrites:
                     self._add_operands(step, access, only_contended=is_guard)
             elif any(map(target.overlaps, self._tested)):
                 if access.replaces:
-                    self._tested -= set(filter(target.contains, self._tested))
+                    self._tested = {place for place in self._tested if not target.contains(place)}
                 if self._is_local(target):
                     self._add_operands(step, access)
                 else:

@@ -55,7 +55,7 @@ def explain_stuck_line(
 ) -> list[str]:
     """Return why the line with the index `stuck` cannot follow a trace, which ends in the state `last`."""
     line = scenario.steps[stuck]
-    if line in find_unmatchable(machine.system, scenario):
+    if line in list(find_unmatchable(machine.system, scenario)):
         return ["no step of this model can match that line"]
 
     reasons: list[str] = []
@@ -169,6 +169,7 @@ class _StuckStep:
             yield _NO_MESSAGE
         for message in messages:
             sender = lanes[message.sender].name
+            why: str
             if are_apart(message, self._state):
                 why = fill("a partition separates {} from {}", sender, lanes[message.receiver].name)
             else:
