@@ -203,6 +203,16 @@ def test_a_cycle_that_symmetry_hides():
     assert check_in_c(text, hints=hints).verdict is Verdict.VIOLATED
 
 
+def test_an_unfolding_that_outgrows_its_quotient():
+    text = """role P[5] {
+          var lit: bool = false
+          fair action toggle { lit := not lit }
+        }
+        eventually always p { exists node in P: node.lit }"""
+    hints = Hints(symmetric=system_of(text).roles)
+    assert check_in_c(text, hints=hints).verdict is Verdict.VIOLATED
+
+
 def test_a_cycle_with_relaxed_fairness():
     text = f"""{PADDING}
         var lit: bool = false

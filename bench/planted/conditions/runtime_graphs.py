@@ -79,6 +79,12 @@ FAULTS = {
         "return FAIRNESS_NO_MEMORY",
         "return FAIRNESS_VIOLATES_WEAK",
     ),
+    "C graphs: an unfolding keeps its facts when it grows": _edit(
+        "search/test_withheld_proofs.py::test_an_unfolding_that_outgrows_its_quotient",
+        "liveness.unfolding",
+        "resize_or_keep(g->facts, capacity * sizeof(u64), &has_failed)",
+        "allocate_zeroed(capacity, sizeof(u64))",
+    ),
     "C acyclicity: no effect is left out": _edit(
         f"{_GRAPHS}a_cycle_after_too_many_effects",
         "liveness.effects",

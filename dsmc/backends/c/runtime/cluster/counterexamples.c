@@ -15,8 +15,8 @@ int dsmc_part_find_goal(search *s, u32 level, u32 property, u32 kind, u64 *handl
 	list all_levels = s->level_starts;
 	s->level_starts.items += level;
 	s->level_starts.count -= level;
-	int status = dsmc_trace(s, property, kind, /* count */ 0, /* levels */ 1, handle, /* seconds */ 0,
-				/* takes_nearest */ 0);
+	int status = dsmc_trace(s, property, kind, /* key_count */ 0, /* level_count */ 1, handle,
+				/* seconds */ 0, /* takes_nearest */ 0);
 	s->level_starts = all_levels;
 	return status;
 }

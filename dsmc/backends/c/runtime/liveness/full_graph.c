@@ -120,13 +120,15 @@ static void list_node_edges(worker *w, const graph *g, u64 start, u64 end, list 
 static void expand_node_group(worker *w, graph *g, u64 first_node, u64 count, list *edges)
 {
 	u64 first_successor[NODE_GROUP_SIZE + 1]; /* of each of these nodes, in the worker's buffer */
-	first_successor[0] = 0;
+	u64 successor_count = 0;
 	reset_buffers(w);
-	for (u64 i = 0; i < count; i++)
-		first_successor[i + 1] = expand_full_node(w, g, first_node + i, first_successor[i]);
+	for (u64 i = 0; i < count; i++) {
+		first_successor[i] = successor_count;
+		successor_count = expand_full_node(w, g, first_node + i, successor_count);
+	}
+	first_successor[count] = successor_count;
 	finish_keys(w);
 
-	u64 successor_count = first_successor[count];
 	for (u64 i = 0; i < successor_count; i++)
 		PREFETCH_NODE_OF_KEY(g, w->keys[i]);
 	for (u64 i = 0; i < count; i++)

@@ -151,7 +151,7 @@ static inline int has_recurring_facts(const violation_pattern *pattern, u64 fact
 	return 1;
 }
 
-/* Each function is described at its definition. */
+/* Each function is described at its definition. Hiding them lets the compiler inline them. */
 
 #ifndef __TINYC__
 #pragma GCC visibility push(hidden)

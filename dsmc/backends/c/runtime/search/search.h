@@ -295,7 +295,7 @@ struct search {
 	covering covering;
 };
 
-/* The functions for Python that `search/partition.c` calls too. */
+/* The functions for Python that the files of `cluster/` call too. */
 int dsmc_begin(search *s);
 int dsmc_trace(search *s, u32 property, u32 hit_kind, u32 key_count, u32 level_count, u64 *paths,
                double seconds, u32 takes_nearest);
