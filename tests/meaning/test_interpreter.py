@@ -18,9 +18,9 @@ def name_example(text):
 
 #: Byzantine voters make the leader of this model send for ever, so it needs a bound.
 UNBOUNDED = "model outvoted {"
-#: The interpreter cannot merge messages, so the client of `put_once` gets two tries.
-ENDLESS_RESEND = "timeout resend when not done {"
-TWO_RESENDS = "var tries: 0..2 = 0\ntimeout resend when not done and tries < 2 { tries += 1;"
+#: The interpreter cannot merge messages, so the clients of `put_once` and `billing` get two tries.
+ENDLESS_RESEND = re.compile(r"(timeout (?:resend when not done|retry when not paid)) \{")
+TWO_RESENDS = r"var tries: 0..2 = 0\n\1 and tries < 2 { tries += 1;"
 #: The interpreter needs minutes for the remote calls and transactions of `signup`.
 SMALL_EXAMPLES = [text for text in EXAMPLES if name_example(text) != "signup"]
 CUT = """role A { stable x: bool; stable y: bool; timeout late when not x { x := true; y := true } }
@@ -115,7 +115,7 @@ def test_corner_cases(text, name, verdict):
 @pytest.mark.parametrize("text", SMALL_EXAMPLES, ids=name_example)
 def test_every_model_in_the_manual(text):
     bounded = text.replace(UNBOUNDED, f"{UNBOUNDED} explore while network.len <= 1;")
-    bounded = bounded.replace(ENDLESS_RESEND, TWO_RESENDS)
+    bounded = ENDLESS_RESEND.sub(TWO_RESENDS, bounded)
     with open_text(bounded) as sample:
         for job in jobs_in(sample.path):
             outcome = compare(Sample(sample.path, job.name), max_states=6_000)

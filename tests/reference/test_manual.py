@@ -16,7 +16,8 @@ VERDICTS = {"possible": "reachable", "impossible": "holds"} | {
 #: The first has no end, and the others take seconds.
 LARGE = {"heartbeats.late", "certified.verifying", "certified.trusting", "certified.outvoted"}
 LARGE |= {"signup.bug", "signup.fixed"}
-LARGE |= {"put_once.lost_answer"}  # it has no end either
+#: These retry without a bound. `meaning/test_interpreter.py` checks them with two tries.
+LARGE |= {"put_once.lost_answer", "billing.bug", "billing.fixed"}
 
 
 def list_models():
