@@ -128,7 +128,7 @@ def trace_path(
 def preview_steps(
     machine: PythonMachine, first: State, steps: list[TracedStep], candidates: list[TracedStep]
 ) -> Iterator[Trace]:
-    """For each candidate successor of a path, yield a trace whose only step is that candidate."""
+    """For each candidate successor of a path, yield a trace whose last step is that candidate."""
     teller = _Teller(machine, Scenario("", (), False), "", "")
     trace = teller.tell(_run_of(first, steps), steps)
     ledger = teller._ledger
@@ -136,7 +136,7 @@ def preview_steps(
         teller._ledger = ledger.copy()
         after = None if candidate.target is None else machine.decode(candidate.target)
         step = teller._step(len(steps) + 1, candidate, trace.states[-1], after)
-        yield replace(trace, steps=(step,), messages=tuple(teller._ledger.messages))
+        yield replace(trace, steps=(*trace.steps, step), messages=tuple(teller._ledger.messages))
 
 
 def _run_of(first: State, steps: list[TracedStep]) -> Run:

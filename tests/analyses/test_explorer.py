@@ -222,3 +222,23 @@ def test_simulate_names_steps_as_the_spec_does(spec, run_dsmc):
     for name in ("Shop.sell", "Ship (on parcels.deliver): got := v", "steps of parcels"):
         assert output.count(f"\n{name} ") == 1
     assert "line_" not in output
+
+
+def test_the_branch_that_is_not_taken_quotes_its_condition(explore):
+    session = explore("role A { var n: 0..1 = 0; process { if n == 0 { n := 1 } } }")
+    (row,) = session.list_choices(["0"])["disabled"]
+    assert [(c["text"], c["value"]) for c in row["conjuncts"]] == [("not (n == 0)", False)]
+
+
+def test_a_call_has_a_number_only_to_tell_it_from_a_retry(explore):
+    session = explore("""import "std/rpc.dsm"
+use api: RemoteCall<A, B, bool, bool>
+role A { process { let first = api.call(B, true); let second = api.call(B, true) } }
+role B { on api.serve(_, request) { return request } }""")
+    view = session.view(walk(session, "api: call", "on api.Call(request: true) from A"))
+    assert view["steps"][-1]["effects"] == ["sends api.Reply(response: true) to A"]
+    assert view["messages"][0]["text"] == "api.Call(request: true)"
+
+    retried = session.list_choices(walk(session, "api: call", "timeout", "api: call"))
+    titles = {step["title"] for step in retried["enabled"] if step["lane"] == 1}
+    assert titles == {f"on api.Call(number: {n}, request: true) from A" for n in (1, 2)}

@@ -221,6 +221,8 @@ def explain_conjunct(
 ) -> Data | None:
     """Return a conjunct's text, value and reasons. A generated one is described only if it is false."""
     value = decide(part, world, names)
+    if value is False and (test := _find_negated_test(system, origin, part)):
+        return _make_conjunct(f"not ({join_lines(test.span)})", value)
     is_generated = not is_quotable(part.span) or is_internal(system, [part], origin.span)
     if is_generated and not _is_tick(origin):
         instances = list_read_instances(system, [part])
@@ -237,6 +239,17 @@ def explain_conjunct(
         holders = shown(lock.type, evaluate(lock, world, names))
         return _make_conjunct("needs the lock", False, [f"it is {holders}"])
     return _make_conjunct(_describe_implicit(system, origin, part), False)
+
+
+def _find_negated_test(system: System, origin: Origin, part: x.Expr) -> x.Expr | None:
+    """Return the condition of an `if` or `while`, given the negation that guards its other branch."""
+    if not origin.is_false_edge or part.span.text:
+        return None
+    if not (isinstance(part, x.Apply) and part.op is Op.NOT):
+        return None
+    (test,) = part.args
+    is_written = is_quotable(test.span) and not is_internal(system, [test], origin.span)
+    return test if is_written else None
 
 
 def _explain_false(part: x.Expr, world: World, names: Names) -> list[str]:

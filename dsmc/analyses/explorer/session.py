@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 from typing import NamedTuple
 
+from dsmc.analyses.explorer.calls import CallLabels
 from dsmc.analyses.explorer.expressions import Expression
 from dsmc.analyses.explorer.guards import list_disabled
 from dsmc.analyses.explorer.paths import describe_path, find_key, list_steps
@@ -89,6 +90,11 @@ class Session:
         trace = replace(trace, name="", headline="") if trace.is_good else trace
         view = view_trace(trace, with_story=False)
         del view["sources"]
+
+        labels = CallLabels(trace)
+        view["steps"] = [labels.shorten_step(step) for step in view["steps"]]
+        for message in view["messages"]:
+            message["text"] = labels.shorten(message["text"])
         return view | describe_path(path.keys)
 
     def list_choices(self, keys: Sequence[str]) -> Data:
@@ -99,10 +105,11 @@ class Session:
             return {"enabled": [], "disabled": [], "violated": violated}
         steps = self._list_enabled(path.machine, path.states[-1])
         previews = preview_steps(path.machine, path.states[0], path.steps, list(steps.values()))
-        enabled = [
-            view_step(trace, trace.steps[0]) | {"key": key, "source": locate(where(step))}
-            for (key, step), trace in zip(steps.items(), previews, strict=True)
-        ]
+        enabled = []
+        for (key, step), trace in zip(steps.items(), previews, strict=True):
+            view = CallLabels(trace).shorten_step(view_step(trace, trace.steps[-1]))
+            enabled.append(view | {"key": key, "source": locate(where(step))})
+
         functions = {function.name: function for function in self._system.functions}
         world = World(functions, self._machine.decode(path.states[-1]))
         disabled = list_disabled(self._system, world, steps.values())
