@@ -20,7 +20,8 @@ def render_action_counts(simulation: Simulation) -> str:
     """Return the table. Actions that have the same name and line share a row, which adds their counts."""
     from dsmc.traces.wording.actions import name_action
 
-    system, found = simulation.system, simulation.simulated
+    system = simulation.system
+    found = simulation.simulated
     groups: dict[tuple[str, str], list[int]] = defaultdict(list)
     for number, action in enumerate(system.actions):
         groups[name_action(system, action), _find_line(action)].append(number)

@@ -21,6 +21,7 @@ class Failure(NamedTuple):
     """What went wrong in some models, for the end of a report."""
 
     models: tuple[str, ...]
+    #: A line for each unmet expectation.
     problem: str
     #: The headline of the counterexample, if there is one, and the lines that take part in it.
     headline: str = ""
@@ -32,8 +33,10 @@ class Failure(NamedTuple):
         return self.problem, self.headline
 
     def describe(self, indent: str = "  ") -> str:
-        """Return a line with the models and the problem, and one with the headline."""
-        lines = [f"{name_models(self.models)}: {self.problem}"]
+        """Return the models, the problem, and below them the headline."""
+        first, *further = self.problem.split("\n")
+        lines = [f"{name_models(self.models)}: {first}"]
+        lines += [indent + line for line in further]
         if self.headline:
             places = f" [{', '.join(self.places)}]" if self.places else ""
             lines.append(indent + self.headline + places)
@@ -94,7 +97,18 @@ def list_failures(cases: Sequence[Case]) -> list[Failure]:
         for finding in case.findings:
             if finding.level == "error" and not finding.is_consequence:
                 failures.append(_summarise_finding(model, case, finding))
-    return merge_failures(failures)
+    return _join_guarantees(merge_failures(failures))
+
+
+def _join_guarantees(failures: Iterable[Failure]) -> list[Failure]:
+    """Make one failure of an anomaly that violates several guarantees in the same models."""
+    joined: dict[Failure, Failure] = {}
+    for failure in failures:
+        key = failure._replace(problem="") if failure.headline else failure
+        if earlier := joined.get(key):
+            failure = failure._replace(problem=f"{earlier.problem}\n{failure.problem}")
+        joined[key] = failure
+    return list(joined.values())
 
 
 def _summarise_finding(model: str, case: Case, finding: Finding) -> Failure:

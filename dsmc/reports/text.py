@@ -55,14 +55,22 @@ def render_text(
 
 
 def render_trace(trace: Trace, options: TextOptions, printed: Iterable[Trace] = ()) -> str:
-    """Return a counterexample. At the normal level, a run that is `printed` already is only cited."""
-    from dsmc.traces.render.text import render_for_terminal, render_if_repeated
+    """Return a counterexample. Below the full level, a run that is `printed` already is only cited."""
+    from dsmc.traces.render.text import (
+        cite_repeated_anomaly,
+        render_for_terminal,
+        render_if_repeated,
+    )
     from dsmc.traces.wording.words import title
 
     if options.is_quiet:
         return f"{trace.name}: {title(trace)}" if trace.diagnosis else title(trace)
     with contain_defect("printing a trace"):
-        reference = render_if_repeated(trace, printed) if options.detail is Detail.NORMAL else ""
+        reference = ""
+        if options.detail is Detail.NORMAL:
+            reference = render_if_repeated(trace, printed)
+        elif options.detail is Detail.BRIEF:
+            reference = cite_repeated_anomaly(trace, printed)
         return reference or render_for_terminal(trace, options.detail)
     return trace.headline
 

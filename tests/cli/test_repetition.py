@@ -183,3 +183,26 @@ def test_a_static_warning_precedes_a_search_and_survives_its_end(run, command, m
     result = run(UNHEARD, f"{command} --json --no-cache")
     assert result.stderr.index("D801") < result.stderr.index("searching")
     assert json.loads(result.stdout)[0]["warnings"][0]["code"] == "D801"
+
+
+def test_an_anomaly_that_violates_two_guarantees_is_told_once(run):
+    text = """message M
+    history b: broadcast<1..1>
+    role A { on start { b.send(1); b.deliver(1); send M to B } }
+    role B { on M { either { b.deliver(1) } or { skip } } }
+    guarantee reliable(b)
+    guarantee exactly_once(b)
+    """
+    report, ending = run(text + MODEL, "test --detail brief").stdout.split("FAILED m: ")
+    assert report.count("Lost message") == 1
+    assert "the run is the same as for reliable above" in report
+    first, second, headline, _ = ending.splitlines()
+    assert first == "expected: reliable holds; found: violated"
+    assert second == "  expected: exactly_once_at_rest holds; found: violated"
+    assert headline.startswith("  Lost message")
+
+
+def test_a_model_that_refers_to_another_does_not_explain_the_clauses_again(run):
+    output = run(f"{REPEATED_STEP}{MODEL}\nmodel n {{ expect all hold }}", "test").stdout
+    assert output.count("    effects  ") == 2
+    assert output.count("requires: no late or stray step") == 1

@@ -201,7 +201,7 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
 
 def _render_verdicts(report: Report, settings: Settings) -> str:
     """Return the report without its own runs. The final table has the counts and the configuration."""
-    document = build_check_document(report, traces=False)
+    document = build_check_document(report, traces=False, explains_clauses=False)
     smaller = [result.shown for result, _ in report.list_smaller_violations() if result.shown]
     needs_advice = any(result.verdict is Verdict.UNKNOWN for result in report.results)
     options = TextOptions(settings.detail, is_quiet=not needs_advice)

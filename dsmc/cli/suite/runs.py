@@ -17,13 +17,15 @@ from dsmc.traces.wording import words
 def summarise_run(report: Report, finding: Finding, trace: Trace, detail: Detail) -> Run:
     """Return the run behind a finding."""
     constants = report.configuration.constants
+    switches = tuple((name, value) for name, value in constants if value.isidentifier())
+    # Without a title of its own, the headline only adds the number of steps to the verdict.
+    headline = str(words.title(trace)) if words.has_own_title(trace) else words.outcome(trace)
     symptom = Symptom(
         rule=finding.rule,
         property=trace.property_name,
-        # Without a title of its own, the headline only adds the number of steps to the verdict.
-        headline=str(words.title(trace)) if words.has_own_title(trace) else words.outcome(trace),
+        headline=headline,
         place=_name_place(finding.cause.span if finding.cause else finding.span),
-        switches=tuple((name, value) for name, value in constants if value.isidentifier()),
+        switches=switches,
     )
 
     steps = trace.execution.steps if trace.execution else ()

@@ -83,6 +83,7 @@ def build_check_document(
     selected: Sequence[str] = (),
     lists_attempts: bool = False,
     detail: Detail = Detail.NORMAL,
+    explains_clauses: bool = True,
 ) -> Document:
     """Return the counterexamples, the verdicts, and the search behind them.
 
@@ -97,7 +98,9 @@ def build_check_document(
 
     notes = list(describe_questions(report, has_run=has_run))
     notes += _list_notes(report, lists_attempts=lists_attempts)
-    document = _build_verdicts(report, notes, detail, get_basis(report), selected)
+    document = _build_verdicts(
+        report, notes, detail, get_basis(report), selected, explains_clauses=explains_clauses
+    )
     document = replace(document, traces=runs, states_basis=True)
     if detail is not Detail.FULL:
         document = _omit_consequences(document, report, kept={*selected, *(printed or ())})
@@ -407,6 +410,8 @@ def _build_verdicts(
     detail: Detail,
     basis: Basis | None = None,
     selected: Sequence[str] = (),
+    *,
+    explains_clauses: bool = True,
 ) -> Document:
     """Return the verdicts, what they are based on, and the unmet expectations."""
     job = report.job
@@ -431,7 +436,7 @@ def _build_verdicts(
             own_rows = [(name_property(result.prop, report.system), cell)]
             clauses = judge_clauses(report.system, result)
             if detail is Detail.FULL or needs_clause_rows(result, clauses):
-                own_rows += list_clause_rows(clauses)
+                own_rows += list_clause_rows(clauses, with_meanings=explains_clauses)
             own_rows += list_kind_rows(result)
             own_rows += _list_excused_rows(result)
             rows += _mark_expected(own_rows) if result.name in expected else own_rows

@@ -59,9 +59,26 @@ def render_if_repeated(trace: TraceData, printed: Iterable[TraceData]) -> str:
     """Return the text without its steps if another property has `printed` the same run, else nothing."""
     for earlier in printed:
         if earlier.property_name != trace.property_name and _is_same_run(trace, earlier):
-            reference = f"  the run is the same as for {earlier.property_name} above"
-            return _frame(trace, [reference, *_list_other_absences(trace, earlier)])
+            return _frame(trace, [_refer_to(earlier), *_list_other_absences(trace, earlier)])
     return ""
+
+
+def cite_repeated_anomaly(trace: TraceData, printed: Iterable[TraceData]) -> str:
+    """Return only a reference if another guarantee has `printed` the same anomaly and run, else nothing.
+
+    The same run is not enough at the brief level, where each property selects its own steps.
+    """
+    if trace.diagnosis is None:
+        return ""
+    for earlier in printed:
+        is_other = earlier.property_name != trace.property_name
+        if is_other and words.title(earlier) == words.title(trace) and _is_same_run(trace, earlier):
+            return f"{trace.headline}\n{_refer_to(earlier)}\n"
+    return ""
+
+
+def _refer_to(earlier: TraceData) -> str:
+    return f"  the run is the same as for {earlier.property_name} above"
 
 
 def _list_other_absences(trace: TraceData, earlier: TraceData) -> Iterator[str]:
