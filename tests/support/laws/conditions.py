@@ -197,6 +197,22 @@ def _list_evaluated(trace, logs, step, line):
     return [*evaluated, *(one for one in own if one.node.span not in spans)]
 
 
+def _list_arguments(trace, logs, step):
+    """Return what a node has evaluated since a thread stands before the operation of a step.
+
+    The interpreter evaluates the arguments of an operation before that waits, as for the lock of a row.
+    """
+    if not (step.operations and step.thread):
+        return []
+    earlier = trace.steps[: step.number]
+    own = [
+        other.number for other in earlier if (other.lane, other.thread) == (step.lane, step.thread)
+    ]
+    waiting = logs[max(own, default=0) : step.number]
+    node = find_node(trace, step.lane)
+    return [entry for log in waiting for entry in log.evaluated if repr(entry.context.node) == node]
+
+
 def _list_refuted(trace, logs):
     """Yield the sentences with a claim that the interpreter does not confirm."""
     for step in (step for step in trace.recorded if step.branches):
@@ -211,7 +227,11 @@ def _list_refuted(trace, logs):
             if re.fullmatch(r"`sync( \w+)?`", line):
                 if not _has_sync(trace, step, select(line, Code)[0].span):
                     yield f"step {step.number}: {line}"
-            elif not _has_values(Sentence(line), _list_evaluated(trace, logs, step, line)):
+                continue
+            evaluated = _list_evaluated(trace, logs, step, line) + _list_arguments(
+                trace, logs, step
+            )
+            if not _has_values(Sentence(line), evaluated):
                 yield f"step {step.number}: {line}"
     starts = (one.alternative.start for one in trace.findings if isinstance(one, Reversal))
     decisions = (one.decision for one in trace.culprits if one.decision)
