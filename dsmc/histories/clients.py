@@ -20,6 +20,10 @@ class NamedThread(int):
         thread.name = name
         return thread
 
+    def qualify(self, node: object) -> str:
+        """Return its name with that of its node, as in `Store (writer)`."""
+        return f"{node} ({self.name})"
+
     def __eq__(self, other: object) -> bool:
         return isinstance(other, NamedThread) and (int(self), self.name) == (int(other), other.name)
 

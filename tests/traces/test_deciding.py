@@ -153,12 +153,28 @@ def test_the_sessions_of_a_database_are_named_after_their_processes(explain):
     trace = explain("""import "std/database.dsm"
 use db: Database<1..1, bool>
 role Shop {
-  proc claim() { db.begin(); let row = db.read(1); db.write(1, true); db.commit() }
+  proc claim() { db.begin(); let row = db.read(1); db.write(1, row == none); db.commit() }
   process web { claim() }
   process batch { claim() }
 }
 guarantee serializable(db)""")
     assert {name for name, _ in trace.anomaly.transactions} == {"Shop (web)", "Shop (batch)"}
+    assert "Shop (web)    db: begin read_committed\n" in trace.render("text", "brief")
+
+
+@pytest.mark.parametrize(
+    ("number", "name"), [(1, "the saga of Shop (phone)"), (2, "saga 2 of Shop")]
+)
+def test_a_saga_is_named_after_its_thread_unless_it_has_another_number(explain, number, name):
+    trace = explain(f"""message Pay
+history s: saga<1..2>
+role Shop {{
+  process web {{ s.end }}
+  process phone {{ send Pay to Bank; s[(self, {number})].end }}
+}}
+role Bank {{ on Pay {{ s[(Shop.1, {number})].step(1) }} }}
+guarantee all_or_compensated(s)""")
+    assert name in trace.diagnosis.sentence
 
 
 def test_a_session_that_the_spec_numbers_keeps_its_number(explain):
@@ -244,3 +260,10 @@ role Shop {{ on start {{ send Go to Stock; send Go to Bank }} }}
 invariant p {{ not (Stock.done and Bank.done) }}""")
     story = build_story(trace)
     assert list(map(story.name_lane, story.order)) == order
+
+
+def test_a_thread_with_several_sagas_gives_its_name_to_none(explain):
+    trace = explain("""history s: saga<1..2>
+role Shop { process web { s[(self, 1)].end; s[(self, 0)].step(1); s[(self, 0)].end } }
+guarantee all_or_compensated(s)""")
+    assert "the saga of Shop ended" in trace.diagnosis.sentence

@@ -20,6 +20,7 @@ from collections.abc import Collection, Iterable
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
+from dsmc.histories.clients import NamedThread
 from dsmc.histories.declarations.clauses import (
     SAGA_CLAUSES,
     SAGA_EFFECTS,
@@ -59,6 +60,8 @@ class Saga(Frozen):
     @property
     def name(self) -> str:
         """The saga as sentences refer to it."""
+        if isinstance(self.number, NamedThread):
+            return f"the saga of {self.number.qualify(self.orchestrator)}"
         if self.number:
             return f"saga {self.number} of {self.orchestrator}"
         return f"the saga of {_name_orchestrator(self)}"

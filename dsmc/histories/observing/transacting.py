@@ -88,7 +88,7 @@ class Tx(Frozen):
         """The name of its client."""
         node, thread = self.client
         if isinstance(thread, NamedThread):
-            return f"{node} ({thread.name})"
+            return thread.qualify(node)
         return f"{node}/{thread}" if thread else f"{node}"
 
 

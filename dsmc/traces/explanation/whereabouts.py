@@ -39,9 +39,9 @@ def find_whereabouts(trace: TraceData, send: Entry, destination: int | None) -> 
     if not last_hop:
         # It has stopped at another node, or has taken the wrong way. An acknowledgement leads back.
         senders = {message.source for message in carriers}
-        last_hop = [message for message in carriers if message.receiver not in senders] or carriers[
-            :1
-        ]
+        last_hop = [message for message in carriers if message.receiver not in senders]
+    if not last_hop:
+        last_hop = carriers[:1]
 
     in_flight = [message.number for message in last_hop if message.ended is None]
     buffers: list[Change] = []

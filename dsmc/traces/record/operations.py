@@ -108,7 +108,7 @@ class Recording:
 def name_client(node: object, thread: int) -> Name:
     """A node's name, with the name of its thread, or else the number of any thread but its first."""
     if isinstance(thread, NamedThread):
-        return Name(f"{node} ({thread.name})")
+        return Name(thread.qualify(node))
     return Name(f"{node} (thread {thread})" if thread else node)
 
 

@@ -65,6 +65,8 @@ def _list_facts(trace: TraceData, story: Story, marker: Marker) -> Iterator[str]
         is_event = any(tag.text == spell(event.text) for event in trace.tags) and step.said
         if tag.emphasis in (ACTION, FAULT) or is_event or tag.text in _list_assigned(step):
             continue
+        if tag.text == story.name_lane(marker.lane):
+            continue  # a transaction is named after its thread, with which the line begins
         is_own = tag.lane in (None, marker.lane)
         yield tag.text if is_own else f"{story.name_lane(tag.lane)}: {tag.text}"
     yield from (abbreviate(sent) for sent in words.sends(trace, step) if sent not in step.stated)

@@ -23,15 +23,25 @@ class _Client(NamedTuple):
 
 
 def name_clients(trace: TraceData, system: System, story: Story) -> Story:
-    """Return the events of a run, with names for the threads that begin operations or transactions."""
+    """Return the events of a run, with names for the threads of operations, transactions and sagas."""
+    histories = (observer.history for observer in system.observers)
+    # Unless services record its effects, all threads of a node work on one saga.
+    sagas = {
+        history.name for history in histories if history.object == "saga" and history.delegated
+    }
+
     candidates = defaultdict[_Client, set[str]](set)
     for step, events in zip(trace.steps, story, strict=True):
-        for event in filter(_may_begin, Recorded.among(events)):
+        for event in Recorded.among(events):
             client = _identify_client(event)
-            candidates[client].add(_name_acting_thread(trace, system, step, client))
+            is_orchestrating = client.history in sagas and client.lane == step.lane
+            if is_orchestrating or _may_begin(event):
+                candidates[client].add(_name_acting_thread(trace, system, step, client))
 
     # If only its first thread is a client, the name of the node is enough.
-    ambiguous_lanes = {client.lane for client in candidates if client.thread}
+    ambiguous_lanes = {
+        client.lane for client, names in candidates.items() if client.thread and any(names)
+    }
     threads = {}
     for client, (name, *other_names) in candidates.items():
         if name and not other_names and client.lane in ambiguous_lanes:
