@@ -147,6 +147,16 @@ def test_states_of_several_words_have_their_own_keys(runtime, fingerprints):
     assert_is_whole_grid(runtime.explore(TREE, fingerprints=fingerprints))
 
 
+def test_the_node_table_grows_if_each_level_adds_at_most_one_node(runtime):
+    spec = """var count: 0..2 ** 60 - 1
+    var phase: 0..2 ** 20 - 1
+    action tick when phase == 0 and count < 2000 { phase := 1 }
+    action tock when phase == 1 { phase := 0; count += 1 }
+    """
+    assert runtime.explore(spec).counts().states == 4001
+    assert not runtime.get_variable("has_filled_table").value
+
+
 def test_a_word_of_ones_survives_growth(runtime):
     spec = """var full: set<0..127> = {k for k in 0..127}
     var n: 0..99

@@ -108,4 +108,12 @@ FAULTS = {
     "resuming: the visited set starts empty": Fault(
         _RESUME, Edit(f"{_SEARCH}.checkpoint", "!rebuild_visited_set(&s->workers[0])", "0")
     ),
+    "table growth: a full node table grows within its level": Fault(
+        f"{_TEST}the_node_table_grows_if_each_level_adds_at_most_one_node",
+        Edit(
+            f"{_SEARCH}.tasks",
+            "w->unreduced_count = 0;",
+            "w->unreduced_count = w->needs_growth = 0;",
+        ),
+    ),
 }

@@ -142,7 +142,9 @@ typedef struct worker {
 	/* Insertions into each shard of the two tables that `shard.used` does not count yet */
 	u64 added_keys[SHARDS];
 	u64 added_nodes[SHARDS];
-	u32 needs_growth; /* whether it has used up its part of the free space in a shard of the node table */
+	/* Whether it has used up its part of the free space in a shard of the node table. Only a growth resets
+	 * this, since the worker's next lookup may be in a later task. */
+	u32 needs_growth;
 
 	cached_node node_cache[1 << NODE_CACHE_BITS];
 	char padding[FALSE_SHARING_BYTES];

@@ -29,7 +29,6 @@ void report_table_usage(worker *w)
 		w->added_keys[i] = 0;
 		w->added_nodes[i] = 0;
 	}
-	w->needs_growth = 0;
 }
 
 /* ---- The stages of a growth */
@@ -44,8 +43,10 @@ static table *get_table(search *s, u32 index)
  * full. */
 static void begin_growth(search *s)
 {
-	for (u32 i = 0; i < s->worker_count; i++)
+	for (u32 i = 0; i < s->worker_count; i++) {
 		report_table_usage(&s->workers[i]);
+		s->workers[i].needs_growth = 0;
+	}
 
 	growth *plan = &s->growth;
 	plan->next_job = 0;
