@@ -81,9 +81,8 @@ int dsmc_part_begin(search *s, partition *local)
  * The caller must deliver the outboxes before the next round, which empties them. */
 int dsmc_part_expand(search *s, partition *local, double seconds)
 {
-	s->deadline = seconds_now() + seconds;
-	s->is_pausing = 0;
-	s->initial_count = 1; /* the key of a successor may reuse the tree nodes of its parent */
+	begin_time_slice(s, seconds);
+	s->has_parents = 1; /* the key of a successor may reuse the tree nodes of its parent */
 
 	begin_routing(s, local);
 	expand_level(s);
@@ -123,7 +122,7 @@ void regenerate_successors(worker *w, u64 handle)
 	w->ctx.moved = 0;
 	w->ctx.failed = 0;
 	w->search->model->expand(&w->ctx, w->state);
-	w->outside.count = 0;
+	w->outside.count = 0; /* forget the successors that `explore while` excludes */
 }
 
 /* Forget the results of `regenerate_successors`, including the properties that their steps have decided. */

@@ -82,7 +82,7 @@ int dsmc_part_absorb(search *s, const u64 *const *batches, const u64 *lengths, u
 	for (u32 i = 0; i < count; i++)
 		total_words += lengths[i];
 
-	s->initial_count = 0; /* these states have no parent here, whose tree nodes their keys could reuse */
+	s->has_parents = 0; /* these states have no parent here, whose tree nodes their keys could reuse */
 	int is_worth_threads = total_words >= MIN_PARALLEL_STATES;
 	run_workers(s, run_absorbing_task, &incoming, is_worth_threads);
 	return get_round_status(s);

@@ -132,9 +132,8 @@ static int append_changes(effect_set *effects, u32 word)
 /* Store `candidate` as a new effect, with its record and its changes. Return false if memory runs out. */
 static int store_candidate(effect_set *effects)
 {
-	for (u32 i = 0; i < 2 * effects->state_words; i++)
-		if (!list_add(&effects->records, effects->candidate[i]))
-			return 0;
+	if (!list_extend(&effects->records, effects->candidate, 2 * effects->state_words))
+		return 0;
 	for (u32 word = 0; word < effects->state_words; word++)
 		if (!append_changes(effects, word))
 			return 0;

@@ -18,8 +18,8 @@ int open_numbering(table *numbers, u64 expected)
 {
 	const u32 key_bits = 64;
 	const int has_values = 1;
-	const u32 concurrent_insertions = 0;
-	return table_open(numbers, expected + SPARE_ENTRIES, key_bits, has_values, concurrent_insertions);
+	const u32 headroom = 0; /* only concurrent insertions need any */
+	return table_open(numbers, expected + SPARE_ENTRIES, key_bits, has_values, headroom);
 }
 
 /* Return an empty graph, whose `node_by_key` the caller must open. Return NULL if memory runs out, or if the

@@ -61,9 +61,9 @@ typedef u32 (*observer_callback)(u32 observer, u32 event, const u64 *words, u32 
 /* The settings that generated code depends on. A search has one copy, to which all its workers point, so a
  * worker cannot miss a change. They are written only while no worker runs, apart from `is_cancelled`. */
 typedef struct settings {
-	/* Any thread may set it, to make generated code leave at its next CANCEL_POINT. It publishes no other
+	/* Any thread may STORE it, to make generated code leave at its next CANCEL_POINT. It publishes no other
 	 * data, so a late read only delays that. */
-	volatile u32 is_cancelled;
+	u32 is_cancelled;
 	u32 keeps_self_loops; /* whether liveness graphs keep the steps that change nothing */
 	u32 precision;        /* of a model with a `subsumption`: EXACT, COARSE or FEW_ZONES */
 	observer_callback ask_observer;
@@ -126,8 +126,15 @@ struct ctx {
 /* A coarse search has more states than the model, and one with few zones has fewer (`Precision` in Python). */
 enum { EXACT, COARSE, FEW_ZONES };
 
+/* Read the flag atomically. TinyCC keeps no variable in a register, so there a plain read does that. */
+#ifdef __TINYC__
+#define IS_CANCELLED(c) ((c)->settings->is_cancelled)
+#else
+#define IS_CANCELLED(c) __atomic_load_n(&(c)->settings->is_cancelled, __ATOMIC_RELAXED)
+#endif
+
 /* Every loop and recursion that can make a single state expensive must pass this, so that limits apply. */
-#define CANCEL_POINT(c) ((c)->settings->is_cancelled ? (c)->abandon(c) : (void)0)
+#define CANCEL_POINT(c) (IS_CANCELLED(c) ? (c)->abandon(c) : (void)0)
 
 /* The extra functions of a symbolic model, each of whose states stands for many (`symbolic/regions.h`). */
 typedef struct subsumption {

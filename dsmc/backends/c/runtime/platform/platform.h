@@ -46,7 +46,8 @@ static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset);
 /* Replace the first `bytes` (whole pages) of a reservation by the same bytes of a file. The array may move:
  * then only its first `used` bytes are kept and committed. On failure it stays as it is. */
 static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used);
-/* Give back the memory of a part (whole pages) of the view. It can be read again, even meanwhile. */
+/* Give back the memory of a part (whole pages) of the view. It can be read again afterwards.
+ * Other threads may read it meanwhile only where EVICTS_IN_PLACE is 1. */
 static inline void evict_pages(const reservation *r, u64 offset, u64 bytes);
 
 /* ---- A clock that never goes back */

@@ -112,12 +112,18 @@ static inline int map_part(const reservation *r, i64 file, u64 offset, u64 bytes
 	return mmap(at, bytes, PROT_READ, MAP_PRIVATE | MAP_FIXED, (int)file, (i64)offset) == at;
 }
 
-/* Free the memory of some pages that are a view of a file.
- * Other threads may be reading them, so Linux leaves the mapping in place. On macOS, MADV_DONTNEED is only
- * a hint. There an equal mapping, which has no resident pages, replaces it. */
+/* On macOS, MADV_DONTNEED is only a hint. TinyCC's code has no `madvise`. */
+#if defined(__linux__) && defined(MADV_DONTNEED)
+#define EVICTS_IN_PLACE 1
+#else
+#define EVICTS_IN_PLACE 0
+#endif
+
+/* Free the memory of some pages that are a view of a file. Where that cannot be done in place, an equal
+ * mapping, which has no resident pages, replaces them. */
 static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
 {
-#if defined(__linux__) && defined(MADV_DONTNEED)
+#if EVICTS_IN_PLACE
 	madvise((char *)r->at + offset, bytes, MADV_DONTNEED);
 #else
 	map_part(r, r->file, offset, bytes);

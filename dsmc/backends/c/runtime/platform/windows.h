@@ -99,6 +99,8 @@ static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 	return count;
 }
 
+#define EVICTS_IN_PLACE 1
+
 /* Free the memory of some pages of the view. Unlocking pages that are not locked removes them from the
  * working set. */
 static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)

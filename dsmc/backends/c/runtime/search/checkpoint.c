@@ -127,6 +127,7 @@ NOINLINE static void restore_hits(search *s, const u32 *hit_levels, const u32 *h
 int dsmc_restore(search *s, const extent *saved, const u32 *hit_levels, const u32 *hit_kinds)
 {
 	restore_counts(s, saved);
+	s->has_parents = 1;
 	s->stores_forms = s->model->expands_forms && saved->levels > 1;
 	divide_frontier(s);
 	lend_state_storage(s);

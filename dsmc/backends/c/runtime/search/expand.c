@@ -48,9 +48,9 @@ static void check_expansion(worker *w)
 		return; /* no property is about quiescence or deadlock */
 
 	if (!(c->moved & MOVED_BY_WORK))
-		m->rest(c, w->state);
+		m->rest(c, w->state); /* it is quiescent, so check the properties of such states */
 	if (!(c->moved & (MOVED_BY_WORK | MOVED_BY_REQUEST)))
-		m->stuck(c, w->state);
+		m->stuck(c, w->state); /* it is deadlocked too */
 }
 
 /* ---- Keys */
@@ -234,6 +234,7 @@ static void insert_buffered(worker *w)
 	u64 count;
 	const u64 *keys = finish_buffered_keys(w, &count);
 
+	/* Stages 3 and 4. The loop repeats only if the visited set grows, which may change its layout. */
 	w->prefetched_count = 0;
 	w->probed_count = 0;
 	while (w->prefetched_count < count) {
@@ -243,7 +244,7 @@ static void insert_buffered(worker *w)
 		else
 			prefetch_and_probe(w, keys, count, (remainder_field){0, 0});
 	}
-	while (w->probed_count < count)
+	while (w->probed_count < count) /* the last window is still pending */
 		probe_successor(w, keys, w->probed_count++, get_remainder_field(visited));
 
 	w->keys_begun = 0;

@@ -77,6 +77,7 @@ int dsmc_begin(search *s)
 	gather_counts(s);
 	report_found_states(w);
 	s->initial_count = s->found_count;
+	s->has_parents = 1;
 	return s->is_out_of_memory ? NO_MEMORY : finish_level(s);
 }
 

@@ -238,6 +238,7 @@ struct search {
 	u32 task_threads; /* at most so many threads insert into the tables at once; 1 between tasks */
 	void (*task)(worker *, void *);
 	void *task_argument;
+	u32 has_parents;  /* whether new states are successors of loaded ones, and not initial or received */
 
 	/* The stored levels. The driver writes these between tasks, and workers read them. */
 	list states;               /* the handles of all states in order, or their records */
@@ -248,7 +249,7 @@ struct search {
 	u32 share_count;           /* the shares into which those units are divided */
 	u64 stored_count;          /* the states in `states` */
 	u64 count_before_frontier;
-	u64 initial_count;         /* while it is 0, new states are compressed without a parent */
+	u64 initial_count;
 
 	/* The tables. Workers insert with compare-and-swap (`storage/table.h`). Their sizes and addresses,
 	 * and `pair_capacity`, change only while all active workers are at the barrier. */
@@ -401,6 +402,7 @@ void read_record(worker *w, const u64 *record);
 /* storage/spill.c */
 u64 count_spillable(const search *s);
 void release_block(const search *s, u64 block);
+void release_postponed_blocks(const search *s);
 
 /* storage/growth.c */
 void report_table_usage(worker *w);

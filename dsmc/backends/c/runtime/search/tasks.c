@@ -39,6 +39,7 @@ static void run_task_in_threads(search *s, u32 thread_count)
 
 	s->task_threads = 1;
 	s->barrier.active = 1;
+	release_postponed_blocks(s);
 }
 
 /* Add the counts that the workers keep for themselves to those of the search. No task may be running. */

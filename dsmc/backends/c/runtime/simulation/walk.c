@@ -181,7 +181,7 @@ void dsmc_walk_milestone(walk *w, u64 steps)
 /* Make generated code abandon its step at the next CANCEL_POINT. Any thread may call this. */
 void dsmc_walk_cancel(walk *w)
 {
-	w->settings.is_cancelled = 1;
+	STORE(&w->settings.is_cancelled, 1);
 }
 
 /* ---- Results */

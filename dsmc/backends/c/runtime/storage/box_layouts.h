@@ -26,7 +26,7 @@ static inline int is_sparse(const shape *type)
  * any other box. */
 static inline u32 count_rows(const shape *type)
 {
-	if (is_sparse(type) && type->keys > 1 && type->of->keys)
+	if (is_sparse(type) && type->keys > 1 && type->of->keys) /* only a map has keys */
 		return type->keys;
 	return 0;
 }

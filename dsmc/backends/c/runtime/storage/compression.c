@@ -14,7 +14,7 @@
  * 2. A successor takes a slot from its parent only if all cells below it are equal. Boxes are compared by
  *    address. That is safe because a box never changes, and its address is reused only after `reset_buffers`.
  *    After that, a state must be loaded before another is compressed.
- * 3. States without a parent are compressed while `search.initial_count` is 0, which turns that reuse off.
+ * 3. States without a parent are compressed while `search.has_parents` is 0, which turns that reuse off.
  */
 #include "search/search.h"
 
@@ -164,7 +164,7 @@ u64 compress_state(worker *w, const u64 *state)
 {
 	const tree_plan *plan = &w->search->tree;
 	const parent_tree *parent = &w->parent;
-	int has_parent = w->search->initial_count != 0;
+	u32 has_parent = w->search->has_parents;
 	u64 *cells = w->scratch_cells;
 	u32 *tree = w->scratch_tree;
 	split_into_cells(w->search, state, cells);
@@ -284,9 +284,9 @@ static void compress_group_cells(worker *w)
 	const tree_plan *plan = &s->tree;
 	key_group *group = &w->group;
 
-	/* Initial states have no parent, so all their cells count as changed. */
+	/* Initial and received states have no parent, so all their cells count as changed. */
 	u32 member_count = (u32)(w->keys_begun - w->keys_finished);
-	u64 parentless = s->initial_count ? 0 : mask_of(member_count);
+	u64 parentless = s->has_parents ? 0 : mask_of(member_count);
 
 	for (u32 cell = 0; cell < plan->cell_count; cell++) {
 		u32 slot = plan->slot_of[cell];

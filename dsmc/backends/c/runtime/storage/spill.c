@@ -64,12 +64,22 @@ int dsmc_spill(search *s, i64 file)
 	return 1;
 }
 
-/* Give back the memory of a block of `s->states` if all of it is in the file. Other workers may still be
- * reading it, since the system loads the same bytes again on demand. */
+/* Give back the memory of a block of `s->states` if all of it is in the file. The system loads the same
+ * bytes again on demand. */
 void release_block(const search *s, u64 block)
 {
+	if (!EVICTS_IN_PLACE && s->task_threads > 1)
+		return; /* another worker may be reading it, so it is left to `release_postponed_blocks` */
+
 	u64 block_bytes = SPILL_BLOCK_WORDS * sizeof(u64);
 	int is_spilled = (block + 1) * SPILL_BLOCK_WORDS <= s->spilled_words;
 	if (is_spilled)
 		evict_pages(&s->state_addresses, block * block_bytes, block_bytes);
+}
+
+/* Once the threads of a task have been joined, give back the memory that `release_block` had to keep. */
+void release_postponed_blocks(const search *s)
+{
+	if (!EVICTS_IN_PLACE && s->spilled_words)
+		evict_pages(&s->state_addresses, 0, s->spilled_words * sizeof(u64));
 }

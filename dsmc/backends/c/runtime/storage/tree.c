@@ -66,11 +66,13 @@ static void sort_by_height(tree_plan *plan)
 {
 	/* Children come before their parents, so a child's height is final when it is read. */
 	for (u32 child = 0; child < plan->root; child++) {
-		u32 parent = plan->slot_of[plan->cell_count + child] / 2;
+		u32 slot = plan->slot_of[plan->cell_count + child]; /* there, inner nodes follow the cells */
+		u32 parent = slot / 2;
 		if (plan->height_of[parent] <= plan->height_of[child])
 			plan->height_of[parent] = plan->height_of[child] + 1;
 	}
 
+	/* The root is the last inner node, so its number is also the count of the others. */
 	u32 sorted = 0;
 	for (u32 height = 0; sorted < plan->root; height++)
 		for (u32 inner = 0; inner < plan->root; inner++)

@@ -145,6 +145,7 @@ static void load_store(path *p)
 	for (u32 row = 0; row < stored.nodes; row++)
 		copy((u64 *)&BOUND(&p->zone, row, 0), (const u64 *)&BOUND(&stored, row, 0), stored.nodes);
 
+	/* Term `i` is the distance between node `i + 1` and the node that it is linked to (`term_trees.h`). */
 	const u64 *links = get_links(&stored);
 	for (u32 i = 0; i < p->term_count; i++)
 		p->differences[i] = read_term(links, i + 1);

@@ -203,6 +203,7 @@ static int covers(ctx *c, const box *outer, const box *inner)
 	for (u32 i = 0; i < term_count; i++)
 		matches[i] = UNMATCHED;
 
+	/* A number matches only itself. A term matches any handle, but the same one in all its slots. */
 	u32 slot_count = SLOT_COUNT(outer);
 	for (u32 i = 0; i < slot_count; i++) {
 		i64 pattern = SLOTS(outer)[i];

@@ -14,7 +14,7 @@
 
 /* The words of an element of `workspace.moves`: its constraints, and the kinds of rest that it prevents. */
 enum { MOVE_STORE, MOVE_PREVENTS, MOVE_WORDS };
-/* Each move is a level of recursion or a word of a question, and both are limited. */
+/* Each move is a level of recursion in `has_point_outside`, and the stack is limited. */
 enum { MOST_MOVES = 4096 };
 
 /* Return a store that says which values of the state take the current path. Only its constraints matter. */

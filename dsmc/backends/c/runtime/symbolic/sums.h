@@ -1,5 +1,8 @@
 /* Keeps the sum or the difference of two terms in the zone of a path (`paths.h`).
  *
+ * A *difference* is `x - y + constant`, where `x` and `y` are *nodes*: the unknowns of the zone (`zones.h`).
+ * It *begins* at `y`, and *ends* at `x`. In the sum `(x - y) + (z - x)`, the node `x` *cancels*.
+ *
  * Two differences add up to one if a node cancels. If they are unrelated, one can be moved so that it does
  * (`deadlines.h`). Both are exact. Otherwise it depends on the precision of the search:
  *
@@ -174,7 +177,8 @@ static int find_gap(ctx *c, path *p, i64 a, i64 b, difference *gap)
 	if (add_differences(&p->zone, left, negated_right, gap))
 		return 1;
 
-	/* Let both begin at the same node, and try again with the moved terms. */
+	/* Move one term so that both begin at the same node, which cancels: `(x - o) - (y - o)` is `x - y`.
+	 * That rewrites the terms, so they are read again. */
 	chain_differences(p, negated_right, left);
 	return add_in_zone(c, p, get_difference(p, a), negate(get_difference(p, b)), gap);
 }
