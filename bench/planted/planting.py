@@ -79,8 +79,9 @@ def edit_source(module: str, edits: Iterable[Edit | Skip]) -> tuple[str, str, st
 
 def _find_runtime_file(module: str) -> str:
     """Return the C file that an edit names, or else the header of that name."""
-    stem = module.removeprefix(_RUNTIME_PREFIX).replace(".", "/")
-    return f"{stem}.c" if (RUNTIME / f"{stem}.c").is_file() else f"{stem}.h"
+    stem = module.removeprefix(_RUNTIME_PREFIX).removesuffix(".h").replace(".", "/")
+    is_header = module.endswith(".h") or not (RUNTIME / f"{stem}.c").is_file()
+    return f"{stem}.h" if is_header else f"{stem}.c"
 
 
 @functools.cache

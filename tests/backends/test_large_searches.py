@@ -172,6 +172,20 @@ def test_the_states_of_every_worker_are_collected(runtime):
     assert search.counts().unreduced == 5**4
 
 
+def test_workers_join_in_the_middle_of_a_level(runtime, monkeypatch):
+    search = runtime.open(TREE)
+    search.begin()
+    while search.counts().states < 200:
+        advance(search)
+
+    search.threads = 3
+    with monkeypatch.context() as patch:
+        patch.setattr(search._c, "upgrade", lambda: True)
+        search.upgrade_code()
+    finish(search)
+    assert_is_whole_grid(search)
+
+
 def test_the_hits_of_every_worker_are_collected(runtime):
     witnesses = "".join(f"reachable is_{n} {{ n == {n} }}\n" for n in range(6))
     search = runtime.explore(

@@ -14,6 +14,12 @@ from tests.support.symbolic.compare import compare_handles
 BEYOND_ZONES = {
     "nodes": """var row: map<0..33, 0..999>
         action put(v in 0..1) when n == 0 { n := 1; for k in 0..33 { row[k] := v + k } }""",
+    "picks": """action put when n == 0 {
+        n := 1; for k in 0..33 { pick v in 0..1; require v == 0 or k >= 31; x := y; y := v } }""",
+    "union": """var row: map<0..33, 0..999>
+        action low(v in 0..1) when n == 0 and v < 1 { n := 1; for k in 0..33 { row[k] := v + k } }
+        action high when n == 0 { n := 1; for k in 0..33 { row[k] := 1 + k } }
+        action cap when n == 1 { for k in 31..33 { row[k] := row[30] } }""",
     "values": """var big: -(2 ** 61)..2 ** 61 = 0
         action raise when n == 0 { n := 1; big := 2 ** 61 }
         action test(v in 0..1) when n == 1 and v + big + big + big + big + big > 0 { n := 2; x := v }""",
@@ -21,6 +27,12 @@ BEYOND_ZONES = {
 DECLINED = {
     "terms": """var total: 0..999 = 0
         action put(v in 0..1) when n == 0 { n := 1; total := v; for k in 1..800 { total += 1 } }""",
+    "terms in Python": """var total: 0..999 = 0
+        action put(v in 0..1) when n == 0 { n := 1; total := 3 * v; for k in 1..800 { total += 1 } }""",
+    "slots": """var rows: map<0..64, map<0..63, 0..3>>
+        action put(v in 0..1) when n == 0 { n := 1; rows[64][63] := v }""",
+    "forks": """action put(v in 0..210) when n == 0 {
+        n := 1; for k in 0..209 { if v <= 209 - k { x := 1 - x } } }""",
     "outcomes": """var marks: set<0..299> = {}
         action put(v in 0..299) when n == 0 { n := 1; marks += v }""",
 }

@@ -7,6 +7,7 @@ _GROWTH = f"{_TEST}a_growing_table_keeps_each_state_once"
 _KEYS = f"{_TEST}states_of_several_words_have_their_own_keys"
 _WORKERS = f"{_TEST}the_states_of_every_worker_are_collected"
 _RESUME = f"{_TEST}a_search_resumes_with_other_workers"
+_RACE = "backends/test_interleavings.py::test_interleaving"
 
 _SEARCH = "backends.c.runtime.search"
 _STORAGE = "backends.c.runtime.storage"
@@ -115,5 +116,59 @@ FAULTS = {
             "w->unreduced_count = 0;",
             "w->unreduced_count = w->needs_growth = 0;",
         ),
+    ),
+    "compare-and-swap: an entry stays empty after the scan": Fault(
+        f"{_RACE}[a_wide_entry_has_one_winner]",
+        Edit(f"{_STORAGE}.table.h", "(is_shared) ? SWAP_IF", "0 ? SWAP_IF"),
+    ),
+    "compare-and-swap: the winner has another key": Fault(
+        f"{_RACE}[a_narrow_entry_has_one_winner]",
+        Edit(f"{_STORAGE}.table.h", "if (found == wanted)", "if (0)"),
+    ),
+    "compare-and-swap: the winner has the same key": Fault(
+        f"{_RACE}[a_narrow_entry_has_one_winner]",
+        Edit(f"{_STORAGE}.table.h", "if (found == wanted)", "if (1)"),
+    ),
+    "growth barrier: one waiting worker is enough": Fault(
+        f"{_RACE}[a_worker_joins_a_growth_after_its_batch]",
+        Edit(f"{_STORAGE}.growth", " && barrier->waiting == barrier->active", ""),
+    ),
+    "growth barrier: nobody waits at the end of a batch": Fault(
+        f"{_RACE}[a_worker_joins_a_growth_after_its_batch]",
+        Edit(f"{_SEARCH}.expand", "LOAD(&w->search->barrier.waiting)", "0"),
+    ),
+    "growth barrier: nobody waits for a worker that leaves": Fault(
+        f"{_RACE}[a_worker_that_leaves_starts_a_growth]",
+        Edit(f"{_STORAGE}.growth", "offer_growth_jobs(w->search);", ";"),
+    ),
+    "hand-over: new workers need no shared answers": Fault(
+        f"{_RACE}[late_workers_share_the_answers_of_observers]",
+        Edit(f"{_SEARCH}.search", "share_answers(s);", ";"),
+    ),
+    "hand-over: the first worker has no results yet": Fault(
+        f"{_TEST}workers_join_in_the_middle_of_a_level",
+        Edit(
+            f"{_SEARCH}.search",
+            "s->workers = workers;",
+            "s->workers = workers; workers->new_count = workers->new_states.count = 0;",
+        ),
+    ),
+    "checkpoints: a pause ends a level": Fault(
+        _RESUME,
+        Edit(
+            f"{_SEARCH}.checkpoint",
+            "*size = s->checkpoint;",
+            "record_checkpoint((search *)s, PAUSED); *size = s->checkpoint;",
+        ),
+    ),
+}
+
+UNCAUGHT = {
+    "threads: loads acquire, stores release, and waiting workers are woken": (
+        "Only real threads need this, so no repeatable test does. `test_machines.py` runs them under the"
+        " thread sanitizer."
+    ),
+    "spilling: no block is mapped again while threads read it": (
+        "Only macOS both has threads and evicts pages in that way."
     ),
 }

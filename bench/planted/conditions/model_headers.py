@@ -54,4 +54,39 @@ FAULTS = {
         f"{_CAPACITIES}subsumption_ignores_the_order_in_which_states_are_found",
         Edit(f"{_SYMBOLIC}.subsumption", "RANK_OF(get_region(w, hole[-1])) > rank", "0"),
     ),
+    "zones: a path has room for its nodes": Fault(
+        f"{_CAPACITIES}python_takes_what_a_zone_cannot_hold[picks]",
+        Edit(f"{_SYMBOLIC}.zones", "z->nodes < MOST_NODES && ", ""),
+        Edit(
+            f"{_SYMBOLIC}.zones",
+            "= z->nodes++;",
+            "= z->nodes < MOST_NODES ? z->nodes++ : MOST_NODES - 1;",
+        ),
+    ),
+    "zones: a union has enough nodes": Fault(
+        f"{_CAPACITIES}python_takes_what_a_zone_cannot_hold[union]",
+        Edit(f"{_SYMBOLIC}.unions", "MOST_NODES)\n\t\t\treturn 0;", "MOST_NODES) node--;"),
+    ),
+    "handles: a path has room for its terms in Python": Fault(
+        f"{_CAPACITIES}a_path_beyond_a_limit_is_declined[terms in Python]",
+        Edit(f"{_SYMBOLIC}.oracle", "MOST_TERMS)\n\t\trefuse(c);", "MOST_TERMS) p->term_count--;"),
+    ),
+    "handles: a state has few slots": Fault(
+        f"{_CAPACITIES}a_path_beyond_a_limit_is_declined[slots]",
+        Edit(f"{_SYMBOLIC}.terms", "MOST_SLOTS)\n\t\trefuse(c);", "MOST_SLOTS) w->slot_count--;"),
+    ),
+    "handles: a path has few forks": Fault(
+        f"{_CAPACITIES}a_path_beyond_a_limit_is_declined[forks]",
+        Edit(f"{_SYMBOLIC}.paths", "MOST_FORKS)\n\t\trefuse(c);", "MOST_FORKS) return 0;"),
+    ),
+}
+
+UNCAUGHT = {
+    "handles: a state has few moves": (
+        "`MOST_MOVES` bounds no array, but only the depth of a recursion. Without it, a result is still"
+        " right unless the stack overflows."
+    ),
+    "subsumption in C: a level is filtered quickly": (
+        "`poll_limits` only makes a search stop sooner at a limit, and no test is timed."
+    ),
 }

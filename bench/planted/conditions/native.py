@@ -235,14 +235,8 @@ FAULTS = {
 }
 
 UNCAUGHT: dict[str, str] = {
-    "C search: a level that was cut short is not completed": (
-        "`dsmc_run` enforces this in C, and these faults are planted in Python."
-    ),
     "C search: an interrupt is raised after C returns": (
         "C does not report `FINISHED` after an interrupt has made it abandon a state, so a lost"
         " interrupt gives no proof."
-    ),
-    "checkpoints: only complete levels are saved": (
-        "`mark_level` enforces this in C, and these faults are planted in Python."
     ),
 }
