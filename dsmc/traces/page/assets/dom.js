@@ -44,6 +44,7 @@ function reveal(container, element, { margin, sideways = false }) {
   const outer = container.getBoundingClientRect();
   const inner = element.getBoundingClientRect();
   const [start, end] = sideways ? ["left", "right"] : ["top", "bottom"];
+  // These are distances to scroll forwards. The second is negative if the start is out of view.
   const toShowEnd = Math.max(0, inner[end] + margin - outer[end]);
   const toAlignStart = inner[start] - margin - outer[start];
   container.scrollBy({ [start]: Math.min(toShowEnd, toAlignStart) });

@@ -130,6 +130,7 @@ async function route() {
   const view = traceOfCheck ?? (await requestOrThrow("view", { path: address.path }));
   if (location.hash !== hash) return route(); // the reader has moved on while the server answered
 
+  // After an edit of the spec, the server may be able to replay only the start of the path.
   const isCut = view.path.length < decodePath(address.path).length;
   const notice = `Step ${view.path.length} of this path is no longer enabled, so the path ends before it.`;
   setMessage("#notice", isCut ? notice : "");

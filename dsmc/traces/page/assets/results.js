@@ -82,6 +82,7 @@ const fitsInTabs = (section) => isList(section) && section.rows.length <= MAX_TA
 
 /** Renders a tab for each trace of a section. A short list also gets one for each other verdict. */
 function renderTabs(section, linkTo, currentView) {
+  // The first column has the names. Each other cell is a verdict, whose `view` is its trace, if it has one.
   const [, ...columnTitles] = section.head;
   const linkedViews = new Set();
   const tabs = [];
