@@ -10,7 +10,11 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.variants import derive
 from dsmc.traces.wording.words import marks
 from tests.support.common import ROOT, words
-from tests.support.generator.shapes.stores import write_faultless_store
+from tests.support.generator.shapes.stores import (
+    AFTER_GREETING,
+    write_faultless_store,
+    write_greeting_store,
+)
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
@@ -48,6 +52,17 @@ def test_the_reference_interpreter_agrees(seed):
     text = write_faultless_store(Random(seed), has_fallback=True)
     kind = "asymmetric" if seed % 2 else ""
     with open_text(f"{text}faults {{ partition servers {kind} at most 1 }}") as sample:
+        outcome = compare(sample, 5000)
+    assert not outcome.skipped
+    assert not outcome.differences
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("greeters", [1, 2])
+@pytest.mark.parametrize("reaction", AFTER_GREETING)
+def test_the_reference_interpreter_agrees_on_greetings(reaction, greeters):
+    text = write_greeting_store(reaction, greeters)
+    with open_text(f"{text}faults {{ partition servers at most 1 }}") as sample:
         outcome = compare(sample, 5000)
     assert not outcome.skipped
     assert not outcome.differences

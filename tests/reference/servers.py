@@ -63,7 +63,7 @@ def _sort_nodes(spec):
 
     quorum_clients = set()
     for role in clients:
-        if _find_first_choice(role):
+        if _find_first_choice(role) or _awaits_several_greetings(role):
             quorum_clients.update(role.values)
         elif len(_find(role, ast.Send | ast.Broadcast)) > 1:
             raise Unsupported("it is not evident how many servers a client needs")
@@ -71,6 +71,12 @@ def _sort_nodes(spec):
         if _find(role, ast.Broadcast) or any(isinstance(part, ast.Send) for part in in_loops):
             quorum_clients.update(role.values)
     return frozenset(others[0].values), frozenset(quorum_clients)
+
+
+def _awaits_several_greetings(role):
+    """Does a client wait for several messages, although it asks for none?"""
+    has_requests = _find(role, ast.Send | ast.Broadcast | ast.Reply)
+    return not has_requests and len(_find(role, ast.Receive)) > 1
 
 
 def _is_client(role):

@@ -19,6 +19,12 @@ _TO_ONE = (
     "let home = Replica.{node}; send {request} to home",
     "pick r in Replica; send {request} to r",
 )
+#: What a reader does after a first greeting. Only the first of these needs just one replica.
+AFTER_GREETING = {
+    "asks the sender": "reply Get; receive { Got(v) { end h.read -> v } }",
+    "asks all": "broadcast Get to Replica; receive { Got(v) { end h.read -> v } }",
+    "awaits another": "receive { Hello { end h.read -> 0 } }",
+}
 
 
 def asks_all(text, request):
@@ -27,8 +33,38 @@ def asks_all(text, request):
 
 
 def write_store(rng):
-    text = write_faultless_store(rng, has_fallback=rng.random() < 0.3)
+    kind = rng.random()
+    if kind < 0.8:
+        text = write_faultless_store(rng, has_fallback=kind < 0.3)
+    else:
+        text = write_greeting_store(rng.choice(list(AFTER_GREETING)), greeters=rng.randint(1, 2))
     return f"{text}faults {{ {rng.choice(_FAULTS)} }}\n"
+
+
+def write_greeting_store(reaction, greeters):
+    """One or both replicas greet a reader, which waits for that before it reads.
+
+    The viewer's request makes the replicas servers even if the reader asks for nothing.
+    """
+    return f"""spec store
+message Hello
+message Get
+message Got(v: 0..1)
+history h: register<0..1> = 0
+role Replica[2] {{
+  on start {{ if self.index < {greeters} {{ send Hello to Reader }} }}
+  on Get {{ reply Got(0) }}
+}}
+role Reader {{
+  process {{ begin h.read; receive {{ Hello {{ {AFTER_GREETING[reaction]} }} }} }}
+}}
+role Viewer {{
+  on start {{ begin h.read; send Get to Replica.1 }}
+  on Got(v) {{ end h.read -> v }}
+}}
+final {{ true }}
+guarantee available(h)
+"""
 
 
 def write_faultless_store(rng, has_fallback=False):
