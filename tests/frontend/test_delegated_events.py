@@ -78,3 +78,11 @@ def test_misuse(lowered, event):
     with pytest.raises(Mistakes) as caught:
         lowered(SERVED.replace("tx[c].abort", event) + "history k: commit<Client>")
     assert [problem.code for problem in caught.value.diagnostics] == ["D531"]
+
+
+@pytest.mark.parametrize("owner", ["Shop", "(Shop, 0)"])
+def test_a_role_with_one_node_names_that_node(checked, owner):
+    report = checked(f"""history s: saga<1..1>
+        role Shop {{ on start {{ s[{owner}].step(1); s[self].end(false) }} }}
+        guarantee all_or_compensated(s)""")
+    assert report.result("all_or_compensated").word == "violated"

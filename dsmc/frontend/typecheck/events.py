@@ -10,7 +10,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, messages, recovery
-from dsmc.frontend.typecheck.conversion import POISON
+from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.objects import is_done
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
@@ -186,7 +186,7 @@ def _delegate(
         scope.problems.add("D531", written.span, message, help=help)
         return ()
     parts = written.key.items if isinstance(written.key, ast.TupleValue) else (written.key,)
-    client = [expressions.infer(scope, part, env) for part in parts]
+    client = [as_only_node(expressions.infer(scope, part, env)) for part in parts]
     client += [x.number(0)] * (len(client) == 1)
     match [part.type for part in client]:
         case [t.Role() | t.NodeId(), t.Int(low)] if low >= 0:
