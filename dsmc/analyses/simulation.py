@@ -28,8 +28,11 @@ from dsmc.engine.outcome import Limits, Run, Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.simulate import Plan, Simulated
 from dsmc.engine.stop import INTERRUPTED, catch_stop, stop_of
+from dsmc.engine.time_left import TimeLeft
+from dsmc.frontend.mirrors import require_catching_up
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty
+from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
 from dsmc.ir.system import Property, System
 from dsmc.reduce.declined import Declined
@@ -107,6 +110,42 @@ def simulate(
     job = infer_endless_calls(job)
     system = compile_job(job, properties, MOST_ALIKE)
     refuse_unknown(job, system, properties)
+    take_runs = partial(
+        _take_runs, job, watch=watch, engine=engine, minimise=minimise, parallel=parallel
+    )
+    seconds_left = TimeLeft(plan.seconds)
+    results, simulated = take_runs(system, plan)
+
+    # Those runs let a mirror lag forever. Further ones require that it has caught up at rest.
+    undecided = [result.prop for result in results if result.verdict is Verdict.UNKNOWN]
+    lenient = [prop.name for prop in undecided if y.awaits_mirrors(system, prop)]
+    if lenient and not simulated.stopped:
+        with catch_stop() as caught:
+            stricter = derive(job, properties=lenient, rewrite=require_catching_up).system
+            at_rest, further = take_runs(stricter, replace(plan, seconds=seconds_left()))
+            revised = {result.name: result for result in at_rest if result.name in lenient}
+            results = tuple(revised.get(result.name, result) for result in results)
+        simulated = replace(simulated, stopped=caught.reason or further.stopped)
+
+    named = {e.name for e in job.expectations if isinstance(e, ExpectProperty)}
+    told = tuple(
+        r for r in results
+        if r.verdict is not Verdict.UNKNOWN or not isinstance(r.prop, y.NoError) or r.name in named
+    )  # fmt: skip
+    return Simulation(job, system, plan, told, simulated, _surprises(job, results, plan))
+
+
+def _take_runs(
+    job: Job,
+    system: System,
+    plan: Plan,
+    *,
+    watch: Watcher | None,
+    engine: str,
+    minimise: bool,
+    parallel: Options | None,
+) -> tuple[tuple[Result, ...], Simulated]:
+    """Simulate one system of a job. Return a result for each property, and the statistics."""
     machine = PythonMachine(system)
     walker = PythonMachine(add_leaps(system)) if has_long_waits(system) else machine
     wanted = frozenset(n for n, p in enumerate(system.properties) if not _is_apart(p))
@@ -144,15 +183,10 @@ def simulate(
                 notes.get(number, ""),
             )
             if number in simulated.decided
-            else _explain_unknown(job, prop, simulated)
+            else _explain_unknown(job, system, prop, simulated)
             for number, prop in enumerate(system.properties)
         )
-    named = {e.name for e in job.expectations if isinstance(e, ExpectProperty)}
-    told = tuple(
-        r for r in results
-        if r.verdict is not Verdict.UNKNOWN or not isinstance(r.prop, y.NoError) or r.name in named
-    )  # fmt: skip
-    return Simulation(job, system, plan, told, simulated, _surprises(job, results, plan))
+    return results, simulated
 
 
 def _build_replayers(system: System, plan: Plan, simulated: Simulated) -> dict[int, PythonMachine]:
@@ -230,7 +264,7 @@ def _is_apart(prop: Property) -> bool:
     return isinstance(prop, y.APART)
 
 
-def _explain_unknown(job: Job, prop: Property, simulated: Simulated) -> Result:
+def _explain_unknown(job: Job, system: System, prop: Property, simulated: Simulated) -> Result:
     witness = isinstance(prop, y.Reachable | y.Fires)
     if _is_apart(prop):
         return Result(prop, Verdict.UNKNOWN, note="not simulated: `dsmc check` decides it")
@@ -238,6 +272,8 @@ def _explain_unknown(job: Job, prop: Property, simulated: Simulated) -> Result:
     note = f"not reached in {runs}" if witness else f"no violation in {runs}"
     if y.is_never_stuck(prop):
         note += ", but runs show one only at rest: `dsmc check` finds stuck loops"
+    if y.awaits_mirrors(system, prop):
+        note += "; they let a mirror lag forever, which `dsmc check` does not"
     sought = Verdict.HOLDS if witness else Verdict.VIOLATED
     for e in job.expectations:
         if isinstance(e, ExpectProperty) and (e.name, e.outcome) == (prop.name, sought.value):

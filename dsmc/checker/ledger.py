@@ -47,6 +47,7 @@ another doubt touches it (`plan.retry`). The searches for required faults and fo
 audited; they decide no property by a proof.
 
 These proofs judge `never stuck` only at rest. `stuck.verdicts` withdraws one unless no other state is stuck.
+They also let a mirror lag forever. `stuck.mirrors` withdraws one unless each mirror can catch up.
 
 A run of a smaller instance enters the ledger if it replays (`smaller.confirming`). Their proofs never do.
 

@@ -28,7 +28,7 @@ def find_mirrors(program: Program, history: History) -> tuple[MirrorRole, ...]:
     """Return the roles whose nodes are mirrors."""
     stated = {promise.guarantee for promise in program.promises if promise.history == history.name}
     if "durability" in stated and "atomicity" not in stated:
-        return ()  # only atomicity would notice that a lag never ends
+        return ()  # only atomicity would notice a read from a lagging mirror
     if program.within != x.TRUE:
         return ()  # a run could leave the `explore while` bound before its lag is judged
 
@@ -90,7 +90,7 @@ def forbid_lag(program: Program) -> Program:
 
 
 def require_catching_up(program: Program) -> Program:
-    """A `Rewrite` in which `atomicity` says that a lagging mirror can always catch up."""
+    """A `Rewrite` in which `atomicity` and `durability` say that a lagging mirror can always catch up."""
 
     def restate(promise: Promise) -> Promise:
         if not allows_lag(find_history(program, promise), promise):

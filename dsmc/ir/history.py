@@ -51,7 +51,7 @@ WHOLE, KNOWN_SHAPES = "whole", "known shapes"
 #: The word with which atomicity and durability judge each recovery alone, as release 0.8.0 did. No spec
 #: can write it: it serves only to compare the counts in `expect` lines.
 ALONE = "alone"
-#: The word with which atomicity requires that lagging mirrors catch up (`checker/stuck/mirrors.py`).
+#: The word with which a guarantee requires that lagging mirrors catch up (`checker/stuck/mirrors.py`).
 CAUGHT_UP = "caught up"
 #: The words that select a monitor of atomicity or durability. The last only rejects misplaced events.
 PROMPT, LATEST, SINGLE_STORE, UNCHECKED = "prompt", "latest", "single store", "unchecked"
@@ -231,7 +231,8 @@ def list_required_steps(history: History, promise: Promise) -> tuple[Value, ...]
 
 def allows_lag(history: History, promise: Promise) -> bool:
     """Return whether a guarantee lets a mirror lag, on the condition that it catches up."""
-    return bool(history.mirrors) and promise.guarantee == "atomicity" and not promise.words
+    judges_recoveries = promise.guarantee in ("atomicity", "durability")
+    return bool(history.mirrors) and judges_recoveries and not promise.words
 
 
 class Occasion(Frozen):

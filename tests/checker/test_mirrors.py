@@ -1,9 +1,11 @@
-"""A mirror may recover while a copy is in flight, but `atomicity` is violated unless it can catch up."""
+"""A mirror may recover while a copy is in flight, but it must be able to catch up."""
 
 import pytest
 
 from dsmc import Options, check, load
+from dsmc.analyses.simulation import simulate
 from dsmc.checker.stuck import mirrors
+from dsmc.engine.simulate import Plan
 from tests.support.common import ROOT, words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -19,6 +21,22 @@ STALE = {
     "bounded": NO_RESEND + COUNTER,
     "down": CORRECT.replace("faults {", "faults { crash Mirror at most 1;"),
 }
+#: The primary's next write supersedes its recovery, so the mirror contradicts no other store.
+VANISHING = """message Copy
+    history tx: transactions<1..1, 0..2> = 0
+    role Primary {
+      stable rows: map<1..1, 0..2>
+      on start { atomic { tx.begin; tx.write(1, 1); rows[1] := 1 }; send Copy to Mirror }
+      on restart { tx.recover(rows); if rows[1] == 1 { tx.begin; tx.write(1, 2) } }
+    }
+    role Mirror {
+      stable rows: map<1..1, 0..2>
+      on Copy { rows[1] := 1 }
+      on restart { tx.recover(rows) }
+    }
+    faults { restart Primary at most 1; restart Mirror at most 1 }
+    guarantee acid(tx)"""
+BY_GUARANTEE = {"atomicity": NO_RESEND, "durability": VANISHING}
 ONLY_ATOMICITY = Options(properties=("atomicity",), minimise=False, hunt=False)
 
 
@@ -46,7 +64,9 @@ def test_an_interrupt_leaves_a_lag_undecided(spec, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("text", [CORRECT, STALE["busy with rows"]], ids=["correct", "stale"])
+@pytest.mark.parametrize(
+    "text", [CORRECT, STALE["busy with rows"], VANISHING], ids=["correct", "stale", "vanishing"]
+)
 def test_the_reference_interpreter_agrees(text):
     with open_text(text) as sample:
         outcome = compare(sample)
@@ -55,18 +75,24 @@ def test_the_reference_interpreter_agrees(text):
 
 
 def test_durability_alone_lets_no_mirror_lag(checked):
-    report = checked("""message Copy
-    history tx: transactions<1..1, 0..2> = 0
-    role Primary {
-      stable rows: map<1..1, 0..2>
-      on start { atomic { tx.begin; tx.write(1, 1); rows[1] := 1 }; send Copy to Mirror }
-      on restart { tx.recover(rows); if rows[1] == 1 { tx.begin; tx.write(1, 2) } }
-    }
-    role Mirror {
-      stable rows: map<1..1, 0..2>
-      on Copy { rows[1] := 1 }
-      on restart { tx.recover(rows) }
-    }
-    faults { restart Primary at most 1; restart Mirror at most 1 }
-    guarantee durability(tx)""")
+    report = checked(VANISHING.replace("acid", "durability"))
     assert report.result("durability").word == "violated"
+
+
+@pytest.mark.parametrize("violated", BY_GUARANTEE)
+def test_a_stale_mirror_violates_the_guarantee_that_needs_its_lag(spec, violated):
+    options = Options(properties=tuple(BY_GUARANTEE), minimise=False, hunt=False)
+    report = check(*load(spec(BY_GUARANTEE[violated])), options)
+    assert words(report) == {"atomicity": "holds", "durability": "holds", violated: "violated"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [(NO_RESEND, ["atomicity"]), (VANISHING, ["durability"]), (CORRECT, [])],
+    ids=["split", "vanished", "correct"],
+)
+def test_random_runs_find_a_stale_mirror(spec, text, expected):
+    (job,) = load(spec(text))
+    found = simulate(job, Plan(), tuple(BY_GUARANTEE), engine="python")
+    assert [result.name for result in found.results if result.word == "violated"] == expected

@@ -61,14 +61,14 @@ def check_declaration(graph, code):
         )
         if word in OF_RECOVERIES and find_rows(code):
             found = add_rows_at_rest(graph, code, word, found)
-        if word == "atomicity" and histories.find_recorder(code).kind == "transactions":
-            found = add_stale_mirrors(graph, code, found)
+        if word in recovery.DEFINITIONS and histories.find_recorder(code).kind == "transactions":
+            found = add_stale_mirrors(graph, code, word, found)
         verdicts |= found
     return verdicts
 
 
-def add_stale_mirrors(graph, code, verdicts):
-    """Return the verdicts of atomicity, given those that let a mirror lag forever."""
+def add_stale_mirrors(graph, code, word, verdicts):
+    """Return the verdicts of a guarantee, given those that let a mirror lag forever."""
     recorder = histories.find_recorder(code)
     mirrors = recorder.list_mirrors()
     if not mirrors:
@@ -83,8 +83,10 @@ def add_stale_mirrors(graph, code, verdicts):
 
     def judge(state):
         if any(is_stale(state, mirror) for mirror in mirrors):
-            return False
-        return check_transactions(recorder, recorder.get(state), "atomicity")
+            log = dict(recorder.get(state).logs)[None]
+            if not outcomes.holds(word, log, initial, has_shards=True):
+                return False
+        return check_transactions(recorder, recorder.get(state), word)
 
     if False in graph.judge_at_rest(judge, is_never_stuck=True):
         return dict.fromkeys(verdicts, "violated")

@@ -337,6 +337,10 @@ FAULTS |= {
         f"{_MIRRORS}::test_a_mirror_must_catch_up[busy]",
         Edit("frontend.mirrors", "ProgressForm.NEVER_STUCK", "ProgressForm.QUIESCENT"),
     ),
+    "observers, mirrors: durability needs them to catch up too": Fault(
+        f"{_MIRRORS}::test_a_stale_mirror_violates_the_guarantee_that_needs_its_lag[durability]",
+        Edit("ir.history", 'in ("atomicity", "durability")', '== "atomicity"'),
+    ),
     "observers, mirrors: no lag under a bound": Fault(
         f"{_MIRRORS}::test_a_mirror_must_catch_up[bounded]",
         Edit("frontend.mirrors", "program.within != x.TRUE", "False"),

@@ -1,9 +1,9 @@
-"""Completes the verdict on `atomicity` for a history with mirrors.
+"""Completes the verdicts on `atomicity` and `durability` for a history with mirrors.
 
 Example: a mirror recovers without a transaction that the primary has shown. The search plan accepts that,
 because a copy may be on its way. But if the copy was lost and nobody resends it, the outcome stays split.
 
-The two runs differ only in their future. So if a mirror can lag at all, the guarantee is checked again
+The two runs differ only in their future. So a guarantee that holds only thanks to a lag is checked again
 under the same name, as `never stuck` with the condition that every such mirror has caught up.
 """
 
@@ -20,7 +20,7 @@ from dsmc.checker.stuck.search import LABEL, Prover
 from dsmc.engine.stop import FIRST_FOUND, catch_stop
 from dsmc.frontend.lower import lower
 from dsmc.frontend.mirrors import forbid_lag, require_catching_up
-from dsmc.ir.system import awaits_mirrors
+from dsmc.ir.system import System, awaits_mirrors
 
 
 def judge_mirrors(
@@ -50,9 +50,13 @@ def judge_mirrors(
         # Often no mirror lags. That is an invariant, which allows more reductions.
         strict = forbid_lag(program)
         work = schedule.LEAST_READINGS_WORK if original.deadline else math.inf
-        if set(prove(check, strict, lower(strict), names, work)) == set(names):
+        proved = prove(check, strict, lower(strict), names, work)
+        names = _list_with_other_parts(system, set(names).difference(proved))
+        numbers = {number for number in numbers if system.properties[number].name in names}
+        if not numbers:
             return ledger
 
+        program = program.select_properties(names)
         variant = Variant(require_catching_up(program), LABEL, deadline=original.deadline)
         stricter = decide(variant)
         unproved = stricter.ledger.select({*stricter.ledger.with_run, *stricter.ledger.open})
@@ -61,7 +65,14 @@ def judge_mirrors(
     return _retract(ledger, numbers, caught.reason)
 
 
+def _list_with_other_parts(system: System, names: set[str]) -> tuple[str, ...]:
+    """Return all properties of the guarantees to which some properties belong."""
+    guarantees = [observer.properties for observer in system.observers]
+    return tuple(part for parts in guarantees if names.intersection(parts) for part in parts)
+
+
 def _retract(ledger: Ledger, numbers: set[int], reason: str) -> Ledger:
-    """Make some properties undecided. One that already is keeps its reason."""
-    retracted = dict.fromkeys(numbers - ledger.open.keys(), Open(reason))
+    """Make some properties undecided. One that already is keeps its reason, but not its scopes."""
+    reasons = {number: entry.note for number, entry in ledger.open.items()}
+    retracted = {number: Open(reasons.get(number, reason)) for number in numbers}
     return Ledger({**ledger.entries, **retracted})

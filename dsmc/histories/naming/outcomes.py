@@ -79,14 +79,16 @@ def name_breach(
     return next(breaches, Breach("conflicting outcomes", clause, is_specific=False))
 
 
-def name_stale_mirror(events: Sequence[RecordedEvent], initial_value: Value, mirror: str) -> Breach:
+def name_stale_mirror(
+    guarantee: str, events: Sequence[RecordedEvent], initial_value: Value, mirror: str
+) -> Breach:
     """Return what was wrong with the last recovery of a mirror that has not caught up at rest."""
     last = max(
         position
         for position, event in enumerate(events)
         if event.method == "recover" and event.node == mirror
     )
-    breach = name_breach("atomicity", events[: last + 1], initial_value)
+    breach = name_breach(guarantee, events[: last + 1], initial_value)
     return replace(breach, clause=f"{breach.clause}; {mirror} never catches up")
 
 

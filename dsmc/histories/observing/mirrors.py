@@ -9,8 +9,8 @@ A mirror's recovery that contradicts the other stores is ignored, provided that:
 2. it shows no transaction that was rolled back;
 3. the mirror has no interrupted transaction of its own, which the recovery would decide.
 
-This only postpones the verdict. The rows of such a mirror must come to fit the other stores, which the
-event `rest` tests if it lists them (`checker/stuck/mirrors.py`).
+This only postpones the verdict. If the guarantee would be violated without this exception, the mirror's rows
+must come to fit the other stores. The event `rest` tests that if it lists them (`checker/stuck/mirrors.py`).
 """
 
 from __future__ import annotations
@@ -32,6 +32,8 @@ from dsmc.histories.observing.outcomes import OutcomeObserver, OutcomeState
 
 class _State(NamedTuple):
     joint: OutcomeState
+    #: The state if no recovery had been ignored. None if the guarantee would then not hold.
+    strict: OutcomeState | None
     #: For each mirror, the state without the recoveries of other stores. None if it has no explanation.
     views: frozenset[tuple[Value, OutcomeState | None]]
     #: The mirrors whose latest recovery was ignored.
@@ -44,7 +46,8 @@ class Mirrors(Wrapper):
     def __init__(self, outcomes: OutcomeObserver, mirrors: Sequence[Value]) -> None:
         first = outcomes.initial
         assert isinstance(first, OutcomeState)
-        super().__init__(outcomes, _State(first, frozenset((mirror, first) for mirror in mirrors)))
+        views = frozenset((mirror, first) for mirror in mirrors)
+        super().__init__(outcomes, _State(joint=first, strict=first, views=views))
         self._outcomes = outcomes
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
@@ -56,6 +59,13 @@ class Mirrors(Wrapper):
         node, _ = event.client
         is_recovery = event.method == "recover"
         joint = self._outcomes.step(state.joint, event)
+
+        strict = None
+        if state.strict is not None:
+            is_same = state.strict == state.joint
+            after = joint if is_same else self._outcomes.step(state.strict, event)
+            if isinstance(after, OutcomeState):
+                strict = after
 
         views = dict(state.views)
         for mirror, view in state.views:
@@ -71,14 +81,15 @@ class Mirrors(Wrapper):
         if joint in (VIOLATED, UNDECIDED):
             return joint
         assert isinstance(joint, OutcomeState)
-        return _State(joint, frozenset(views.items()), lagging)
+        return _State(joint, strict, frozenset(views.items()), lagging)
 
     def _judge_rest(self, state: _State, rest: HistoryEvent) -> ObserverState:
         """Judge the rows of the guarantee, and those of each mirror that has lagged."""
         answers = [self._outcomes.step(state.joint, rest)]
+        relies_on_lag = state.strict is None
         for mirror, rows in rest.mirrors:
-            # Without explanations, durability is already violated, and no rows would fit.
-            if mirror in state.lagging and state.joint.explanations:
+            # Without explanations, the other guarantee is already violated, and no rows would fit.
+            if relies_on_lag and mirror in state.lagging and state.joint.explanations:
                 after = self._outcomes.step(state.joint, replace(rest, value=rows))
                 is_stale = isinstance(after, OutcomeState) and not after.explanations
                 answers.append(VIOLATED if is_stale else after)

@@ -104,7 +104,7 @@ def _name_violation(
     history = observer.history
     initial = find_initial_value(history)
     if mirror := _find_stale_mirror(checker, memory, violating):
-        breach = name_stale_mirror(events, initial, mirror)
+        breach = name_stale_mirror(observer.promise.guarantee, events, initial, mirror)
         return breach, Diagnosis(breach.name, breach.sentence)
 
     needs_ready = history.method(READY) is not None

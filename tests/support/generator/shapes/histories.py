@@ -440,12 +440,13 @@ def mirrored(either):
     store, copy = "rows[1] := true", "send Copy to Mirror.1"
     steps = either((store, copy), (store, copy), (copy, store), (store, "h.commit", copy))
     heartbeat = either("", "var beat: bool; timeout tick { beat := not beat }")
+    next_transaction = either("", "; if rows[1] { h.begin; h.write(1, true) }")
     text = f"""message Copy
 history h: transactions<1..1, bool> = false
 role Primary {{
   stable rows: map<1..1, bool>
   on start {{ atomic {{ h.begin; h.write(1, true) }}; {"; ".join(steps)} }}
-  on restart {{ h.recover(rows) }}
+  on restart {{ h.recover(rows){next_transaction} }}
 }}
 role Mirror {{
   stable rows: map<1..1, bool>
