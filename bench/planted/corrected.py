@@ -18,10 +18,11 @@ CORRECTED_CONDITIONS = (
     "any order: only the last jump of a branch counts",
     "checkpoints: no level is completed after an observer has failed",
     "lowering: requests: no partition forces an abort",
+    "observer cache: a length has more than 16 bits",
 )
 
 CORRECTED = {
-    "0.9.0: the values of a pick are counted in 32 bits": Fault(
+    "0.10.0: the values of a pick are counted in 32 bits": Fault(
         "backends/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
         Skip("backends.choices", "may_exceed_32_bits", "False"),
     ),

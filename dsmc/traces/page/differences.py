@@ -53,10 +53,10 @@ def join_elements(elements: Sequence[Element]) -> str:
 def find_difference(old: Sequence[Element], new: Sequence[Element]) -> list[Segment]:
     """Return the new text, with what it has lost and gained, in as few segments as possible."""
     segments = [segment for segment in _compare_lists(old, new) if segment.text]
-    return [
-        Segment(edit, "".join(segment.text for segment in neighbours))
-        for edit, neighbours in groupby(segments, key=lambda segment: segment.edit)
-    ]
+    joined = []
+    for edit, neighbours in groupby(segments, key=lambda segment: segment.edit):
+        joined.append(Segment(edit, "".join(segment.text for segment in neighbours)))
+    return joined
 
 
 def _compare_lists(
