@@ -4,6 +4,10 @@
  * therefore have equal contents, and the copies of an element are adjacent.
  *
  * Most bags have a few one-word elements (`IS_FLAT`). Their loops avoid branches on the data, which mispredict.
+ *
+ * A *box* (`boxes.h`) is an immutable array of `count` elements, so a change returns a new box from the arena
+ * of the worker `c`. `type` describes the elements: each has `type->bits` bits, or points to a box of
+ * `type->of`.
  */
 
 /* Return the index of the first element of a bag that is not less than `item`, by a binary search. */
@@ -40,7 +44,8 @@ UNUSED static int bag_has(const box *bag, const u64 *item, const shape *type)
 	return bag->count && *candidate == wanted;
 }
 
-/* Return whether the element at an index of a bag equals the previous one. */
+/* Return whether the element at an index of a bag equals the previous one.
+ * A loop uses this to visit each distinct element once. */
 UNUSED static inline int bag_repeats(const box *bag, u32 index, const shape *type)
 {
 	return index > 0 && has_item_at(bag, index - 1, bag->item + index * words_of(type->bits), type);
@@ -76,7 +81,7 @@ UNUSED static box *bag_remove(ctx *c, const box *bag, const u64 *item, const sha
 		box *result = box_new(c, new_count, 1);
 		for (u32 i = 0; i < new_count; i++) {
 			is_found |= bag->item[i] == removed;
-			/* From the removed element on, each is replaced by the next. */
+			/* The bag is sorted, so `>=` holds from the removed element on. There, take the next. */
 			result->item[i] = bag->item[i + (bag->item[i] >= removed)];
 		}
 		result->count = new_count;

@@ -106,7 +106,8 @@ UNUSED static INLINED void set_bits(u64 *to, u64 position, u32 width, u64 value)
 	u64 *first = to + (position >> 6);
 	u64 *last = to + LAST_WORD_OF(position, width);
 	*first = (*first & ~(mask << shift)) | (value << shift);
-	/* Write the bits that did not fit into the first word. If there are none, this changes nothing. */
+	/* Write the bits that did not fit into the first word. If there are none, this changes nothing.
+	 * The shift by `64 - shift` has two steps, since one by 64 is undefined. */
 	*last = (*last & ~(mask >> 1 >> (63 - shift))) | (value >> 1 >> (63 - shift));
 }
 
@@ -171,11 +172,13 @@ UNUSED static int subset(const u64 *a, const u64 *b, u32 words)
 	return 1;
 }
 
-/* Advance a set to the next subset of `universe`. After the last one, make it empty and return false. */
+/* Advance a set to the next subset of `universe`. After the last one, make it empty and return false.
+ * For example, the universe 101 gives 000, 001, 100 and 101. */
 UNUSED static int next_subset(u64 *set, const u64 *universe, u32 words)
 {
 	for (u32 i = 0; i < words; i++) {
-		/* This adds 1 to a counter that consists only of the bits of the universe. */
+		/* This adds 1 to a counter that consists only of the bits of the universe. Subtracting adds
+		 * `~universe + 1`, which fills the gaps with ones, so that the carry passes over them. */
 		set[i] = (set[i] - universe[i]) & universe[i];
 		if (set[i])
 			return 1; /* no carry into the next word */
@@ -206,8 +209,8 @@ UNUSED static inline u64 next_member(const u64 *set, u64 start, u32 words)
 	return NO_MEMBER;
 }
 
-/* Return the rank of a value among all values of its type, by a binary search for its code.
- * `codes` has the `count` codes of the type in ascending order, and `ranks` has the rank of each. */
+/* Return the *rank* of a value, which is its position among all values of its type, given its packed `code`.
+ * This is a binary search: `codes` has all `count` codes in ascending order, and `ranks` has the rank of each. */
 UNUSED static u64 place_of(u64 code, const u64 *codes, const unsigned short *ranks, u32 count)
 {
 	u32 low = 0;

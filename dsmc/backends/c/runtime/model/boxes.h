@@ -1,7 +1,11 @@
 /* Values without a fixed width, such as unbounded sequences. Part of `values.h`.
  *
  * A *box* is an array of elements that take `words` words each, or a variant: the number of its case, and then
- * its fields. An element or a field may point to another box. A `shape` describes all this (`model.h`).
+ * its fields. An element or a field may point to another box. A `shape` describes all this (`model.h`):
+ *
+ *	cases           the number of cases of a variant; 0 for an array
+ *	bits, of        the width of an element, and its shape if it is a box (otherwise NULL)
+ *	counts, parts   for each case, its number of fields and those fields; each begins at the word `at`
  *
  * A box is immutable once it is part of a value, so a successor shares the unchanged boxes of its parent.
  * Boxes come from the worker's arena, which is emptied as a whole. If memory runs out, `c->more` abandons the

@@ -19,6 +19,9 @@
  *	ALL                the number of renamings, or 0 if that exceeds 64 bits
  *	COMPLETE           whether names with equal signatures are always interchangeable
  *	separable[kind]    whether that holds for a type after one refinement, if no other type has a tie
+ *
+ * Names of one type with equal signatures are *tied*. A *refinement* mixes the signatures of related names into
+ * each signature, which can break ties. An *automorphism* is a renaming that leaves the state unchanged.
  */
 
 /* ---- Generated for each system. An array of signatures has one more entry, which stands for no name. */
@@ -49,6 +52,7 @@ UNUSED static u64 rename_observer(ctx *c, u32 observer, u32 swap_event, u64 stat
 		remaining[name] = renaming[name];
 
 	for (u32 name = 0; name < size; name++)
+		/* Each swap sends the name that is now at this position to its final one. */
 		while (remaining[name] != name) {
 			u64 question[3] = {state, name, remaining[name]};
 			state = c->observe(c, observer, swap_event, question, 3);
@@ -61,13 +65,14 @@ UNUSED static u64 rename_observer(ctx *c, u32 observer, u32 swap_event, u64 stat
  * That number divides ALL, so it can have overflowed only if ALL is 0. */
 #define ORBIT_SIZE(automorphisms) (ALL ? ALL / (automorphisms) : 0)
 
-/* Count the ways to reorder sorted names within their ties: the product of the factorials of the ties' sizes. */
+/* Count the ways to reorder sorted names within their ties: the product of the factorials of the ties' sizes.
+ * `order` has the names, sorted by type and signature. For example, the signatures 5, 5, 5, 8, 8 give 3! * 2!. */
 static u64 count_tie_orders(const u64 *signatures, const u16 *order)
 {
 	u64 orders = 1;
 	u64 tie_size = 1;
 	UNROLLED for (u32 i = 1; i < NAMES; i++) {
-		/* An ordinal of 0 begins another type. The product replaces a branch. */
+		/* An ordinal of 0 begins another type. Without a branch, the size grows by 1 or restarts at 1. */
 		u64 continues_tie = ordinal_of[i] != 0 && signatures[order[i]] == signatures[order[i - 1]];
 		tie_size = tie_size * continues_tie + 1;
 		orders *= tie_size;
@@ -75,7 +80,8 @@ static u64 count_tie_orders(const u64 *signatures, const u16 *order)
 	return orders;
 }
 
-/* Return whether a single separable type has all `total` pairs of names with equal signatures. */
+/* Return whether one more refinement is enough, because all ties are within a single separable type.
+ * `tied_pairs` has the number of pairs of tied names in each type, and `total` is their sum. */
 static int are_ties_separable(const u32 *tied_pairs, u32 total)
 {
 	int is_found = 0;
@@ -111,8 +117,10 @@ static u64 canonical(ctx *c, const u64 *state, u64 *form)
 		if (are_ties_separable(pairs_by_type, tied_pairs))
 			continue; /* one more round settles them */
 
+		/* Keep the ties whose order matters, and count the reorderings that change nothing. */
 		u64 group_orders = find_ties(c, state, signatures, &ties, renaming);
 		if (ties.count == 0 || tied_pairs >= pairs_before) { /* another round would not help */
+			/* Try all their orders. As many renamings give the least state as there are automorphisms. */
 			u64 times_found = find_least_state(c, state, form, &ties, renaming);
 			return ORBIT_SIZE(times_found * group_orders);
 		}

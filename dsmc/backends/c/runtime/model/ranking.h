@@ -1,5 +1,8 @@
 /* Canonical forms for small symmetry groups: the renaming under which a state is lexicographically least.
  *
+ * A *renaming* permutes the values of the symmetric types. A state's *orbit* is the set of its renamed copies.
+ * Its size is ALL, divided by the number of renamings that give any one copy.
+ *
  * The state is compared part by part, and most states are decided by their first parts. A *part* is a few
  * variables in 32 bits. It has few values, so each worker caches which renamings make a value least. Unlike
  * the order of signatures, this one seldom changes in a step, so most successors are not renamed at all.
@@ -92,7 +95,7 @@ static u32 break_ties(ctx *c, const u64 *state, u64 *least, u64 others)
 static u64 ranked_canonical(ctx *c, const u64 *state, u64 *form)
 {
 	u64 candidates = find_candidates(c, state);
-	u64 others = WITHOUT_LOWEST(candidates);
+	u64 others = WITHOUT_LOWEST(candidates); /* those that tie with the first */
 	int must_compare = others && !IS_REST_BLANK(state);
 	if (must_compare && ones(candidates) > MOST_TIES)
 		return canonical(c, state, form); /* signatures are faster */

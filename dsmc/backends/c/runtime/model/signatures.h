@@ -1,10 +1,14 @@
 /* Hashes the signatures of symmetric names, and sorts the names by them. Part of `canonical.h`.
  *
+ * A *name* is a value of a symmetric type, or *kind*. The names of a kind have consecutive numbers, from
+ * `first_name[kind]` on. A name's *signature* hashes what the state says about it, whatever it is called.
+ *
  * Generated code splits a state into facts, and adds the hash of each fact to the signatures of the names in it
  * (`codegen/seeing.py`). The hashes use no addresses, so all machines and compilers agree on canonical forms.
  */
 
-/* Scramble a word. The hash of an unordered collection is the sum of its scrambled parts. */
+/* Scramble a word. The hash of an unordered collection is the sum of its scrambled parts.
+ * The constants have no meaning. They mix the bits, so that `{1, 4}` and `{2, 3}` get different sums. */
 static inline u64 apart(u64 value)
 {
 	value = (value + 0x632BE59BD9B4E019ull) * 0xD6E8FEB86659FD93ull;
@@ -12,7 +16,8 @@ static inline u64 apart(u64 value)
 	return value ^ (value >> 29);
 }
 
-/* Extend the hash of an ordered sequence by one value. */
+/* Extend the hash of an ordered sequence by one value.
+ * Only the old hash is multiplied, so the order matters. `apart` scrambles the value. */
 static inline u64 stir(u64 hash, u64 value)
 {
 	return (hash ^ (hash >> 32)) * 0x9E3779B97F4A7C15ull + apart(value);
@@ -70,6 +75,7 @@ static u32 sort_names(const u64 *signatures, u16 *order, u16 *renaming, u32 *tie
 		u32 equal_pairs = 0;
 		u32 rank[NAMES]; /* among the names so far */
 		UNROLLED for (u32 name = begin; name < end; name++) {
+			/* Insert the name before the earlier ones that are greater, each of which moves up by one. */
 			u64 own = signatures[name];
 			u32 greater_names = 0;
 			UNROLLED for (u32 earlier = begin; earlier < name; earlier++) {

@@ -104,6 +104,7 @@ static void cover_target(const char *truths, const steps *enabled, const target 
 	steps best = *members;
 	for (u32 i = 0; i < goal->count; i++) {
 		const steps *needed = choose_enablers(truths, enabled, alternatives[goal->first + i], &best);
+		/* If none of its conditions is false, the target has a fixed set to use instead. */
 		close_set(truths, enabled, &best, needed ? needed : &goal->otherwise);
 	}
 

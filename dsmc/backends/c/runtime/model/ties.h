@@ -1,5 +1,10 @@
 /* Finds the least state among all orders of the names with equal signatures. Part of `canonical.h`.
  *
+ * A *name* is a value of a symmetric type, and its *signature* is a hash of its role in the state. `order`
+ * lists the names by type and signature, and a *position* is an index into it. For a name or a position,
+ * `kind_of` gives its type, and `ordinal_of` its index within that type. A *renaming* gives each name a new
+ * ordinal.
+ *
  * A *tie* is a run of sorted names of one type with equal signatures. Two names are *interchangeable* if
  * swapping them leaves the state unchanged. That is an equivalence, which divides a tie into *groups*. The
  * order within a group makes no difference, so it is enough to try each assignment of groups to positions.
@@ -42,7 +47,7 @@ UNUSED static int are_interchangeable(ctx *c, const u64 *state, u16 a, u16 b)
 {
 	u16 renaming[NAMES];
 	for (u32 name = 0; name < NAMES; name++)
-		renaming[name] = ordinal_of[name];
+		renaming[name] = ordinal_of[name]; /* the identity */
 	swap_entries(renaming, a, b);
 
 	char *heap_before = c->heap;

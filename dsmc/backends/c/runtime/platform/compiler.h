@@ -37,7 +37,8 @@ void *memset(void *, int, size_t);
 #define LOAD(p) (*(p))
 #define STORE(p, v) (*(p) = (v))
 #ifdef __x86_64__
-/* Atomically add to a word of `size` bytes, 4 or 8, and return its old value. */
+/* Atomically add to a word of `size` bytes, 4 or 8, and return its old value.
+ * `xadd` leaves that in the register of `value`. */
 static inline u64 locked_add(void *word, u64 size, u64 value)
 {
 	if (size == sizeof(u64))

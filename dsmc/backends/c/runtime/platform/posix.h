@@ -1,7 +1,10 @@
 /* Implements `platform/platform.h`, which describes each function, for Linux and macOS.
  *
- * A reservation is an anonymous mapping, whose pages the system provides on first use. Spilling maps a file over
- * its start, so the array never moves.
+ * A *reservation* is a range of addresses for an array that grows in place. *Spilling* saves memory by
+ * replacing its first `in_file` bytes by a *view*: a read-only mapping of a file with the same contents.
+ *
+ * Here a reservation is an anonymous mapping, whose pages the system provides on first use. The file is mapped
+ * over its start, so the array never moves.
  */
 #ifndef _WIN32
 
@@ -100,8 +103,8 @@ static inline void release_addresses(reservation *r)
 /* Write some bytes at an offset of a file. Return how many, which may be fewer, or 0 on failure. */
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 {
-	u64 most = 1u << 30; /* macOS refuses more than INT_MAX bytes at once */
-	i64 done = pwrite((int)file, from, bytes < most ? bytes : most, (i64)offset);
+	u64 max_bytes = 1u << 30; /* macOS refuses more than INT_MAX bytes at once */
+	i64 done = pwrite((int)file, from, bytes < max_bytes ? bytes : max_bytes, (i64)offset);
 	return done > 0 ? (u64)done : 0;
 }
 
@@ -134,7 +137,7 @@ static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
  * This also maps the part again that was a view already, which evicts the pages that were read there. */
 static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 {
-	(void)used;
+	(void)used; /* only a system on which the array moves must know how much to copy */
 	if (!map_part(r, file, 0, bytes))
 		return 0;
 	r->in_file = bytes;

@@ -1,5 +1,8 @@
 /* Implements `platform/platform.h`, which describes each function, for Windows on x86-64 with TinyCC.
  *
+ * A *reservation* is a range of addresses for an array that grows in place. *Spilling* saves memory by
+ * replacing its first `in_file` bytes by a *view*: a read-only mapping of a file with the same contents.
+ *
  * Reserved pages must be committed before use. After spilling, a reservation consists of two adjacent regions:
  * a view of the file, and the reserved rest. `long` has 32 bits here, so it is not used.
  */
@@ -83,8 +86,8 @@ static inline void release_addresses(reservation *r)
  * a view, which is small because it counts as resident. Creating the mapping extends the file, or fails. */
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 {
-	u64 most = 4u << 20;
-	u64 count = bytes < most ? bytes : most;
+	u64 max_view_bytes = 4u << 20;
+	u64 count = bytes < max_view_bytes ? bytes : max_view_bytes;
 	u64 end = offset + count;
 	u64 start = offset & ~0xffffull; /* a view begins at a multiple of 64 KiB */
 	u64 mapping = CreateFileMappingW(file, NULL, PAGE_READWRITE, (u32)(end >> 32), (u32)end, NULL);
@@ -136,7 +139,7 @@ static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 	if (!mapping)
 		return 0;
 	int is_placed = 0;
-	for (int attempts = 4; attempts && !is_placed; attempts--)
+	for (int attempts = 4; attempts && !is_placed; attempts--) /* another thread may take the addresses */
 		is_placed = place_view(&moved, mapping, bytes, r->bytes);
 	CloseHandle(mapping); /* the view keeps it open */
 	if (!is_placed)

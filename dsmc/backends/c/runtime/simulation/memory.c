@@ -1,5 +1,8 @@
 /* The memory of a walk: allocations that never return a failure, and arenas for boxes.
  *
+ * A *walk* is a series of random runs (`simulate.h`). A *box* is a value without a fixed width, such as a
+ * sequence.
+ *
  * Generated code cannot handle a failed allocation, so a failure jumps to the walk's recovery point. Nothing
  * leaks, provided that each result is stored in the walk before the next allocation.
  *
@@ -45,7 +48,7 @@ static void add_arena_chunk(arena *a, u64 bytes)
 /* Return memory for a box that does not fit in the current chunk. Generated code calls this. */
 void *allocate_in_new_chunk(ctx *c, u64 bytes)
 {
-	arena *a = (arena *)c;
+	arena *a = (arena *)c; /* the context is its first field */
 	add_arena_chunk(a, bytes > CHUNK_BYTES ? bytes : CHUNK_BYTES);
 	c->heap += bytes;
 	return a->newest->words;

@@ -7,6 +7,11 @@
  * entry does no harm, since a lookup checks the position and compares the state. When the index is half full,
  * both kinds of garbage are collected. So memory depends on the length of the path, and not on that of the
  * run.
+ *
+ * The *index* finds a state on the path. It is a hash table with linear probing, whose slots have a position
+ * plus one, or 0 if they are empty. A state has `packed` words of bits, and then pointers to *boxes*, its
+ * values without a fixed width. For each state, the path keeps its hash and its *choice*: which successor or
+ * initial state it was.
  */
 #include "simulation/simulate.h"
 
@@ -66,7 +71,7 @@ static void compact_boxes(walk *w)
 {
 	const model *m = w->model;
 	run_path *path = &w->path;
-	path->old_boxes = path->boxes;
+	path->old_boxes = path->boxes; /* kept in the path, so that it is freed even if memory runs out */
 	open_arena(&path->boxes, w);
 
 	for (u32 variable = 0; variable < m->boxes; variable++) {

@@ -10,6 +10,11 @@
  *
  * The successors are sorted by action, and the faults come last. All random numbers are drawn in this file,
  * in the same order as in `engine/simulate.py`. Any other order would change the runs of a seed.
+ *
+ * A successor is given by its index, and its *tag* has the action and the *actor* of its step. That is a node,
+ * all faults together, or an action that belongs to no node. The *candidates* are the successors that may be
+ * chosen now. Faults may be *postponed* for random times, since most runs would otherwise spend their budgets
+ * at once.
  */
 #include "simulation/simulate.h"
 
@@ -34,7 +39,7 @@ static u64 draw_below(walk *w, u64 limit)
 	return (fraction * limit) >> 32;
 }
 
-/* ---- Faults. Unless they are postponed, most runs spend their budgets at once. */
+/* ---- Faults */
 
 /* Return whether the step to a successor is a fault that the plan postpones. */
 static int is_fault(const walk *w, u64 successor)
@@ -42,7 +47,9 @@ static int is_fault(const walk *w, u64 successor)
 	return TAG_ACTION(SUCCESSOR_TAG(w, successor)) >= w->plan.first_fault;
 }
 
-/* Draw the step until which further faults are postponed. */
+/* Draw the step until which further faults are postponed.
+ * The longest delay is the depth of a run, halved a random number of times, so that short delays are common
+ * too. */
 static void postpone_faults(walk *w)
 {
 	u64 max_delay = w->plan.depth >> draw_below(w, DELAY_SCALES);
@@ -70,7 +77,7 @@ u64 count_actors(const walk_plan *plan)
 /* Return the actor of the step to a successor, as an index of `priorities`. */
 static u32 get_actor(const walk *w, u64 successor)
 {
-	int negative_actors = (int)w->plan.action_count + 1; /* those that are not nodes */
+	int negative_actors = (int)w->plan.action_count + 1; /* in a tag, all but the nodes are negative */
 	return (u32)(TAG_ACTOR(SUCCESSOR_TAG(w, successor)) + negative_actors);
 }
 
@@ -186,8 +193,9 @@ u32 start_scheduler(walk *w)
 	u32 initial = (u32)draw_below(w, w->initial_count);
 
 	if (plan->scheduler == SCHEDULER_SWARM)
-		scheduler->weight_salt = draw_word(w) >> 1;
+		scheduler->weight_salt = draw_word(w) >> 1; /* 63 bits, as in Python */
 	if (plan->scheduler == SCHEDULER_PCT) {
+		/* Spread the steps at which a priority drops over the likely length of the run. */
 		u64 expected_steps = w->longest_run ? w->longest_run : plan->depth;
 		for (u32 i = 0; i < PCT_CHANGE_POINTS; i++)
 			scheduler->change_points[i] = draw_below(w, expected_steps);

@@ -1,5 +1,11 @@
 /* The main loop of a walk: it takes the steps of random runs, and records witnesses.
  *
+ * The *path* is the current run without its loops. Its length counts states, so it has one step fewer. A
+ * property is *decided* by a violation or by reaching its goal, and its *witness* is the shortest path so far
+ * that does so. That is stored as *choices*: the index of an initial state, and then that of a successor for
+ * each step. Each state is followed by a *tag*, which has the action that led to it, and whether
+ * `explore while` excludes it.
+ *
  * Each step generates all successors of the current state, and evaluates the properties in all of them,
  * although the run moves to only one. A witness therefore ends at the current state, and Python finds the
  * deciding step when it replays the choices. Python also evaluates the initial states.
@@ -73,10 +79,11 @@ static void evaluate_quiescence(walk *w, const u64 *state)
 	ctx *c = &w->expansion.ctx;
 	if (c->failed)
 		return; /* the step with the range error might have changed the state */
+	/* `moved` has the kinds of steps that change the state. A quiescent state may still take new requests. */
 	if (!(c->moved & MOVED_BY_WORK))
-		w->model->rest(c, state);
+		w->model->rest(c, state); /* the properties of quiescence */
 	if (!(c->moved & (MOVED_BY_WORK | MOVED_BY_REQUEST)))
-		w->model->stuck(c, state);
+		w->model->stuck(c, state); /* those of deadlock */
 	record_witnesses(w, w->path.length - 1);
 }
 
@@ -147,7 +154,8 @@ static int take_step(walk *w)
 	return 1;
 }
 
-/* Take runs until the plan is finished, or pause at the milestone or the deadline. */
+/* Take runs until the plan is finished. Pause when the clock passes the `deadline`, or when all runs together
+ * have taken `w->milestone` steps, unless that is 0. */
 NOINLINE static int take_runs(walk *w, double deadline)
 {
 	for (u64 iteration = 1;; iteration++) {

@@ -136,10 +136,10 @@ struct walk {
 	witness *witnesses;               /* for each property */
 };
 
-/* The increment and the mixing function of SplitMix64 (Steele, Lea and Flood, OOPSLA 2014), as in
- * `engine/splitmix.py`. The function is a permutation that maps 0 to 0. */
+/* The increment of SplitMix64 (Steele, Lea and Flood, OOPSLA 2014), as in `engine/splitmix.py`. */
 #define SPLITMIX_GAMMA 0x9E3779B97F4A7C15ull
 
+/* Mix the bits of a word, with the constants of SplitMix64. This is a permutation that maps 0 to 0. */
 static inline u64 scramble(u64 word)
 {
 	word = (word ^ word >> 30) * 0xBF58476D1CE4E5B9ull;

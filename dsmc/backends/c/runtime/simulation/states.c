@@ -3,6 +3,10 @@
  * A state has `packed` words of bits, then pointers to its boxes, and then its tag. A box is either a
  * variant, whose first word selects its case, or an array. Its fields or elements may be boxes again, as its
  * shape says. Equality and hashes depend on the contents of boxes, but not on their addresses or on the tag.
+ *
+ * In the shape `layout`, `cases` is 0 for an array. `of` is the shape of an element or a field that is a box,
+ * and otherwise NULL. `counts` and `parts` give the fields of each case. The *tag* describes the step to the
+ * state.
  */
 #include "simulation/simulate.h"
 
@@ -54,7 +58,7 @@ int are_states_equal(const model *m, const u64 *a, const u64 *b)
 	return 1;
 }
 
-/* Add a word to a hash. */
+/* Add a word to a hash. The constant keeps a sequence of zeros from hashing to 0 at every length. */
 static u64 hash_word(u64 hash, u64 word)
 {
 	return scramble((hash ^ word) + SPLITMIX_GAMMA);

@@ -1,5 +1,11 @@
 /* Opens, controls and closes a walk for `binding/walk.py`, and supplies the callbacks of generated code.
  *
+ * A *walk* is a series of random runs (`simulate.h`). A property's *witness* is the shortest run so far that
+ * decides it, as a list of the successors that were chosen. A state takes `stride` words.
+ *
+ * The context `c` of generated code is at the start of the walk, so a callback can convert one to the other. If
+ * memory or time runs out, control jumps to the latest SET_JUMP on `recovery`, which then returns true.
+ *
  * Between two time slices, Python may replace TinyCC's code by an optimising compiler's. The data stays, and
  * `dsmc_walk_adopt` replaces each function pointer in it.
  */
@@ -44,7 +50,8 @@ static void grow_walk_choices(ctx *c)
 	c->room *= 2;
 }
 
-/* Continue a walk with this build of the runtime, and with a build of the same model. */
+/* Continue a walk with this build of the runtime, and with a build of the same model.
+ * The callbacks are set again, since the old pointers lead into the previous build. */
 void dsmc_walk_adopt(walk *w, const model *m)
 {
 	ctx *c = &w->expansion.ctx;

@@ -1,5 +1,9 @@
 /* Keeps timers, clocks and timestamps together in one zone (`zones.h`), by moving its independent parts.
  *
+ * A *zone* bounds the distances between unknown integers, its *nodes*: `BOUND(z, i, j)` is the largest value of
+ * `i - j`. Node 0 is zero. A *term* is the value of a variable, as a difference `plus - minus + offset`, whose
+ * two nodes are its *ends*. Sets of nodes or terms are bit masks, and `count` is the length of `terms`.
+ *
  * A delay lowers timers, raises clocks and leaves timestamps alone, so their values form no zone. But the
  * instants behind them do. A timer is its deadline minus the present, a clock is the present minus its start,
  * and a delay moves only the present. So each term is an edge between two nodes, and only the distances
@@ -29,6 +33,7 @@ static inline u32 get_ends(difference d)
 static u32 find_part(const zone *z, const difference *terms, u32 count, u32 cut, u32 seeds, u32 candidates)
 {
 	candidates &= ~BIT(cut);
+	/* A breadth-first search, which ends when it finds no new node or has them all. */
 	u32 part = seeds & candidates;
 	u32 expanded = 0;
 	while (part != expanded && part != candidates) {
@@ -59,8 +64,8 @@ static u32 find_movable(const zone *z, const difference *terms, u32 count, diffe
 	return part & get_ends(fixed) ? 0 : part;
 }
 
-/* Return the new number of a node of a moved part: `from` has merged with `to`, and the part's copy of node 0
- * has taken the number that became free. */
+/* Return the number that a node of a part has after `move_part` has put the part's node `from` onto `to`.
+ * Those two merge, which frees the number `from`. The copy of node 0 that has moved with the part takes it. */
 static inline u32 renumber_moved_node(u32 node, u32 from, u32 to)
 {
 	if (node == from)
@@ -82,7 +87,7 @@ static int move_part(zone *z, difference *terms, u32 count, u32 part, u32 from, 
 	for (u32 i = 1; i < z->nodes; i++) {
 		if (!(part & BIT(i)))
 			continue;
-		u32 old = i == from ? 0 : i;
+		u32 old = i == from ? 0 : i; /* the number `from` goes to the copy of node 0 */
 		above[i] = BOUND(z, old, from);
 		below[i] = BOUND(z, from, old);
 		if (!fits_zone(above[i] + BOUND(z, to, 0)) || !fits_zone(below[i] + BOUND(z, 0, to)))
@@ -136,6 +141,7 @@ static void find_blocks(const zone *z, const difference *terms, u32 count, u32 *
 			u32 part = find_part(z, terms, count, cut, lowest_bit, remaining);
 			remaining &= ~part;
 
+			/* A term in this part keeps only those members of its block that are in the part too. */
 			u32 terms_in_part = 0;
 			for (u32 i = 0; i < count; i++)
 				terms_in_part |= get_ends(terms[i]) & part ? BIT(i) : 0;

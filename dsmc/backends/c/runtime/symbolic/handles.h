@@ -15,6 +15,12 @@
  *
  * Handing a successor to the search may make that evaluate new states, which overwrites the current path.
  * So it is always the last thing that a path does.
+ *
+ * A symbolic state stands for many concrete ones, its *values*. A *path* through some code *forks* at each test
+ * on which they differ. The state's *region* has its wide integers, usually as a *zone* of bounds on
+ * differences, and its *shape* is all the rest. The two kinds of *rest* are quiescence and deadlock, and
+ * `possible_rest` has those that are wanted and not yet ruled out. The *delay* step lets time pass. A search
+ * with *few zones* drops states that are merely similar to others.
  */
 
 /* The results of a path through generated code, besides UNDEFINED for a range error. */
@@ -62,7 +68,8 @@ static void record_error(ctx *c)
 	record_move(c, ANY_REST);
 }
 
-/* Evaluate a property on the current path, and return whether that finds a witness or a violation. */
+/* Evaluate a property on the current path, and return whether that finds a witness or a violation.
+ * Only a property of transitions reads `before`, the state before the step. */
 static int is_hit(ctx *c, const property *prop, const u64 *before, const u64 *state)
 {
 	int holds = is_true(c, prop->evaluate(c, before, state));
@@ -106,13 +113,13 @@ static void add_successor(ctx *c, const u64 *state)
 	workspace *w = WORKSPACE(c);
 	u64 *next = c->out;
 	int meets_constraint = is_true(c, is_within(c, state, next)); /* this may fork, so it comes first */
-	arrange_names(c, next);
-	detach_state(c, next);
+	arrange_names(c, next); /* symmetry reduction */
+	detach_state(c, next); /* give it its own copy of the constraints */
 
 	if (!meets_constraint) {
-		if (!w->is_delaying)
+		if (!w->is_delaying) /* the results of `list_delayed_states` are not reported */
 			c->beyond(c, next);
-	} else if (w->deferred) {
+	} else if (w->deferred) { /* the caller collects the successors, for `include_delays` */
 		w->deferred = box_push(c, w->deferred, next, WORDS);
 	} else {
 		emit_successor(c);
@@ -149,6 +156,7 @@ static void end_step(ctx *c, const u64 *state, int result, u32 prevents)
 	const u64 *next = c->out;
 	/* A state with another shape has surely changed. */
 	int must_test_change = (WORKSPACE(c)->possible_rest & prevents) && has_same_shape(c, state, next);
+	/* The first TRANSITIONS entries of `properties` are those of transitions. */
 	u32 task_count = must_test_change || TRANSITIONS ? FIRST_PROPERTY + TRANSITIONS : 1;
 	u32 task = choose(c, task_count);
 
@@ -178,7 +186,7 @@ static void end_step(ctx *c, const u64 *state, int result, u32 prevents)
 static const box *list_delayed_states(ctx *c, const u64 *state)
 {
 	workspace *w = WORKSPACE(c);
-	w->deferred = box_new(c, 0, WORDS);
+	w->deferred = box_new(c, 0, WORDS); /* `add_successor` collects them here */
 	w->is_delaying = 1;
 	w->possible_rest = 0;
 
@@ -211,7 +219,7 @@ static void include_delays(ctx *c, const u64 *state)
 			continue;
 
 		const box *region = enlarged ? enlarged : find_region(c, state);
-		const box *united = unite(c, region, find_region(c, delayed), 0);
+		const box *united = unite(c, region, find_region(c, delayed), 0); /* 0: add no other values */
 		if (united)
 			enlarged = united;
 	}
@@ -238,6 +246,7 @@ static void look(ctx *c, const u64 *state)
 static void expand(ctx *c, const u64 *state)
 {
 	workspace *w = WORKSPACE(c);
+	/* Each wanted kind of rest is possible, until the moves of the actions rule it out (`rest.h`). */
 	w->possible_rest = 0;
 	for (const property *prop = properties; prop->kind; prop++)
 		if (is_wanted(c, prop->number))

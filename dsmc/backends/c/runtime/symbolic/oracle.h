@@ -1,5 +1,10 @@
 /* Asks Python about the terms and constraints that a zone cannot express (`search/handles/oracle.py`).
  *
+ * A *path* is one way through a step (`paths.h`). It starts from a state's *store*, which has *terms* over
+ * unknowns, and constraints on those. A *handle* is a small integer or names a term. The path keeps its
+ * constraints in a *zone*, whose *nodes* are the unknowns, until it leaves that for a *condition* in Python. To
+ * *fork* is to continue once for each outcome.
+ *
  * Python gives each term, condition and store an *id*. A question is a few words, and its answer has 32 bits.
  * A longer answer is the id of a *table* of words, which stays in memory until the search ends.
  *
@@ -34,7 +39,8 @@ static i64 refuse(ctx *c)
 	return ask(c, ASK_REFUSE, 0, 0, 0, 0);
 }
 
-/* Return the words of a table. Its address takes two questions, since an answer has only 32 bits. */
+/* Return the words of a table. Its address takes two questions, since an answer has only 32 bits.
+ * Their second argument is the position of the lowest bit that is wanted. */
 static const u64 *find_table(ctx *c, u32 table_id)
 {
 	u64 low_half = ask(c, ASK_ADDRESS, table_id, 0, 0, 0);
@@ -77,10 +83,11 @@ static i64 intern_term_id(ctx *c, path *p, u32 id)
 	return TERM_HANDLE(p->term_count++);
 }
 
-/* Return how many of Python's unknowns are reserved, and come before those for the nodes of a path.
+/* Return how many of Python's unknowns come before those for the nodes of a path.
  *
  * The first unknowns must be the nodes of the state's store, so that the paths from a state can be compared.
- * They are also the path's first nodes, unless it has moved them.
+ * Usually those are the path's first nodes too, and none is reserved. But if a sum has shifted them
+ * (`is_moved`), the originals need unknowns of their own: one for each term of the store.
  */
 static inline u32 count_reserved_unknowns(const path *p)
 {
@@ -92,7 +99,8 @@ static u32 find_condition_id(ctx *c, path *p)
 {
 	box *question = pack_zone(c, &p->zone, p->zone.nodes);
 	if (count_reserved_unknowns(p)) {
-		/* Append the value of each original node, as a difference of the moved nodes. */
+		/* A sum has shifted the nodes of the state's store, to which the condition must still refer.
+		 * So append the value of each original node, as a difference of the present ones. */
 		term_tree original;
 		find_stored_nodes(c, p, &original);
 		for (u32 node = 1; node < original.count; node++) {

@@ -14,6 +14,9 @@
  *
  * Each worker has its own `workspace`, and stores never change, so nothing here needs a lock.
  * Generated code defines the constants of `backends/handles/interface.py` before this file.
+ *
+ * A *zone* bounds the distances between unknowns, which are its *nodes* (`zones.h`). A *difference* is
+ * `plus - minus + offset`, for two nodes and a constant. Node 0 is zero.
  */
 
 /* Whether a handle is simply a number; and the conversions between any other and the index of its term. */
@@ -93,7 +96,8 @@ static i64 refuse(ctx *c);
 
 /* ---- Stores */
 
-/* Return whether the words of a store are a zone, and not ids of Python. */
+/* Return whether the words of a store are a zone, and not ids of Python.
+ * The first word of a zone is its number of nodes, which is at least 1. That of any other store is 0. */
 static inline int is_zone(const u64 *store)
 {
 	return store[ZONE_NODES] != 0;
@@ -104,7 +108,7 @@ static inline u32 count_terms(const box *store)
 {
 	if (is_zone(store->item))
 		return (u32)store->item[ZONE_NODES] - 1;
-	return store->count - STORE_TERMS;
+	return store->count - STORE_TERMS; /* a header, and then one id for each term */
 }
 
 /* ---- The current path */
@@ -207,8 +211,12 @@ static i64 intern_difference(ctx *c, path *p, difference d)
 	return TERM_HANDLE(p->term_count++);
 }
 
-/* Express the original nodes of the state's store in the zone of a path that has moved them.
- * Moves keep the values of terms, so the nodes can be rebuilt from the store's terms and links. */
+/* Set `tree->nodes[i]` to the value of node `i` of the state's store, as a difference in the path's zone.
+ *
+ * That is needed after a sum has shifted some nodes (`move_part`), which changes their meaning, but not the
+ * values of terms. Each stored node is its parent plus or minus its term (`term_trees.h`), so `follow_links`
+ * can rebuild it.
+ */
 static void find_stored_nodes(ctx *c, path *p, term_tree *tree)
 {
 	zone stored = view_zone(p->store->item);

@@ -1,5 +1,10 @@
 /* Compares the values of symbolic states (`paths.h`), for subsumption (`subsumption.c`).
  *
+ * A *slot* is the place of a wide integer in a state. It holds a *handle*: a small number (a *literal*), or the
+ * name of a *term* over unknowns. The state's *store* has those terms and their constraints, as ids of Python
+ * or as a *zone* (`zones.h`). There, term `i` is the distance between node `i + 1` and the node that its *link*
+ * names.
+ *
  * A state's *shape* is what remains when its handles and its store are erased. Its *region* is the erased part:
  * the handle in each slot, and the store. States of one shape have the same slots, so one includes another if
  * its region has every combination of values that the other has.
@@ -8,12 +13,14 @@
  *
  * Generated code before this file defines the functions that visit the slots of a state, such as `list_slots`
  * and `erase_handles`. Like a step, each takes the state before, and a copy that it may change.
+ *
+ * A *coarse* search over-approximates the values of states, and one with *few zones* under-approximates them.
  */
 
 /* ---- Shapes */
 
-/* Reduce a state by symmetry, in place: sort its names by their signatures in its shape (`model/canonical.h`).
- * Any renaming is sound, so ties that remain only cost states. */
+/* Reduce a state by symmetry, in place. Its *names*, the values of symmetric types, are sorted by *signatures*,
+ * which hash their roles in its shape (`model/canonical.h`). Any renaming is sound, so ties only cost states. */
 static void arrange_names(ctx *c, u64 *state)
 {
 #ifdef IS_SYMMETRIC
@@ -29,7 +36,7 @@ static void arrange_names(ctx *c, u64 *state)
 	add_unary_facts(shape, signatures);
 	u32 tied_pairs = sort_names(signatures, order, renaming, pairs_by_type);
 
-	/* Refine the signatures as long as that breaks ties. */
+	/* Refine the signatures as long as that breaks ties. With COMPLETE, the order of tied names is irrelevant. */
 	u32 pairs_before = ~0u;
 	while (!COMPLETE && tied_pairs > 0 && tied_pairs < pairs_before) {
 		u64 previous[NAMES + 1];
@@ -57,8 +64,8 @@ static void find_shape(ctx *c, const u64 *state, u64 *shape)
 	erase_handles(c, state, shape);
 }
 
-/* Write the *outline* of a state, by which the audit looks up concrete states: its shape without the hidden
- * variables, which have other values in a concrete run. */
+/* Write the *outline* of a state: its shape without the hidden variables, which have other values in a concrete
+ * run. The audit, which tests that the search has covered random concrete runs, looks their states up by this. */
 static void find_outline(ctx *c, const u64 *state, u64 *outline)
 {
 	find_shape(c, state, outline);
@@ -74,7 +81,8 @@ enum { REGION_RANK, REGION_SLOT_COUNT, REGION_SLOTS };
 #define SLOTS(region) ((const i64 *)(region)->item + REGION_SLOTS)
 #define STORE_WORDS(region) ((region)->count - REGION_SLOTS - SLOT_COUNT(region))
 
-/* Return a region with copies of some handles and their store. Its rank is not set. */
+/* Return a region with copies of some handles and their store. Its words are a sort key (the *rank*, which is
+ * not set here), the number of handles, the handles and the store. */
 static box *make_region(ctx *c, const i64 *slots, u32 slot_count, const box *store)
 {
 	box *region = box_new(c, REGION_SLOTS + slot_count + store->count, 1);
@@ -91,7 +99,8 @@ static inline const u64 *get_store(const box *region)
 	return region->item + REGION_SLOTS + SLOT_COUNT(region);
 }
 
-/* Return a number below 2^32 that grows with the size of a zone: the sum of the spreads of all pairs of nodes. */
+/* Return a number below 2^32 that grows with the size of a zone. For each pair of nodes, it adds their
+ * *spread*: by how much their distance can vary. */
 static u64 measure_zone(zone z)
 {
 	enum { MOST_SPREAD = 1 << 22 }; /* there are fewer than 2^10 pairs */
@@ -107,7 +116,8 @@ static u64 measure_zone(zone z)
 /* Return the sort key of a region. It is a hash of the contents, and is the same in every run. */
 static u64 rank_region(const ctx *c, const box *region)
 {
-	/* Python's ids depend on the threads, so a store with ids is hashed only up to its own rank. */
+	/* Python's ids depend on the threads, so a store with ids is hashed only up to STORE_RANK,
+	 * where Python has put a hash of what they mean. */
 	const u64 *store = get_store(region);
 	const u64 *end = is_zone(store) ? store + STORE_WORDS(region) : store + STORE_RANK + 1;
 	u64 hash = 0;
@@ -116,13 +126,14 @@ static u64 rank_region(const ctx *c, const box *region)
 		hash ^= hash >> 29;
 	}
 
-	/* A coarse search puts large zones first, since they may spare the work on smaller ones. */
+	/* A coarse search puts large zones first, since they may spare the work on smaller ones.
+	 * So the high half of its key is the inverted size. */
 	if (c->settings->precision == COARSE && is_zone(store))
 		return (~measure_zone(view_zone(store)) << 32) | (hash >> 32);
 	return hash;
 }
 
-/* Return the region of a state, with its rank. */
+/* Return the region of a state, with its sort key. */
 static const box *find_region(ctx *c, const u64 *state)
 {
 	workspace *w = WORKSPACE(c);
@@ -157,7 +168,8 @@ static inline difference read_handle(const zone *z, i64 handle)
  * `inner_handles` has one for each outer term. */
 static int zone_covers(ctx *c, zone outer, zone inner, const i64 *inner_handles)
 {
-	/* Express the outer nodes in the inner zone, by arranging the inner terms along the outer links. */
+	/* Express the outer nodes in the inner zone, so that the bounds can be compared. An outer node is the
+	 * signed sum of the terms along its links to node 0, and `follow_links` adds the inner terms in that way. */
 	const u64 *outer_links = get_links(&outer);
 	term_tree tree;
 	difference *nodes = tree.nodes;

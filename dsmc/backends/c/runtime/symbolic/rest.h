@@ -8,6 +8,11 @@
  * The moves are recorded while a state is expanded, and `may_rest` subtracts them. A move that was recorded with
  * too many values would hide a violation. So the relaxed paths of a coarse search count only under the condition
  * of `end_action`. A search with few zones misses moves, and looks for no rest in a state where it did.
+ *
+ * A *store* has constraints on the state's unknowns: a *zone*, whose *nodes* they are, or the id of a condition
+ * in Python (`paths.h`). A *coarse* search over-approximates some sums. A path with such a sum is *relaxed*,
+ * and may have values that do not really take it. `possible_rest` has the kinds of rest that are not yet ruled
+ * out, and `relaxed_moves` collects the relaxed moves of the current action, or is NULL if they do not count.
  */
 
 #define ANY_REST (AT_REST | DEADLOCKED)
@@ -23,8 +28,9 @@ static const box *pack_path(ctx *c)
 	/* If possible, project the zone onto the nodes of the state's store. */
 	path *p = get_path(c);
 	if (IS_IN_ZONE(p)) {
-		if (!p->is_moved)
+		if (!p->is_moved) /* they are its first nodes: node 0, and one for each term */
 			return pack_zone(c, &p->zone, count_terms(p->store) + 1);
+		/* A sum has shifted them, so they must first be expressed by the present nodes. */
 		term_tree original;
 		find_stored_nodes(c, p, &original);
 		if (can_project(&p->zone, &original))
@@ -56,7 +62,7 @@ static void record_move(ctx *c, u32 prevents)
 	if (!w->path.forks)
 		w->possible_rest &= ~prevents; /* all values of the state take this path */
 	if (!(w->possible_rest & prevents))
-		return;
+		return; /* nothing is left for this move to rule out */
 
 	u64 store = WORD(pack_path(c));
 	if (!w->path.is_relaxed)

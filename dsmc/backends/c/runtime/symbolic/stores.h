@@ -5,6 +5,12 @@
  *
  * An exact search uses a zone only if the projection is exact (`term_trees.h`), and otherwise asks Python.
  * A coarse search accepts a zone with more values. A search with few zones drops values until it is exact.
+ *
+ * A *path* is one way through a step (`paths.h`), and a *store* has a state's terms and the constraints on
+ * their unknowns. Each *slot* of a state holds a *handle*: a small number (a *literal*), or the name of a term.
+ * For each live term of the path, `new_handles` gets its handle in the new store. A store that is a *zone* has
+ * a *node* for each term, and a `term_tree` says from which other node each is measured. In a *flat* one, that
+ * is node 0.
  */
 
 /* Collect the distinct values of some live handles in `terms`, after a first term that is zero, and set their
@@ -21,7 +27,7 @@ static u32 collect_terms(ctx *c, const path *p, const i64 *live, u32 live_count,
 			continue;
 		}
 
-		/* Look for an earlier term that is equal throughout the zone. */
+		/* Look for an earlier term that is always equal: neither can exceed the other. */
 		u32 node = 1;
 		for (; node < count; node++)
 			if (bound_gap(&p->zone, d, terms[node]) == 0 && bound_gap(&p->zone, terms[node], d) == 0)
@@ -45,7 +51,7 @@ static const box *project_in_zone(ctx *c, path *p, const i64 *live, u32 live_cou
 	if (!count || !build_tree(z, &tree, terms, count))
 		return 0;
 
-	/* Without deadlines, the exact and the coarse search store only flat zones. */
+	/* In a system without a delay step, the exact and the coarse search store only flat zones. */
 	switch (c->settings->precision) {
 	case EXACT:
 		if (!tree.is_exact || (!HAS_DEADLINES && !is_flat(&tree)))
@@ -58,9 +64,9 @@ static const box *project_in_zone(ctx *c, path *p, const i64 *live, u32 live_cou
 	case FEW_ZONES:
 		if (tree.is_exact)
 			break;
-		/* Fix the distance that the tree cannot express, and try again. */
+		/* `lost` is a distance that the tree cannot express. Fork on its two extremes, and try again. */
 		if (have_fixed_distance(z, tree.lost.plus, tree.lost.minus))
-			return 0;
+			return 0; /* it has only one value already, so that would change nothing */
 		pin_difference(c, p, tree.lost);
 		return project_in_zone(c, p, live, live_count);
 	}
@@ -78,6 +84,7 @@ static const box *project_in_python(ctx *c, const i64 *live, u32 live_count)
 		question[1 + i] = get_term_id(p, live[i]);
 	u32 table_id = ask_about(c, ASK_PROJECT, question, 1 + live_count);
 
+	/* The answer has a row for each outcome: the address of its store, and then the new handles. */
 	enum { ROW_STORE, ROW_HANDLES };
 	const u64 *row = fork_on_table(c, table_id, ROW_HANDLES + live_count);
 	for (u32 i = 0; i < live_count; i++)

@@ -1,7 +1,8 @@
 /* Subsumption: at the end of a level, drops each new symbolic state whose values other states already have.
  *
  * Example: a state with `2 <= x <= 5` need not be expanded if an otherwise equal one has `0 <= x <= 9`.
- * `regions.h` defines the *shape* and the *region* of a state.
+ * Those values are the state's *region*, and all the rest is its *shape* (`regions.h`). A region's *rank* is a
+ * reproducible sort key. A *key* is the word that identifies a stored state or a shape.
  *
  * Data: each state gets an `entry`. The entries of one shape form a *chain*, with the latest first. An entry
  * absorbs others whose regions it can unite with its own, so that chains stay short. The *new* entries are those
@@ -16,11 +17,16 @@
  *
  * A dropped state stays in the visited set, so it is never new again. The new states of a shape are taken in the
  * order of their ranks, so the result does not depend on the threads.
+ *
+ * Entries are numbered from 1 in the order of their creation, so the new ones are those from `first_new` on. A
+ * *link* is a word with such a number, or END_OF_CHAIN, which is 0. `chain` points to the first link of a
+ * chain. `w->state` and `w->form` are the worker's buffers for a loaded state and for one that is derived from
+ * it.
  */
 #include "search/search.h"
 #include "model/values.h"
 
-/* A state in the chain of its shape. Entries are numbered from 1, and a *link* is a word with such a number. */
+/* A state in the chain of its shape. */
 typedef struct entry {
 	u64 key;        /* of the state */
 	u64 next;       /* the link to the rest of the chain; END_OF_CHAIN; or DROPPED if it is not to be expanded */
@@ -119,7 +125,7 @@ static int covers_entry(worker *w, u64 outer, u64 inner)
 	return s->model->subsumption->covers(&w->ctx, get_region(w, outer), get_region(w, inner));
 }
 
-/* ---- Chains. In these functions, the new entries are those from the number `first_new` on. */
+/* ---- Chains */
 
 /* Remove the entry that a link refers to from its chain, and return it. */
 static entry *unlink_entry(search *s, u64 *link)
@@ -201,6 +207,7 @@ static void add_to_chain(worker *w, u64 *chain, u64 number, u64 first_new)
 		return;
 	}
 
+	/* Count the states that this shape has kept, for `dsmc_covering`. */
 	if (*chain != END_OF_CHAIN)
 		added->shape_size = get_entry(s, *chain)->shape_size + 1;
 	if (added->shape_size > s->covering.max_shape_size)
@@ -252,7 +259,8 @@ static void create_entry(worker *w, u64 key, u64 first_new)
 	u64 shape_key = compute_key(w, w->form);
 	u64 *chain = insert_or_abort(w, &s->covering.chains, shape_key);
 
-	/* List the shape for `filter_chain` once in a level: when a new entry first has company. */
+	/* List the shape for `filter_chain` if the entry has others to be compared with. That has been done
+	 * already if the front entry is new too, and has others behind it. */
 	if (*chain != END_OF_CHAIN) {
 		int is_listed = *chain >= first_new && get_entry(s, *chain)->next != END_OF_CHAIN;
 		if (!is_listed)
@@ -261,7 +269,7 @@ static void create_entry(worker *w, u64 key, u64 first_new)
 
 	entry *created = (entry *)extend_or_abort(w, &s->covering.entries, ENTRY_WORDS);
 	*created = (entry){.key = key, .next = *chain, .shape_size = 1};
-	*chain = s->covering.entries.count / ENTRY_WORDS;
+	*chain = s->covering.entries.count / ENTRY_WORDS; /* its number */
 }
 
 /* Return the key of the state to expand for a new entry that is kept. That is its own state, except in a coarse
@@ -316,8 +324,8 @@ int drop_covered(search *s)
 		return 0;
 	filter_level(w);
 	reset_buffers(w);
-	report_table_usage(w); /* the keys of shapes have added nodes */
-	lend_state_storage(s); /* the next level now begins earlier */
+	report_table_usage(w); /* computing the keys of shapes has added to the node table */
+	lend_state_storage(s); /* the next level is appended to `s->states`, which is now shorter */
 	return 1;
 }
 
@@ -359,7 +367,9 @@ static u64 find_outline_key(worker *w, const u64 *state)
 	return compute_key(w, w->form);
 }
 
-/* Number the distinct outlines of some states from 1, and write the number for each state. */
+/* Number the distinct outlines of some states from 1, in `covering.outlines`, and write the number for each
+ * state.
+ * An outline is a shape without the variables that differ in a concrete run. */
 NOINLINE static void number_outlines(worker *w, const u64 *states, u64 count, u64 *outline_numbers)
 {
 	search *s = w->search;
@@ -376,7 +386,8 @@ NOINLINE static void number_outlines(worker *w, const u64 *states, u64 count, u6
 
 enum { MATCH_OUTLINE, MATCH_KEY, MATCH_WORDS };
 
-/* Collect each stored state whose outline has a number, in `covering.matches`. */
+/* Fill `covering.matches` with the stored states that may contain a state given to `number_outlines`, because
+ * they have the same outline. A match is the number of that outline and the key of the stored state. */
 NOINLINE static void collect_matches(worker *w)
 {
 	search *s = w->search;

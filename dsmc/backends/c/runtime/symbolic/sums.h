@@ -9,6 +9,10 @@
  *	EXACT      asks Python.
  *	COARSE     *relaxes* the sum, which only adds values. So its proofs are valid.
  *	FEW_ZONES  *pins* one operand to its extremes, which only removes values. So its violations are real.
+ *
+ * A *path* is one way through a step, and a *handle* names one of its terms or a small number. Its first nodes
+ * come from the state's *store*: node 0, and one for each stored term. Sets of nodes are bit masks.
+ * HAS_DEADLINES says that the system has a delay step, so that nodes are likely instants on a time line.
  */
 
 /* Generated: calls `add_slot` for the handles in the variables that only the initialisation writes. */
@@ -46,7 +50,7 @@ static void chain_differences(path *p, difference first, difference second)
 		return; /* they depend on each other */
 	int moves_stored_nodes = (part & get_stored_nodes(p)) != 0;
 	if (moves_stored_nodes && !HAS_DEADLINES)
-		return;
+		return; /* only systems with deadlines move the nodes of a state */
 	if (move_part(&p->zone, p->differences, p->term_count, part, moved.minus, fixed.plus)) {
 		p->is_moved |= moves_stored_nodes;
 		p->relaxed_count = 0; /* those records refer to the old nodes */
@@ -80,7 +84,11 @@ static int comes_first(ctx *c, const path *p, difference a, difference b)
 }
 
 /* Add `narrow`, which has no offset, to `*sum`, as if it could be any number of its range. This
- * over-approximation takes a new node. Return false if the zone has no room for it. */
+ * over-approximation takes a new node. Return false if the zone has no room for it.
+ *
+ * For example, if `narrow` ranges from 1 to 3, the sum `x - y` becomes `n - y`, with `1 <= n - x <= 3`.
+ * `p->relaxed` records the node `n`, its origin `x`, and the nodes of `narrow`.
+ */
 static int relax_sum(path *p, difference *sum, difference narrow)
 {
 	/* Equal sums share a node, so that `if a + b > x { x := a + b }` still raises `x`. */
@@ -119,6 +127,7 @@ static void pin_difference(ctx *c, path *p, difference d)
 	int takes_highest = fork_path(c, 2);
 	if (takes_highest)
 		d = negate(d);
+	/* Require `d - lowest <= 0`. The lowest value of `-d` is where `d` is highest. */
 	d.offset -= find_lowest(&p->zone, d);
 	restrict_zone(&p->zone, d);
 

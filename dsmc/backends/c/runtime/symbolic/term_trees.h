@@ -1,5 +1,12 @@
 /* Projects a zone onto some terms, which gives the stored zone of a state.
  *
+ * A *zone* bounds the distances between unknown integers, its *nodes* (`zones.h`). A *term* is a difference
+ * `plus - minus + offset` of two nodes, and is measured from its *origin* `minus`. A *block* is a set of terms
+ * whose values are independent of all others. Sets are bit masks.
+ *
+ * A `term_tree` plans the new zone: `nodes[i]` is the value of its node `i`, as a difference in the source zone
+ * `z`.
+ *
  * A term is an edge between two nodes (`deadlines.h`). A stored zone has one node for each term, and a *link*
  * to the term's other end, its *parent*. The links form a tree whose root is node 0. In a *flat* tree every
  * link is 0, so the nodes are simply the terms.
@@ -28,7 +35,8 @@ typedef struct term_tree {
 	difference lost;              /* if so, the distance between two such terms, which the tree lacks */
 } term_tree;
 
-/* Return the term that a node of a stored zone stands for: the edge between it and its parent. */
+/* Return the term that a node of a stored zone stands for: the edge between it and its parent.
+ * That is `node - parent`, or `parent - node` if the link is reversed. */
 static inline difference read_term(const u64 *links, u32 node)
 {
 	u32 parent = PARENT(links[node]);
@@ -58,7 +66,8 @@ static int fits_tree(const zone *z, const term_tree *tree)
 /* ---- Choosing the links */
 
 /* Return an equal difference, in which each node is replaced by the first one at a fixed distance from it.
- * Terms that meet up to a constant then share a node. */
+ * Terms that meet up to a constant then share a node: if `b` is always `a + 3`, then `b - c` becomes `a - c + 3`.
+ * Each loop ends at the node itself at the latest. */
 static difference normalise(const zone *z, difference d)
 {
 	u32 plus = 0;
@@ -132,7 +141,7 @@ static int build_tree(const zone *z, term_tree *tree, const difference *terms, u
 	for (u32 i = 0; i < count; i++)
 		if (!is_constant(terms[i]))
 			origins |= BIT(terms[i].minus);
-	int has_one_origin = (origins & (origins - 1)) == 0;
+	int has_one_origin = (origins & (origins - 1)) == 0; /* at most one bit is set */
 	if (has_one_origin)
 		return fits_tree(z, tree);
 

@@ -1,11 +1,19 @@
 /* The operations on handles (`paths.h`), which generated code calls in place of those on wide integers.
  * `Primitive` in `backends/handles/interface.py` lists them.
  *
+ * A *handle* is a small number (a *literal*), or names a term over unknowns. A *path* is one way through a
+ * step, and to *fork* is to continue it once for each outcome. While it can, a path keeps its constraints in a
+ * *zone*, whose unknowns are *nodes*. Each term is then a *difference*: `plus - minus + offset`, for two nodes
+ * and a constant. `restrict_zone(z, d)` adds the constraint `d <= 0`, and `apply_operation` asks Python.
+ *
  * Each tries plain numbers first, then the zone of the path, and then Python, whose integers cannot overflow.
  * Where the result depends on the unknowns, the path forks. Each outcome is feasible, and together they have
  * all values of the path, except in a search with few zones.
  *
  * A range error sets `c->broken`, which generated code tests after the call.
+ *
+ * A *coarse* search may have more values than the system, and one with *few zones* may have fewer.
+ * HAS_DEADLINES says that the system has a delay step. `refuse` ends the search, and does not return.
  */
 
 /* ---- Arithmetic */
@@ -95,7 +103,7 @@ static int divide_in_zone(ctx *c, i64 a, i64 b, i64 *quotient_handle, i64 *remai
 	i64 count = greatest - least + 1;
 	if (c->settings->precision == FEW_ZONES && count > FEW_QUOTIENTS) {
 		count = FEW_QUOTIENTS;
-		WORKSPACE(c)->possible_rest = 0; /* the dropped values may have steps too */
+		WORKSPACE(c)->possible_rest = 0; /* the dropped values may have steps, so report no deadlock or quiescence */
 	}
 	if (count > MOST_VALUES)
 		return 0;
@@ -142,7 +150,7 @@ static u64 is_at_most(ctx *c, i64 a, i64 b)
 	path *p = get_path(c);
 	if (implies_gap(p, a, b, 0))
 		return 1;
-	if (implies_gap(p, b, a, -1))
+	if (implies_gap(p, b, a, -1)) /* b < a */
 		return 0;
 
 	zone *z = &p->zone;
@@ -169,7 +177,7 @@ static u64 is_equal(ctx *c, i64 a, i64 b)
 	if (a == b || (IS_LITERAL(a) && IS_LITERAL(b)))
 		return a == b;
 	path *p = get_path(c);
-	if (implies_gap(p, a, b, -1) || implies_gap(p, b, a, -1))
+	if (implies_gap(p, a, b, -1) || implies_gap(p, b, a, -1)) /* a < b, or b < a */
 		return 0;
 
 	/* A zone cannot say `a != b`, so it forks into `<`, `==` and `>`. Among many unknowns that gives too many
@@ -292,6 +300,7 @@ static i64 fork_on_values(ctx *c, i64 handle)
 		return handle;
 	path *p = get_path(c);
 	if (!IS_IN_ZONE(p)) {
+		/* Python forks, and gives a constant term. Its value may not fit in an answer, so it comes in a table. */
 		i64 constant = apply_operation(c, DO_SETTLE, handle, 0);
 		u32 table_id = ask(c, ASK_VALUE, get_term_id(p, constant), 0, 0, 0);
 		return (i64)find_table(c, table_id)[0];
@@ -332,7 +341,8 @@ static i64 limit_range(ctx *c, i64 first, i64 last)
 
 /* ---- Generated code calls one of these for each slot of a state, and the result is the slot's new handle */
 
-/* Append a handle to the workspace's list, and return it unchanged. `list_slots` calls this. */
+/* Append a handle to `w->slots`, and return it unchanged.
+ * The generated `list_slots` calls this for each handle in a state, to collect them. */
 static i64 add_slot(ctx *c, i64 handle)
 {
 	workspace *w = WORKSPACE(c);
@@ -342,14 +352,16 @@ static i64 add_slot(ctx *c, i64 handle)
 	return handle;
 }
 
-/* Return the next handle of the workspace's list, with `slot_count` as the cursor. `fill_slots` calls this. */
+/* Return the next handle of `w->slots`, with `slot_count` as the cursor.
+ * The generated `fill_slots` calls this for each place in a state that holds a handle. */
 static i64 take_slot(ctx *c)
 {
 	workspace *w = WORKSPACE(c);
 	return w->slots[w->slot_count++];
 }
 
-/* Translate a handle of the path into that of the successor's store. `rename_handles` calls this. */
+/* Return what a handle of the path is called in the successor, which numbers its terms afresh (`stores.h`).
+ * The generated `rename_handles` calls this for each handle in that state. */
 static i64 rename_handle(ctx *c, i64 handle)
 {
 	return IS_LITERAL(handle) ? handle : WORKSPACE(c)->new_handles[TERM_INDEX(handle)];

@@ -1,11 +1,18 @@
 /* Unites two regions of one shape (`regions.h`) into a single zone, so that a shape keeps few regions.
  *
+ * A *region* has the wide integers of a symbolic state: a *handle* in each *slot*, which is a small number (a
+ * *literal*) or names a term, and a store that constrains the terms. In a store that is a *zone*, each term is
+ * the distance between its own *node* and a parent, which its *link* names (`term_trees.h`). The *hull* of two
+ * zones is the smallest zone that contains both.
+ *
  * The two may have different terms and links, so both are first projected onto common nodes. For example, the
  * slots `(a, a, 3)` and `(b, c, 3)` need one node for the pair `(a, b)`, and one for `(a, c)`. The result is the
  * hull of the two projections.
  *
  * The hull always contains both regions. It contains nothing else if the projections are exact (`can_project`)
  * and `hull_adds_points` is false. Only a coarse search omits that last test. Finding no union is always safe.
+ *
+ * The two regions are the *sides* 0 and 1 of a `pairing`, which has each side's handle for each common node.
  */
 
 /* The common nodes of two regions, which are its *sides* 0 and 1. */
@@ -49,7 +56,8 @@ static int pair_slots(const box *first, const box *second, pairing *pairs, i64 *
 	return 1;
 }
 
-/* Return the link that a common node has in the stored zone of one side, with a common node as its parent. */
+/* Return the link that a common node has in the stored zone of one side. That zone has its own numbers for
+ * nodes, so the parent is translated to the first common node that stands for it. */
 static u64 translate_link(const pairing *pairs, u32 side, u32 node)
 {
 	const i64 *handles = pairs->handles[side];
@@ -77,6 +85,7 @@ static box *project_side(ctx *c, const pairing *pairs, u32 side, u32 linking_sid
 		tree.links[node] = translate_link(pairs, linking_side, node);
 		tree.nodes[node] = simplify(&z, read_handle(&z, pairs->handles[side][node]));
 	}
+	/* So far `tree.nodes` has the terms. Adding them up along the links gives the values of the nodes. */
 	if (!follow_links(&z, &tree, WORKSPACE(c)->scratch_matrix) || !can_project(&z, &tree))
 		return 0;
 	return project_tree(c, &z, &tree);
@@ -125,7 +134,8 @@ static const box *unite(ctx *c, const box *first, const box *second, int may_add
 /* Unite two regions for subsumption, as precisely as the search requires. Return NULL if they stay separate. */
 static const box *join_regions(ctx *c, const box *first, const box *second)
 {
-	/* A coarse search may add values, if both have the same handles, and so the same slots are equal. */
+	/* A coarse search may over-approximate, but only if both regions have the same handle in each slot.
+	 * The hull then still knows which slots are equal. */
 	int may_add = c->settings->precision == COARSE;
 	if (may_add) {
 		for (u32 i = 0; i < SLOT_COUNT(first); i++) {

@@ -4,6 +4,11 @@
  * A *node* stands for an unknown integer, and node 0 for zero. A *point* gives each node a value. For example,
  * `2 <= a <= 9` with `a` as node 1 has BOUND(z, 1, 0) = 9 and BOUND(z, 0, 1) = -2.
  *
+ * `BOUND(z, i, j)` is the largest value of node `i` minus node `j`, so its smallest is `-BOUND(z, j, i)`. The
+ * *spread* of two nodes is the largest minus the smallest. A *difference* is `plus - minus + offset`, for two
+ * nodes and a constant. A *stored* zone is an array of words: its number of nodes, its matrix, and for each
+ * node but 0 a *link*, which only says what term the node stands for (`term_trees.h`).
+ *
  * Every function relies on these invariants, and keeps them:
  *
  * 1. A zone is not empty, and each bound is the tightest possible. So a difference takes every integer between
@@ -106,7 +111,8 @@ static inline int have_fixed_distance(const zone *z, u32 i, u32 j)
 	return measure_spread(z, i, j) == 0;
 }
 
-/* Return whether the bounds between two nodes follow from the distance of each to a third. */
+/* Return whether the bounds between two nodes follow from the distance of each to a third.
+ * The route through `third` limits both bounds, so the spreads add up only if neither bound is any tighter. */
 static inline int are_independent(const zone *z, u32 third, u32 i, u32 j)
 {
 	return measure_spread(z, i, j) == measure_spread(z, i, third) + measure_spread(z, third, j);
@@ -149,7 +155,7 @@ static void regroup_sum(const zone *z, difference *a, difference *b)
 static inline int add_differences(const zone *z, difference a, difference b, difference *sum)
 {
 	if (!is_constant(b))
-		regroup_sum(z, &a, &b);
+		regroup_sum(z, &a, &b); /* if two nodes cancel, this puts them into `b` */
 	if (!have_fixed_distance(z, b.plus, b.minus))
 		return 0;
 
@@ -205,8 +211,7 @@ static u32 add_node(zone *z, u32 origin, i64 low, i64 high)
 	return node;
 }
 
-/* ---- Stored zones. Their words are the number of nodes, the rows of the matrix, and then a link for each
- * node but 0 (`term_trees.h`). `search/handles/zones.py` reads and writes the same words. */
+/* ---- Stored zones. `search/handles/zones.py` reads and writes the same words. */
 
 enum { ZONE_NODES, ZONE_MATRIX };
 
@@ -219,7 +224,8 @@ static inline zone view_zone(const u64 *words)
 	return z;
 }
 
-/* Return the links that follow the matrix of a stored zone, indexed by node. Index 0 must not be used. */
+/* Return the links that follow the matrix of a stored zone, indexed by node. Node 0 has no link, so the result
+ * points one word before the first, and index 0 must not be used. */
 static inline u64 *get_links(const zone *z)
 {
 	return (u64 *)z->bounds + z->nodes * z->nodes - 1;
@@ -305,7 +311,7 @@ static int has_point_outside(ctx *c, const zone *z, const u64 *others, u32 count
 	zone uncut = view_zone(pack_zone(c, z, first.nodes)->item); /* a copy, which shrinks */
 	for (u32 i = 0; i < first.nodes; i++)
 		for (u32 j = 0; j < first.nodes; j++) {
-			difference excess = make_difference(i, j, -BOUND(&first, i, j));
+			difference excess = make_difference(i, j, -BOUND(&first, i, j)); /* positive outside it */
 			if (find_lowest(&uncut, excess) > 0) /* the bound cuts off everything */
 				return has_point_outside(c, &uncut, others + 1, count - 1);
 			if (find_highest(&uncut, excess) <= 0) /* it cuts off nothing */
