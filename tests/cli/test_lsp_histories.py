@@ -27,11 +27,20 @@ def open_at_cursor(folder, text):
         ("sale.|", "step compensate end cancel"),
         ("sale[self].|", "step compensate end cancel"),
         ("\nbegin cell.wr|(1)\n", "read write"),
+        ("\nbegin cell.| # first; then more\n", "read write"),
+        ("begin cell.wr|(len({1}))", "read write"),
+        ("begin cell.wr|(\n1)", "read write"),
     ],
 )
 def test_a_history_offers_its_own_events(tmp_path, typed, methods):
     offered = complete(*open_at_cursor(tmp_path, SPEC % (typed, "")))
     assert {suggestion.name for suggestion in offered} == set(methods.split())
+
+
+def test_guarantees_are_offered_before_a_comment(tmp_path):
+    text = SPEC % ("skip", "") + "guarantee | # first; then more\n"
+    offered = complete(*open_at_cursor(tmp_path, text))
+    assert "linearizable" in {suggestion.name for suggestion in offered}
 
 
 def test_expect_offers_guarantees_by_the_names_of_their_properties(tmp_path, checked):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from dsmc.base.source import Span
 from dsmc.cli.lsp.document import Document
 from dsmc.frontend.guarantees import find_parts, list_recordable
@@ -9,6 +11,9 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.histories.declarations import DECLARATIONS, Declaration, expand_guarantee
 from dsmc.ir.protocol import Program
+
+_STRING_OR_COMMENT = re.compile(r'"[^"\n]*"|#.*')
+_INNERMOST_BRACKETS = re.compile(r"\([^(){}]*\)|\{[^(){}]*\}")
 
 
 def find_program(document: Document, place: Span) -> Program | None:
@@ -23,12 +28,22 @@ def find_program(document: Document, place: Span) -> Program | None:
 
 
 def find_program_without(document: Document, word: Span) -> Program | None:
-    """The same, without the statement or declaration that is being typed at a word."""
-    text = document.source.text
+    """Return the checked spec without the statement or declaration that is being typed at a word."""
+    text = _blank_out(_STRING_OR_COMMENT, document.source.text)
     start = max(text.rfind(separator, 0, word.start) for separator in "{;\n") + 1
-    ends = [text.find(separator, word.end) for separator in "};\n"]
-    end = min((end for end in ends if end >= 0), default=len(text))
+
+    # A separator within the arguments, as in `write({1})`, does not end the statement.
+    following = text[word.end :]
+    while _INNERMOST_BRACKETS.search(following):
+        following = _blank_out(_INNERMOST_BRACKETS, following)
+    rest_of_statement = re.split(r"[};\n]", following, maxsplit=1)[0]
+    end = word.end + len(rest_of_statement)
     return find_program(document.edit(start, end, " " * (end - start)), word)
+
+
+def _blank_out(pattern: re.Pattern[str], text: str) -> str:
+    """Replace each match by spaces, so that all offsets stay the same."""
+    return pattern.sub(lambda match: " " * len(match[0]), text)
 
 
 def list_methods(document: Document, word: Span, history: ast.History) -> list[str]:
