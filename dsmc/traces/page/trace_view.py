@@ -191,7 +191,7 @@ def _list_abstract(trace: TraceData, step: Step) -> Iterator[tuple[Data, _Conten
 
 
 def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list[_Content]]]:
-    """Yield a row, with its text in each state, for every thread that takes a step."""
+    """Yield a row, with its content in each state, for every thread that takes a step."""
     for counter in Purpose.COUNTER.select(system.variables).values():
         assert counter.owner is not None
         for node in range(counter.owner.size):
@@ -200,8 +200,8 @@ def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list
             own = {thread.number: thread for thread in threads if thread.process == counter.subject}
             for number, thread in sorted(own.items()):
                 name = name_thread(thread, threads) if len(threads) > 1 else thread.title
-                texts = [_show_thread(system, counter, node, number, s) for s in trace.states]
-                yield {"lane": lane, "storage": counter.storage.value, "name": name}, texts
+                contents = [_show_thread(system, counter, node, number, s) for s in trace.states]
+                yield {"lane": lane, "storage": counter.storage.value, "name": name}, contents
 
 
 def _show_thread(
