@@ -1,17 +1,26 @@
 /* A partition's part in rebuilding a counterexample, whose states may all have different owners.
  *
  * The coordinator asks all partitions for a state that decides the property, and then for a predecessor in
- * each earlier level. Levels count from 0, and the results are those of `dsmc_trace`.
+ * each earlier level. Levels count from 0, and a search for a state returns TRACE_FOUND, TRACE_LOST if this
+ * partition has none, or TRACE_NO_MEMORY.
+ *
+ * Terms:
+ *
+ *   partition  the part of a distributed search that stores the states of one owner
+ *   handle     64 bits from which this partition can load one of its states
+ *   encoding   a state as it travels between partitions: its words or, if it has *boxes* (values without a
+ *              fixed width), a *record* of its length, its `packed` words of plain bits, and those boxes
  *
  * Correctness: partitions store states as they were generated, and not in canonical form. So some partition
  * has an exact predecessor of each stored state in the level before it.
  */
 #include "cluster/partition.h"
 
-/* Find a state of a level that decides a property, and write its handle. */
+/* Find a state of a level that decides a property, and write its handle. `kind` says where the search saw
+ * that, such as HIT_STATE for the state itself, or HIT_STEP for one of its steps. */
 int dsmc_part_find_goal(search *s, u32 level, u32 property, u32 kind, u64 *handle)
 {
-	/* With the earlier levels hidden, such a state is a whole trace. */
+	/* Hide the earlier levels, so that `dsmc_trace` starts in this one, and finds a path of one state. */
 	list all_levels = s->level_starts;
 	s->level_starts.items += level;
 	s->level_starts.count -= level;
@@ -58,14 +67,14 @@ int dsmc_part_find_parent(search *s, u32 level, partition *local, const u64 *chi
 {
 	worker *w = &s->workers[0];
 	if (SET_JUMP(&w->abort_point))
-		return TRACE_NO_MEMORY;
+		return TRACE_NO_MEMORY; /* the worker has given up, and jumped back here */
 	int status = scan_for_parent(w, level, child, &local->encoded, handle);
 	discard_regenerated(w);
 	return status;
 }
 
-/* Point `words` to the encoding of a stored state, which is valid until the next call of this file.
- * Return its length, or 0 if memory runs out. */
+/* Point `words` to the encoding of a stored state, which is valid until the next call of this function or of
+ * `dsmc_part_find_parent`. Return its length in words, or 0 if memory runs out. */
 u64 dsmc_part_encode(search *s, partition *local, u64 handle, const u64 **words)
 {
 	worker *w = &s->workers[0];

@@ -1,5 +1,16 @@
 /* Opens a partition, and expands and seals its levels, for `binding/partition.py`.
  *
+ * Terms:
+ *
+ *   partition  the part of a distributed search that stores the states of one *owner*, which their hash
+ *              selects
+ *   round      a partition expands some of its frontier, and *routes* the successors: those of other owners
+ *              go to *outboxes*, which Python delivers, and which the owners *absorb*
+ *   sender     the outboxes of one thread
+ *   seal       to end a level, after its last round
+ *   observer   Python code that follows the history of a run, and that generated code queries
+ *   trial      an expansion whose only purpose is to learn those queries in advance
+ *
  * Correctness: a round that is paused or lacks memory never reports FINISHED, so its level is not sealed.
  * A trial expansion may get wrong answers from observers, so it leaves no state, decision or answer behind.
  */
@@ -28,6 +39,7 @@ static int open_senders(partition *local, u32 threads)
 	if (!local->senders)
 		return 0;
 
+	/* The padding keeps the outboxes of different threads in different cache lines. */
 	u64 padded_bytes = local->owner_count * sizeof(list) + FALSE_SHARING_BYTES;
 	while (local->sender_count < threads) {
 		list *outboxes = allocate_zeroed(1, padded_bytes);
@@ -38,8 +50,8 @@ static int open_senders(partition *local, u32 threads)
 	return 1;
 }
 
-/* Return partition `index` of `owner_count`, for a search with at most `threads` workers.
- * Return NULL if memory runs out. */
+/* Return partition `index` of `owner_count`, for a search with at most `threads` workers. Return NULL if
+ * memory runs out. A round will end once some worker has `round_words` words to send. */
 partition *dsmc_part_open(u32 index, u32 owner_count, u32 threads, u64 round_words)
 {
 	partition *local = allocate_zeroed(1, sizeof *local);
@@ -68,7 +80,8 @@ int get_round_status(const search *s)
 }
 
 /* Store the initial states that a partition owns. Each partition generates all of them, so the caller need
- * not deliver the outboxes. */
+ * not deliver the outboxes. Return the event of `dsmc_begin`, which is PAUSED if there is nothing to
+ * report. */
 int dsmc_part_begin(search *s, partition *local)
 {
 	begin_routing(s, local);
@@ -77,12 +90,13 @@ int dsmc_part_begin(search *s, partition *local)
 	return event;
 }
 
-/* Run a round: expand the frontier until all of it is done, the outboxes are full or the time is over.
- * The caller must deliver the outboxes before the next round, which empties them. */
+/* Run a round: expand the frontier until all of it is done, the outboxes are full or the time is over. The
+ * caller must deliver the outboxes before the next round, which empties them. Return FINISHED if the frontier
+ * is done, and otherwise PAUSED or NO_MEMORY. */
 int dsmc_part_expand(search *s, partition *local, double seconds)
 {
 	begin_time_slice(s, seconds);
-	s->has_parents = 1; /* the key of a successor may reuse the tree nodes of its parent */
+	s->has_parents = 1; /* compressing a successor may reuse the unchanged parts of its parent */
 
 	begin_routing(s, local);
 	expand_level(s);
@@ -98,10 +112,11 @@ u64 dsmc_part_outbox(const partition *local, u32 thread, u32 owner, const u64 **
 	return outbox->count;
 }
 
-/* End a level, and make the new states the frontier. All states for this partition must be absorbed. */
+/* End a level, and make the new states the frontier. All states for this partition must be absorbed. Return
+ * the event of `finish_level`, which is PAUSED if there is nothing to report. */
 int dsmc_part_seal(search *s)
 {
-	s->overloaded.count = 0; /* Python has read those of the previous level */
+	s->overloaded.count = 0; /* Python has read the previous level's states with too many messages */
 	return finish_level(s);
 }
 
@@ -118,9 +133,9 @@ void regenerate_successors(worker *w, u64 handle)
 {
 	reset_buffers(w);
 	load_state(w, handle);
-	w->may_store_early = 0;
-	w->ctx.moved = 0;
-	w->ctx.failed = 0;
+	w->may_store_early = 0; /* a full buffer must grow, instead of being stored */
+	w->ctx.moved = 0;       /* `expand` notes here which kinds of action change the state, */
+	w->ctx.failed = 0;      /* and here whether a step has a range error */
 	w->search->model->expand(&w->ctx, w->state);
 	w->outside.count = 0; /* forget the successors that `explore while` excludes */
 }
@@ -132,8 +147,9 @@ void discard_regenerated(worker *w)
 	reset_buffers(w);
 }
 
-/* Run the code of a state's expansion that may query observers. */
-static void try_state(worker *w, u64 handle)
+/* Run the parts of a stored state's expansion that may query observers: its steps, the canonical forms of its
+ * successors, and the properties of quiescent states. */
+static void expand_on_trial(worker *w, u64 handle)
 {
 	const model *m = w->search->model;
 	ctx *c = &w->ctx;
@@ -143,23 +159,24 @@ static void try_state(worker *w, u64 handle)
 		for (const u64 *successor = w->successors; successor < c->out; successor += m->words)
 			m->canonical(c, successor, w->form);
 	}
-	int is_quiescent = !c->failed && !(c->moved & MOVED_BY_WORK);
+	int is_quiescent = !c->failed && !(c->moved & MOVED_BY_WORK); /* no range error, and no work to do */
 	if (m->ends && is_quiescent)
-		m->rest(c, w->state);
+		m->rest(c, w->state); /* checks those properties; `ends` is 0 only if there are none */
 }
 
-/* Try up to `count` stored states from a position, and advance that. */
-NOINLINE static void try_states(worker *w, u64 *position, u64 count)
+/* Expand up to `count` stored states on trial, from `*position` in `s->states`, and move that past them. */
+NOINLINE static void expand_states_on_trial(worker *w, u64 *position, u64 count)
 {
 	const search *s = w->search;
 	for (u64 i = 0; i < count && *position < s->states.count; i++) {
-		try_state(w, get_handle(s, *position));
+		expand_on_trial(w, get_handle(s, *position));
 		*position = next_position(s, *position);
 	}
 }
 
 /* Expand `count` frontier states on trial, so that Python can collect their observer queries and fetch the
- * answers together. `position` is 0 for the start of the frontier, and is advanced. */
+ * answers together. `position` is 0 for the start of the frontier, and is advanced. Return the status, as for
+ * a round. */
 int dsmc_part_try(search *s, partition *local, u64 *position, u64 count)
 {
 	worker *w = &s->workers[0];
@@ -172,7 +189,7 @@ int dsmc_part_try(search *s, partition *local, u64 *position, u64 count)
 	w->ctx.memory = &local->trial_answers;
 
 	if (!SET_JUMP(&w->abort_point))
-		try_states(w, position, count);
+		expand_states_on_trial(w, position, count);
 
 	w->ctx.memory = real_answers;
 	forget_answers(&local->trial_answers);

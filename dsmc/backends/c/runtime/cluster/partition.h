@@ -39,8 +39,8 @@ typedef struct partition {
 	memory trial_answers; /* of the observers, during `dsmc_part_try` */
 } partition;
 
-/* Return whether an encoded state equals one of `length` words. This stops at the first difference, so it
- * never reads beyond a shorter record. */
+/* Return whether two encoded states are equal, where `second` has `length` words. Records of different
+ * lengths differ in their first word, so this never reads beyond a shorter `first`. */
 static inline int are_encodings_equal(const u64 *first, const u64 *second, u64 length)
 {
 	for (u64 i = 0; i < length; i++)

@@ -1,5 +1,14 @@
 /* Stores the states that a partition has not generated: those from other partitions, and saved levels.
  *
+ * Terms:
+ *
+ *   partition  the part of a distributed search that stores the states of one owner
+ *   record     a serialised state, which begins with its length; `read_record` rebuilds it in `w->state`
+ *   batch      a sequence of *encoded* states: their plain words, or records if the model has *boxes*, which
+ *              are values without a fixed width
+ *   key        a state that is compressed into a tree of *nodes*; a node is the number of a word, its *pair*
+ *   seal       to end a level, so that its new states become the frontier
+ *
  * Correctness: such a state is copied to a worker's buffer, and then treated like a successor. So duplicates
  * are dropped, and properties are evaluated, by the same code as in any search.
  *
@@ -66,7 +75,8 @@ NOINLINE static void absorb_batches(worker *w, inbox *incoming)
 	store_received(w);
 }
 
-/* Do a worker's part of `dsmc_part_absorb`. If it abandons that, the search records the reason. */
+/* Do a worker's part of `dsmc_part_absorb`. If it runs out of memory or is cancelled, it sets a flag of the
+ * search, and jumps back here. */
 static void run_absorbing_task(worker *w, void *incoming)
 {
 	reset_buffers(w);
@@ -74,7 +84,8 @@ static void run_absorbing_task(worker *w, void *incoming)
 		absorb_batches(w, incoming);
 }
 
-/* Add the new states among `count` batches from other partitions to the next level. */
+/* Add the new states among `count` batches from other partitions to the next level. `lengths` has the words
+ * of each. Return NO_MEMORY, PAUSED if the search has been asked to stop, or else FINISHED. */
 int dsmc_part_absorb(search *s, const u64 *const *batches, const u64 *lengths, u32 count)
 {
 	inbox incoming = {.batches = batches, .lengths = lengths, .batch_count = count, .next_batch = 0};
@@ -90,7 +101,8 @@ int dsmc_part_absorb(search *s, const u64 *const *batches, const u64 *lengths, u
 
 /* ---- Saved levels, from which a new partition replaces a lost one */
 
-/* Append saved nodes of tree compression, which get their old numbers. Return false if memory runs out. */
+/* Add a node for each of `count` saved pairs. Levels are restored in order, so the nodes get their old
+ * numbers, and saved keys stay valid. Return false if memory runs out. */
 static int append_saved_nodes(search *s, const u64 *pairs, u64 count)
 {
 	if (!commit_pairs(s, s->node_count + count))
@@ -101,7 +113,7 @@ static int append_saved_nodes(search *s, const u64 *pairs, u64 count)
 			return 0;
 		s->pairs[node] = pairs[i];
 	}
-	return commit_pairs_for_table(s);
+	return commit_pairs_for_table(s); /* the table may have grown, and its future nodes need memory */
 }
 
 /* Store the saved states in `length` words again. They are records if the search stores fingerprints, and
@@ -123,15 +135,18 @@ NOINLINE static void receive_saved_states(worker *w, const u64 *saved, u64 lengt
 	store_received(w);
 }
 
-/* Append and seal a saved level: its states, and the tree nodes that it added. Storing the states again also
- * rebuilds the keys of their canonical forms, whose nodes are among the saved ones. */
+/* Append and seal a saved level: `state_words` words of states, and the pairs of the `node_count` nodes that
+ * it added. Return NO_MEMORY, or the result of sealing.
+ *
+ * Storing the states again also rebuilds the keys of their canonical forms, whose nodes are among the saved
+ * ones. */
 int dsmc_part_restore(search *s, const u64 *states, u64 state_words, const u64 *pairs, u64 node_count)
 {
 	if (!append_saved_nodes(s, pairs, node_count))
 		return NO_MEMORY;
 
 	worker *w = &s->workers[0];
-	lend_state_storage(s);
+	lend_state_storage(s); /* the worker writes its new states straight to the end of `s->states` */
 	if (SET_JUMP(&w->abort_point))
 		return NO_MEMORY;
 	receive_saved_states(w, states, state_words);

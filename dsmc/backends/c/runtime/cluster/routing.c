@@ -1,5 +1,13 @@
 /* Routes each successor to its owner: it stays in the worker's buffer, or moves to an outbox.
  *
+ * Terms:
+ *
+ *   owner     the *partition* of a distributed search that stores a state; `local` is this one
+ *   sender    what one worker sends in a *round* of expansion: an *outbox* of encoded states for each owner
+ *   buffer    the worker's successors, from `w->successors` up to `w->ctx.out`, each of `words` words
+ *   box       a value without a fixed width, to which a state points
+ *   encoding  the words of a state, or a serialised *record* if it has boxes
+ *
  * Data: most successors are duplicates of recent ones, so each sender filters them with its cache `recent`. A
  * *flat* state is short, and has no boxes and no symmetry. The cache holds such states themselves. For other
  * states, it holds their places in the outboxes, and is cleared with those.
@@ -13,6 +21,10 @@
 #define MAX_FLAT_WORDS 16
 /* Flat states are filtered in groups, with one bit of a word for each. */
 #define FLAT_GROUP_SIZE 64
+/* The bits of a flat state's hash that select its entry in the cache. */
+#define FLAT_FRACTION_SHIFT 20
+#define FLAT_FRACTION_BITS 16
+#define FLAT_FRACTION_MASK ((1 << FLAT_FRACTION_BITS) - 1)
 /* A cached place has an offset in an outbox in these low bits, and the owner plus one above them. */
 #define OUTBOX_OFFSET_BITS 48
 #define OUTBOX_OFFSET_MASK ((1ull << OUTBOX_OFFSET_BITS) - 1)
@@ -32,17 +44,17 @@ static inline int has_flat_states(const model *m)
 	return !m->boxes && !m->canonical && m->words <= MAX_FLAT_WORDS;
 }
 
-/* Return the cache entry for a flat state of `words` words. Sixteen middle bits of its hash, which hardly
- * affect the owner, are scaled to the number of entries. */
+/* Return the cache entry for a flat state of `words` words. Some middle bits of its hash, which hardly affect
+ * the owner, are read as a fraction between 0 and 1, and scaled to the number of entries. */
 static inline u64 *find_flat_entry(sender *from, u64 hash, u32 words)
 {
-	u64 fraction = (hash >> 20) & 0xFFFF;
-	u64 entry = (fraction * (SENT_CACHE_WORDS / words)) >> 16;
+	u64 fraction = (hash >> FLAT_FRACTION_SHIFT) & FLAT_FRACTION_MASK;
+	u64 entry = (fraction * (SENT_CACHE_WORDS / words)) >> FLAT_FRACTION_BITS;
 	return from->recent + entry * words;
 }
 
-/* Compute the hashes of `count` flat states, and prefetch their cache entries. A state of zeros has
- * hash 0. */
+/* Write the hashes of `count` flat states, and prefetch their cache entries. The multipliers are odd
+ * constants that mix bits well. A state of zeros has hash 0, on which `cache_flat_states` relies. */
 static inline void hash_flat_states(sender *from, const u64 *states, u32 count, u32 words, u64 *hashes)
 {
 	for (u32 i = 0; i < count; i++) {
@@ -76,15 +88,16 @@ static inline u64 cache_flat_states(sender *from, const u64 *states, u32 count, 
 	return misses;
 }
 
-/* Route a group of flat states, except for recent duplicates. Copy those that this partition owns to `kept`,
- * which may overlap the group from below, and return their end. */
+/* Route `count` flat states, at most FLAT_GROUP_SIZE, and drop the recent duplicates among them. Copy those
+ * that this partition owns to `kept`, and return the address after the last. `kept` may point into the same
+ * buffer, at or before `states`. */
 static INLINED u64 *route_flat_group(worker *w, const partition *local, const u64 *states, u32 count,
 				     u32 words, u64 *kept)
 {
 	sender *from = &local->senders[w - w->search->workers];
 	u64 hashes[FLAT_GROUP_SIZE];
 	hash_flat_states(from, states, count, words, hashes);
-	u64 misses = cache_flat_states(from, states, count, words, hashes);
+	u64 misses = cache_flat_states(from, states, count, words, hashes); /* a bit for each state to route */
 
 	for (; misses; misses &= misses - 1) {
 		u32 i = (u32)lowest(misses);
@@ -101,7 +114,7 @@ static INLINED u64 *route_flat_group(worker *w, const partition *local, const u6
 			outgoing[j] = word;
 			kept[j] = word;
 		}
-		u32 sent_words = words * (owner != local->index);
+		u32 sent_words = words * (owner != local->index); /* 0 if the state stays here */
 		outbox->count += sent_words;
 		from->word_count += sent_words;
 		kept += words - sent_words;
@@ -146,6 +159,8 @@ static void send_state(worker *w, sender *from, u32 owner, u64 hash, const u64 *
 	encode_state(w, state, outbox);
 	u64 length = outbox->count - offset;
 
+	/* The cache has the place of the last state that was sent with a similar hash: its offset in the low
+	 * bits, and above them its owner plus one, so that an unused entry matches no outbox. */
 	u64 *cached_place = &from->recent[hash % SENT_CACHE_WORDS];
 	u64 outbox_mark = (u64)(owner + 1) << OUTBOX_OFFSET_BITS;
 	if ((*cached_place & ~OUTBOX_OFFSET_MASK) == outbox_mark) {
@@ -168,7 +183,7 @@ static u64 *route_general_states(worker *w, const partition *local, u64 *first)
 
 	for (const u64 *state = first; state < w->ctx.out; state += m->words) {
 		const u64 *canonical = state;
-		u64 orbit_size = 1;
+		u64 orbit_size = 1; /* how many symmetric states it stands for */
 		if (m->canonical) {
 			orbit_size = m->canonical(&w->ctx, state, w->form);
 			canonical = w->form;
@@ -181,7 +196,7 @@ static u64 *route_general_states(worker *w, const partition *local, u64 *first)
 			continue;
 		}
 
-		/* Begin its key now, so that the search need not compute the canonical form again. */
+		/* Begin its key for the visited set now, so that the canonical form is not computed again. */
 		w->orbit_sizes[w->keys_begun] = orbit_size;
 		begin_any_key(w, canonical);
 		if (kept != state)
@@ -197,9 +212,9 @@ static u64 *route_general_states(worker *w, const partition *local, u64 *first)
  * partition in the worker's buffer. This replaces the model's `expand`. */
 static void expand_and_route(ctx *c, const u64 *state)
 {
-	worker *w = (worker *)c;
+	worker *w = (worker *)c; /* the context is the first field of its worker */
 	search *s = w->search;
-	const partition *local = (const partition *)s->model; /* see `routing_model` */
+	const partition *local = (const partition *)s->model; /* that is its first field, `routing_model` */
 	const model *m = local->original_model;
 
 	u64 earlier_words = (u64)(c->out - w->successors); /* the buffer may move while it grows */
@@ -220,7 +235,7 @@ static void expand_and_route(ctx *c, const u64 *state)
 		c->out = route_flat_states(w, local, first, m->words);
 
 	if (local->senders[w - s->workers].word_count >= local->round_words)
-		STORE(&s->is_pausing, 1);
+		STORE(&s->is_pausing, 1); /* the outboxes are full, so end the round */
 }
 
 /* Generate the initial states of this partition. This replaces the model's `initial`. */

@@ -1,6 +1,16 @@
 /* Tries to prove a property by one scan of the stored states, without a graph (`prove_acyclic` in
  * `search/temporal/shortcuts.py`).
  *
+ * Terms:
+ *
+ *   fact     a bit which says that a predicate of the property may be true in a state, or may be false
+ *   pattern  the violating runs: from a state with the *trigger* facts on, the *pending* facts stay true, and
+ *            each *recurring* fact is true infinitely often
+ *   effect   the old and new values of the fields that a step changes
+ *   tag      the fairness constraint of a step, or UNFAIR_TAG if it has none
+ *   stutter  to stay in a state; doing so forever is unfair if a step with a constraint is enabled there
+ *   status   JOB_UNFINISHED if the scan can go on, JOB_FINISHED for a proof, JOB_GAVE_UP or JOB_NO_MEMORY
+ *
  * Data: call a state *triggered* if it has the trigger and the pending facts of the pattern. The scan
  * collects the effects (`effects.c`) of the steps between triggered states.
  *
@@ -31,7 +41,8 @@ void dsmc_acyclicity_close(acyclicity_scan *scan)
 	deallocate(scan);
 }
 
-/* Return a new scan, or NULL if memory runs out. The recurring facts and the field masks must outlive it. */
+/* Return a new scan, or NULL if memory runs out. For each bit of a state, `field_masks` has all bits of its
+ * field within its word. That array and the recurring facts must outlive the scan. */
 acyclicity_scan *dsmc_acyclicity_open(const search *s, u32 has_fairness, const violation_pattern *pattern,
 				      const u64 *field_masks)
 {
@@ -54,7 +65,7 @@ static job_status scan_step(worker *w, acyclicity_scan *scan, const u64 *success
 	scan->step_count++;
 	u64 facts = w->search->model->facts(&w->ctx, successor);
 	if (!HAS_ALL_FACTS(facts, scan->pattern.pending))
-		return JOB_UNFINISHED;
+		return JOB_UNFINISHED; /* a violating run never leaves the pending states */
 	if (!HAS_ALL_FACTS(facts, scan->pattern.trigger))
 		return JOB_GAVE_UP; /* the run continues in a state that the scan skips */
 	return add_effect(&scan->effects, w->state, successor);
@@ -109,7 +120,7 @@ static job_status scan_next_state(search *s, void *job)
 	worker *w = &s->workers[0];
 	u64 position = scan->scanned_count++;
 	if (position + PREFETCH_DISTANCE < s->stored_count)
-		prefetch_children(s, s->states.items[position + PREFETCH_DISTANCE]);
+		prefetch_children(s, s->states.items[position + PREFETCH_DISTANCE]); /* for loading it later */
 
 	u64 facts = load_state_facts(w, s->states.items[position]);
 	if (HAS_ALL_FACTS(facts, scan->pattern.trigger | scan->pattern.pending)) {

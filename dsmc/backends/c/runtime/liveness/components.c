@@ -6,6 +6,12 @@
  * Fairness makes it necessary to decompose parts of a component again. Each such subgraph gets a new number,
  * which is stamped on its nodes, and an edge to a node with another stamp is ignored. So a decomposition
  * takes time linear in its subgraph. At first, all nodes are in subgraph 0.
+ *
+ * Data: the *index* of a node is its number in the order of the visits, from 1, and 0 until it is visited.
+ * The *stack* has the visited nodes whose `component` is still 0. The *lowlink* of a node is the least index
+ * on the stack that it is known to reach. To *report* a component is to pass it to the callback
+ * `on_component`, if there is one. The edges of node `n` are those from `first_edge[n]` up to
+ * `first_edge[n + 1]`.
  */
 #include "liveness/components.h"
 

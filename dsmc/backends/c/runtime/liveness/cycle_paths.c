@@ -3,6 +3,14 @@
  * Python lists the *requirements* that its cycle does not meet yet, and extends it by a shortest path that
  * meets one. The cycle through all of a fair component meets every requirement, so such a path exists.
  * This file affects which counterexample is shown, but never proves a property.
+ *
+ * Terms:
+ *
+ *   fair component  a strongly connected set of nodes in which a fair run can stay, and violate the property
+ *   label           gives the fairness *constraint* of an edge; a stuttering step has the label UNFAIR
+ *   fact            a bit for a predicate of the property in a node
+ *   backlog         the copies of a message in flight; a cycle that uses them up must also *feed* it, by
+ *                   sending
  */
 #include "liveness/liveness.h"
 
@@ -25,7 +33,7 @@ typedef struct cycle_step {
 	u32 source, target, label;
 } cycle_step;
 
-/* Return whether a node has an edge with a fairness constraint. */
+/* Return whether a node has an edge with this fairness constraint. */
 static int enables_constraint(const graph *g, u32 node, u64 constraint)
 {
 	for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++)
@@ -34,7 +42,8 @@ static int enables_constraint(const graph *g, u32 node, u64 constraint)
 	return 0;
 }
 
-/* Return whether a step meets a requirement. */
+/* Return whether a step meets a requirement. Depending on the kind, its subject is a fact to visit, a strong
+ * constraint to take, a weak constraint not to starve, a backlog to feed, or a node to return to. */
 static int meets_requirement(const graph *g, const cycle_step *step, const requirement *required)
 {
 	u64 subject = required->subject;
@@ -79,7 +88,7 @@ static int find_required_step(const pattern_search *result, bfs_tree *tree, cons
 			if (result->fair_components[step->target] != result->fair_components[node])
 				continue;
 			if (result->is_removed && result->is_removed[edge])
-				continue;
+				continue; /* it uses something up that the component never replaces */
 			if (meets_any_requirement(g, step, required, count))
 				return 1;
 			add_to_bfs_tree(tree, step->target, node, step->label, tree->depths[i] + 1);
@@ -95,15 +104,16 @@ static int find_required_step(const pattern_search *result, bfs_tree *tree, cons
 }
 
 /* Write a shortest path from `start`, within its fair component, whose last step meets one of `count`
- * requirements. `nodes` and `labels` need one entry more than the graph has nodes.
- * Return the number of steps, or -1 if memory runs out or there is no such path. */
+ * requirements. `nodes` and `labels` need one entry more than the graph has nodes. Return the number of
+ * steps, or -1 if memory runs out or there is no such path. Step `i` leads from `nodes[i]` to `nodes[i + 1]`,
+ * and has `labels[i]`. */
 i64 dsmc_cycle_path(const pattern_search *result, u32 start, const requirement *required, u32 count,
 		    u32 *nodes, u32 *labels)
 {
 	i64 length = -1;
 	bfs_tree tree;
 	if (open_bfs_tree(&tree, result->graph)) {
-		add_to_bfs_tree(&tree, start, start, UNFAIR, 0);
+		add_to_bfs_tree(&tree, start, /* parent */ start, UNFAIR, /* depth */ 0);
 		cycle_step last;
 		if (find_required_step(result, &tree, required, count, &last)) {
 			u64 steps_before = dsmc_tree_path(&tree, last.source, nodes, labels);

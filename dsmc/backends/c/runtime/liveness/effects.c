@@ -6,6 +6,13 @@
  * Data: the bits of a state are divided into *fields*. A *change* takes one field from an old value to a new
  * one, and the *effect* of a step is the set of its changes. Millions of steps usually have few effects.
  *
+ * - `field_masks` has 64 masks for each word of a state: for each bit, all bits of its field.
+ * - The *record* of an effect has two words for each word of a state: its changed fields before the step, and
+ *   after it. `candidate` is the record of the step that is being added.
+ * - `slots` is a hash table of the records. A slot holds the number of an effect plus one, or 0 if it is empty.
+ * - Effect `e` has the changes from `first_change[e]` up to `first_change[e + 1]` in `old_values` and
+ *   `new_values`. Those hold *value numbers*, of which each pair of a field and a value has its own.
+ *
  * Correctness: a cycle of states is a cycle in each field. So an effect is on no cycle if it gives a field a
  * value that no change leaves, or takes one that no change restores. Removing it may expose further such
  * effects. If none remains, there is no cycle. Otherwise nothing follows.
@@ -27,7 +34,7 @@ int open_effect_set(effect_set *effects, u32 state_words, const u64 *field_masks
 	effects->candidate = allocate_zeroed(2 * state_words + 1, sizeof(u64));
 	if (!effects->slots || !effects->candidate)
 		return 0;
-	return list_add(&effects->first_change, 0) && open_numbering(&effects->value_numbers, 0);
+	return list_add(&effects->first_change, 0) && open_numbering(&effects->value_numbers, /* expected */ 0);
 }
 
 /* Free the tables of a set. The caller owns the field masks. */
@@ -44,7 +51,8 @@ void close_effect_set(effect_set *effects)
 
 /* ---- Collecting effects */
 
-/* Return all bits of the fields that contain some bits of a word, given the field masks of that word. */
+/* Return all bits of the fields that contain one of `some_bits`, given the 64 field masks of their word. With
+ * fields of four bits, for example, 0x102 gives 0xF0F. */
 static u64 widen_to_fields(const u64 *word_masks, u64 some_bits)
 {
 	u64 fields = 0;
@@ -166,7 +174,8 @@ typedef struct remaining_effects {
 	u32 *changes_from;         /* for each value: those that leave it */
 } remaining_effects;
 
-/* Return whether an effect has a change that the remaining ones certainly cannot undo. */
+/* Return whether an effect has a change that the remaining ones certainly cannot undo: none of their changes
+ * leaves its new value, or none leads back to its old one. */
 static int is_irreversible(const effect_set *effects, const remaining_effects *remaining, u64 effect)
 {
 	const u64 *first_change = effects->first_change.items;

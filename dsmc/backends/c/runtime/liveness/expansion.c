@@ -1,5 +1,19 @@
 /* Expands stored states again for the jobs of this folder, and grows the partial graphs.
  *
+ * Terms:
+ *
+ *   job               work that Python runs in time slices; its status is JOB_UNFINISHED as long as it can go
+ *                     on
+ *   key               a compressed state, which `load_state` makes the worker's *current* one, `w->state`
+ *   fact              a bit which says that a predicate of a property may be true in a state, or may be false
+ *   tag               the word that names the fairness constraint of a step; an edge has its number, the
+ *                     *label*
+ *   link              to give a node its edges; that is done in order, so `linked_count` is the next node
+ *   unexpanded        said of a node that may have more successors than the graph shows
+ *   prefix            the part of a graph near the initial states; its `pending` is 0
+ *   pending subgraph  a graph of states with all the facts in `pending`; SINK_NODE stands for all other
+ *                     states
+ *
  * Data: the model's `owing` function appends the successors of a state to the worker's buffer, each followed
  * by its tag. A *partial* graph (a prefix or a pending subgraph) numbers its nodes as it discovers them, so
  * the nodes that are not yet linked are its breadth-first queue.
@@ -15,7 +29,7 @@ NOINLINE static job_status advance_until(search *s, double deadline, job_step ad
 	for (u32 calls = 1;; calls++) {
 		job_status status = advance(s, job);
 		if (s->is_out_of_memory)
-			return JOB_NO_MEMORY; /* the store may have returned a wrong key */
+			return JOB_NO_MEMORY; /* compression then gives wrong keys, so `status` cannot be trusted */
 		if (status != JOB_UNFINISHED)
 			return status;
 		if (calls % JOB_POLL_STEPS == 0 && seconds_now() > deadline)
@@ -23,10 +37,11 @@ NOINLINE static job_status advance_until(search *s, double deadline, job_step ad
 	}
 }
 
-/* Run a job on the first worker for a time slice, and return its status.
+/* Call `advance(s, job)` until the job ends or `seconds` have passed, and return its status.
  *
- * A step that is abandoned, even by Ctrl-C, leaves the job inconsistent. That counts as JOB_NO_MEMORY, and
- * Python raises the actual cause. */
+ * The job uses the first worker, which jumps back here if it runs out of memory or is cancelled, as by
+ * Ctrl-C. That leaves the job inconsistent. Both count as JOB_NO_MEMORY, and Python raises the actual
+ * cause. */
 job_status run_time_slice(search *s, double seconds, job_step advance, void *job)
 {
 	if (SET_JUMP(&s->workers[0].abort_point))
@@ -51,7 +66,7 @@ u64 append_tagged_successors(worker *w, graph *g, u64 node)
 	const model *m = w->search->model;
 	w->ctx.failed = 0;
 	m->owing(&w->ctx, w->state);
-	if (w->ctx.failed) {
+	if (w->ctx.failed) { /* some step had a range error */
 		g->is_unexpanded[node] = 1;
 		STORE(&g->has_range_error, 1);
 	}
@@ -63,8 +78,8 @@ u64 append_tagged_successors(worker *w, graph *g, u64 node)
 /* The facts of each successor. Partial graphs have no symmetry, so they borrow the array of orbit sizes. */
 #define SUCCESSOR_FACTS(w) ((w)->orbit_sizes)
 
-/* Generate the successors of a node after the `start` that the buffer has, and return their new number.
- * Evaluate their facts, and compute the keys of those that belong to the graph. */
+/* Append the successors of a node to the worker's buffer, which already has `start` successors, and return
+ * how many it then has. Evaluate their facts, and compute the keys of those that belong to the graph. */
 static u64 expand_partial_node(worker *w, graph *g, u64 node, u64 start)
 {
 	load_state(w, g->keys[node]);

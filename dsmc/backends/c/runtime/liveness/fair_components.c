@@ -17,6 +17,17 @@
  *
  * A field whose name ends in `_in` holds the number of the latest component for which something was true.
  * Numbers are never reused, so such a field needs no reset between components.
+ *
+ * Terms:
+ *
+ *   pattern     the violating runs: they stay among the *pending* nodes, and each *recurring fact*, a bit of
+ *               `graph.facts`, is true in them infinitely often
+ *   constraint  a weak or strong fairness constraint, which the label of an edge gives; UNFAIR means none. A
+ *               node *enables* the constraints of its edges, and a run *takes* those of the edges that it
+ *               follows
+ *   inner edge  an edge between two nodes of one component, unless rule 4 has removed it
+ *   supply      something finite that steps use up (*drain*) or add to (*feed*): the budget of losses, or the
+ *               *backlog* of copies of one message; `graph.flows` has both for each label, or is NULL
  */
 #include "liveness/components.h"
 
@@ -110,8 +121,9 @@ static int count_constraints(fairness_check *check, const component *scc, u32 no
 	return 1;
 }
 
-/* Return whether each weak constraint is taken or disabled in one of the `counted` nodes so far.
- * If so, the whole component is weakly fair, whatever its other nodes enable. */
+/* Return whether each weak constraint is taken or disabled in one of the first `counted` nodes of a
+ * component, which `count_constraints` has seen. If so, the whole component is weakly fair, whatever its
+ * other nodes enable. */
 static int is_weakly_fair(const fairness_check *check, const component *scc, u32 counted)
 {
 	for (u64 i = 0; i < check->enabled.count; i++) {
@@ -120,7 +132,7 @@ static int is_weakly_fair(const fairness_check *check, const component *scc, u32
 			continue;
 		const constraint_usage *usage = &check->usage[constraint];
 		if (usage->enabling_nodes == counted && usage->taken_in != scc->number)
-			return 0;
+			return 0; /* always enabled, and never taken */
 	}
 	return 1;
 }
@@ -201,7 +213,9 @@ static void mark_fed_supplies(fairness_check *check, const component *scc)
 	}
 }
 
-/* Return whether a supply runs out if a run keeps draining it within a component. */
+/* Return whether a supply runs out if a run keeps draining it within a component. A backlog does unless the
+ * component feeds it, or has a step that may send any message (SUPPLY_ALL_BACKLOGS). `mark_fed_supplies` must
+ * come first. */
 static int runs_out(const fairness_check *check, const component *scc, u32 supply)
 {
 	if (supply < SUPPLY_FIRST_BACKLOG)
@@ -242,7 +256,7 @@ static int queue_pending_nodes(fairness_check *check)
 	if (!list_reserve(queue, 1 + pending->count))
 		return 0;
 
-	u64 *size = &queue->items[queue->count++];
+	u64 *size = &queue->items[queue->count++]; /* in the queue, a subgraph is its size and then its nodes */
 	*size = 0;
 	for (u64 i = 0; i < pending->count; i++) {
 		if (check->graph->is_unexpanded[pending->nodes[i]])
@@ -261,7 +275,7 @@ static int queue_remainder(fairness_check *check, const component *scc)
 	if (!list_reserve(queue, queue->count + 1 + scc->size))
 		return 0;
 
-	u64 *size = &queue->items[queue->count++];
+	u64 *size = &queue->items[queue->count++]; /* in the queue, a subgraph is its size and then its nodes */
 	*size = 0;
 	for (u32 i = 0; i < scc->size; i++) {
 		if (enables_starved_constraint(check, scc, scc->nodes[i]))
@@ -278,31 +292,31 @@ static int examine_component(void *context, const component *scc)
 {
 	fairness_check *check = context;
 	if (!is_accepting(check, scc))
-		return 1;
+		return 1; /* rule 1 */
 
 	fairness_verdict verdict = check_constraints(check, scc);
 	if (verdict == FAIRNESS_NO_MEMORY)
 		return 0;
 	if (verdict == FAIRNESS_VIOLATES_WEAK)
-		return 1;
+		return 1; /* rule 2 */
 	if (verdict == FAIRNESS_VIOLATES_ONLY_STRONG)
-		return queue_remainder(check, scc);
+		return queue_remainder(check, scc); /* rule 3 */
 	if (check->graph->flows && remove_draining_edges(check, scc))
-		return queue_remainder(check, scc);
+		return queue_remainder(check, scc); /* rule 4 */
 
 	for (u32 i = 0; i < scc->size; i++)
 		check->result->fair_components[scc->nodes[i]] = scc->number;
 	return 1;
 }
 
-/* Decompose the queued subgraphs, including those that are queued meanwhile.
- * Return false if memory runs out. */
+/* Decompose the queued subgraphs. The finder passes each component to `examine_component`, which may queue
+ * further ones. Return false if memory runs out. */
 static int decompose_queued_subgraphs(fairness_check *check)
 {
 	const list *queue = &check->subgraphs;
 	u64 position = 0;
 	while (position < queue->count) {
-		u64 size = queue->items[position++];
+		u64 size = queue->items[position++]; /* the nodes of the subgraph follow */
 		if (!decompose_subgraph(&check->finder, queue, position, position + size))
 			return 0;
 		position += size;
@@ -342,7 +356,9 @@ static void close_fairness_check(fairness_check *check)
 	deallocate(check->fed_in);
 }
 
-/* Fill `fair_components` and `is_removed`, given the pending nodes. Return false if memory runs out. */
+/* Find the fair components among `result->pending`. Give each of their nodes the number of its component in
+ * `result->fair_components`, and flag the edges that rule 4 removes in `result->is_removed`. Return false if
+ * memory runs out. */
 int find_fair_components(pattern_search *result)
 {
 	fairness_check check = {0};

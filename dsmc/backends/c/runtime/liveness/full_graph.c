@@ -1,8 +1,18 @@
 /* Builds the graph of all states that a breadth-first search has stored, with several threads.
  *
+ * Terms:
+ *
+ *   key         a compressed state; `begin_canonical_key` queues a state, or under symmetry its canonical
+ *               form, and `finish_keys` leaves the keys of all queued ones in `w->keys`
+ *   fact        a bit which says that a predicate of a property may be true in a state, or may be false
+ *   tag         the word that names the fairness constraint of a step; an edge has its number, the *label*
+ *   link        to give a node its edges in the graph; `linked_count` is the next node to get them
+ *   unexpanded  said of a node that may have more successors than the graph shows
+ *
  * Data: node `n` is the search's state `n`. The first phase enters all states in `node_by_key`. The second
  * has *rounds*, in which each worker expands a *share* of consecutive nodes and lists their edges. The
  * calling thread then links the shares in order, so the graph does not depend on the number of threads.
+ * For each node, the list of a share has its number of edges, and then the target and the tag of each.
  *
  * Correctness: a search may have stopped early. The nodes of its last level are then unexpanded, and so is
  * any node with a successor that was not stored.
@@ -83,15 +93,15 @@ static job_status index_next_states(search *s, void *job)
 
 /* ---- The second phase: the part of each worker */
 
-/* Evaluate the facts of a node, generate its successors after the `start` that the buffer has, and begin to
- * compute their keys. Return the new number of successors. */
+/* Evaluate the facts of a node, append its successors to the worker's buffer, and begin their keys. The
+ * buffer already has `start` successors. Return how many it then has. */
 static u64 expand_full_node(worker *w, graph *g, u64 node, u64 start)
 {
 	const search *s = w->search;
 	load_state(w, s->states.items[node]);
 	g->facts[node] = s->model->facts(&w->ctx, w->state);
 	if (g->is_unexpanded[node])
-		return start;
+		return start; /* the search has not expanded it either */
 
 	u64 end = append_tagged_successors(w, g, node);
 	for (u64 i = start; i < end; i++)
@@ -154,7 +164,8 @@ NOINLINE static void expand_graph_share(worker *w, graph_round *round)
 	share->is_complete = 1;
 }
 
-/* Do a worker's part of a round. If it abandons a step, its share stays incomplete. */
+/* Do a worker's part of a round. If it runs out of memory or is cancelled, it jumps back here, and its share
+ * stays incomplete. */
 static void run_graph_task(worker *w, void *round)
 {
 	if (!SET_JUMP(&w->abort_point))
@@ -196,6 +207,7 @@ static job_status run_graph_round(search *s, graph_round *round)
 
 	int has_several_shares = g->node_count - g->linked_count > GRAPH_SHARE_NODES;
 	run_workers(s, run_graph_task, round, has_several_shares);
+	/* The first worker always runs, so its share is incomplete only if it had to give up. */
 	if (s->is_out_of_memory || !round->shares[0].is_complete)
 		return JOB_NO_MEMORY;
 
@@ -210,6 +222,7 @@ static job_status run_graph_round(search *s, graph_round *round)
 job_status dsmc_full_graph_grow(search *s, graph *g, double seconds)
 {
 	double deadline = seconds_now() + seconds;
+	/* The first phase. It returns at once if an earlier time slice has finished it. */
 	job_status status = run_time_slice(s, seconds, index_next_states, g);
 	if (status != JOB_FINISHED)
 		return status;

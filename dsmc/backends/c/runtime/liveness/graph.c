@@ -5,6 +5,19 @@
  *
  * A missing edge could hide a cycle. So a failed allocation fails the whole construction, and each node that
  * a limit leaves without its edges is marked as unexpanded.
+ *
+ * Terms:
+ *
+ *   key         64 bits that stand for the state of a node
+ *   fact        a bit which says that a predicate of a property may be true in a state, or may be false
+ *   tag         the word by which generated code names the fairness constraint of a step, or UNFAIR_TAG
+ *   label       the index of a tag in `tags`, or UNFAIR for no constraint; without `has_fairness`, always
+ *               UNFAIR
+ *   partial     said of a graph of only some stored states, which therefore has its own array of `keys`
+ *   unexpanded  said of a node that may have more successors than the graph shows
+ *
+ * Data: the edges of node `n` are at the positions from `first_edge[n]` up to `first_edge[n + 1]` of
+ * `targets` and `labels`.
  */
 #include "liveness/liveness.h"
 
@@ -44,7 +57,7 @@ graph *open_graph(u64 node_capacity, u32 has_fairness)
 	g->labels = allocate_in_large_pages(g->edge_capacity, sizeof(u32));
 
 	int has_arrays = g->first_edge && g->facts && g->is_unexpanded && g->last_source && g->targets && g->labels;
-	if (!has_arrays || !open_numbering(&g->label_by_tag, 0)) {
+	if (!has_arrays || !open_numbering(&g->label_by_tag, /* expected */ 0)) {
 		dsmc_graph_close(g);
 		return NULL;
 	}
@@ -58,7 +71,7 @@ graph *open_partial_graph(u64 node_capacity, u32 has_fairness)
 	if (!g)
 		return NULL;
 	g->keys = allocate((node_capacity + 1) * sizeof(u64));
-	if (!g->keys || !open_numbering(&g->node_by_key, 0)) {
+	if (!g->keys || !open_numbering(&g->node_by_key, /* expected */ 0)) {
 		dsmc_graph_close(g);
 		return NULL;
 	}
@@ -110,6 +123,7 @@ u32 find_or_add_label(graph *g, u64 tag)
 	if (!g->has_fairness || tag == UNFAIR_TAG)
 		return UNFAIR;
 
+	/* Try a small cache before the table. Its entry may be unused, or be the label of another tag. */
 	u32 *cached = &g->recent_labels[tag % LABEL_CACHE_SIZE];
 	if (*cached < g->tags.count && g->tags.items[*cached] == tag)
 		return *cached;
@@ -154,7 +168,7 @@ static int grow_edge_arrays(graph *g)
 int append_edge(graph *g, u32 target, u32 label)
 {
 	if (label == LABEL_NO_MEMORY)
-		return 0;
+		return 0; /* `find_or_add_label` has failed, which its callers leave to this test */
 	if (g->edge_count == g->edge_capacity && !grow_edge_arrays(g))
 		return 0;
 	g->targets[g->edge_count] = target;
@@ -214,7 +228,8 @@ void dsmc_graph_truncate(graph *g)
 	leave_rest_unexpanded(g);
 }
 
-/* Free the large tables of the construction, and allocate `is_strong`. Return false if memory runs out. */
+/* Free the large tables of the construction. Allocate `is_strong`, in which Python then flags the labels of
+ * strong fairness constraints. Return false if memory runs out. */
 int dsmc_graph_finish(graph *g)
 {
 	table_close(&g->node_by_key);
@@ -225,7 +240,8 @@ int dsmc_graph_finish(graph *g)
 	return g->is_strong != NULL;
 }
 
-/* Copy the meaning of each label of a system with backlogs. Return false if memory runs out. */
+/* Give a graph a copy of `flows`. For each label, that has its fairness constraint, and what its steps use up
+ * and add to, such as the copies of a message (docs/design/backlogs.md). Return false if memory runs out. */
 int dsmc_graph_set_flows(graph *g, const label_flow *flows)
 {
 	u64 bytes = g->tags.count * sizeof *flows;

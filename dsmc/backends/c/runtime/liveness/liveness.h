@@ -136,13 +136,16 @@ typedef struct pattern_summary {
 	u32 reaches_unexpanded; /* whether a run may match the pattern beyond the known part of the graph */
 } pattern_summary;
 
-/* Return the label that stands for the fairness constraint of a label, or UNFAIR. */
+/* Return the label that stands for the fairness constraint of a label, or UNFAIR if it has none. That is the
+ * label itself, unless the graph has `flows`: labels then also say which messages a step uses up or sends, so
+ * several can share a constraint. */
 static inline u32 get_constraint(const graph *g, u32 label)
 {
 	return g->flows && label != UNFAIR ? g->flows[label].constraint : label;
 }
 
-/* Return whether the facts of a state include each recurring fact of a pattern. */
+/* Return whether the facts of a state include each one that a violating run must make true infinitely
+ * often. */
 static inline int has_recurring_facts(const violation_pattern *pattern, u64 facts)
 {
 	for (u32 i = 0; i < pattern->recurring_count; i++)

@@ -7,6 +7,17 @@
  * 2. no run that may still match the pattern reaches an unexpanded node (`reaches_unexpanded`).
  *
  * If there is a fair component, Python builds a lasso from the two breadth-first trees and `cycle_paths.c`.
+ *
+ * Terms:
+ *
+ *   pattern         the violating runs: from a *trigger* node on, they stay among *pending* nodes, and make
+ *                   each *recurring fact* true infinitely often; for `p leads to q`, `p` triggers and `not q`
+ *                   is pending
+ *   fair component  a strongly connected set of pending nodes in which such a run can stay and be fair
+ *   unexpanded      said of a node that may have more successors than the graph shows
+ *   lasso           a counterexample: a path from an initial node, and then a cycle
+ *   the two trees   `reachable` has the shortest paths from the initial nodes, and `pending` those from the
+ *                   triggers through pending nodes
  */
 #include "liveness/liveness.h"
 
@@ -23,7 +34,7 @@ void dsmc_pattern_close(pattern_search *result)
 static int allocate_pattern_arrays(pattern_search *result)
 {
 	const graph *g = result->graph;
-	if (g->flows) {
+	if (g->flows) { /* only then can an edge use up something finite, and so be removed from cycles */
 		result->is_removed = allocate_in_large_pages(g->edge_count + 1, 1);
 		if (!result->is_removed)
 			return 0;
@@ -58,7 +69,7 @@ static int can_stutter(const pattern_search *result, u32 node)
 	const graph *g = result->graph;
 	for (u64 edge = g->first_edge[node]; edge < g->first_edge[node + 1]; edge++)
 		if (get_constraint(g, g->labels[edge]) != UNFAIR)
-			return 0;
+			return 0; /* a step with a fairness constraint would be enabled forever, and never taken */
 	return has_recurring_facts(&result->pattern, g->facts[node]);
 }
 
@@ -73,7 +84,9 @@ static int reaches_unexpanded(const pattern_search *result)
 	return 0;
 }
 
-/* Report the nodes at which the cycle of a short lasso may begin, and whether the graph may hide others. */
+/* Report where the cycle of a short lasso may begin: the nearest node of a fair component, and the nearest in
+ * which a run can simply stay forever. Each is NO_NODE if there is none. Also report whether a violation may
+ * lie beyond an unexpanded node. */
 void dsmc_pattern_summary(const pattern_search *result, pattern_summary *summary)
 {
 	summary->reaches_unexpanded = (u32)reaches_unexpanded(result);

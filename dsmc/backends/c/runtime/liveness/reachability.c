@@ -1,9 +1,11 @@
 /* Reachability along the edges with certain labels: the twin of `dsmc/engine/stuck/reachability.py`.
  *
  * Data: a set of nodes, or of labels, has one byte for each. Paths use only edges with `allowed` labels.
+ * The edges out of node `n` of a graph are those from `first_edge[n]` up to `first_edge[n + 1]`. A
+ * `reverse_graph` lists the edges into each node in the same way, and has the working memory of the queries.
  *
  * Correctness: each query puts a node in its queue at most once. So the queue cannot overflow, and a query
- * takes linear time. The caller must take account of unexpanded nodes.
+ * takes linear time. The caller must take account of nodes whose successors are not all in the graph.
  */
 #include "liveness/liveness.h"
 
@@ -70,13 +72,13 @@ reverse_graph *dsmc_reach_open(const graph *g)
 	return reverse;
 }
 
-/* Return whether a path may use an edge with this label. */
+/* Return whether a path may use an edge with this label. UNFAIR stands for no label, and is no index. */
 static int is_allowed(const flag *allowed, u32 label)
 {
 	return label != UNFAIR && allowed[label];
 }
 
-/* Set `nodes` to those that have a fact. */
+/* Set `nodes` to those that have a fact, which is the bit of a predicate in `graph.facts`. */
 void dsmc_reach_select(const reverse_graph *reverse, u64 fact, flag *nodes)
 {
 	for (u64 node = 0; node < reverse->graph->node_count; node++)
@@ -86,18 +88,18 @@ void dsmc_reach_select(const reverse_graph *reverse, u64 fact, flag *nodes)
 /* Add to `nodes` all from which a path leads to one of them. */
 void dsmc_reach_backward(reverse_graph *reverse, const flag *allowed, flag *nodes)
 {
-	u64 count = 0;
+	u64 queued = 0;
 	for (u64 node = 0; node < reverse->graph->node_count; node++)
 		if (nodes[node])
-			reverse->queue[count++] = (u32)node;
+			reverse->queue[queued++] = (u32)node;
 
-	for (u64 next = 0; next < count; next++) {
+	for (u64 next = 0; next < queued; next++) {
 		u32 node = reverse->queue[next];
 		for (u64 edge = reverse->first_edge[node]; edge < reverse->first_edge[node + 1]; edge++) {
 			u32 source = reverse->sources[edge];
 			if (!nodes[source] && is_allowed(allowed, reverse->labels[edge])) {
 				nodes[source] = 1;
-				reverse->queue[count++] = source;
+				reverse->queue[queued++] = source;
 			}
 		}
 	}
@@ -108,8 +110,8 @@ void dsmc_reach_backward(reverse_graph *reverse, const flag *allowed, flag *node
 void dsmc_reach_endless(reverse_graph *reverse, const flag *allowed, flag *nodes)
 {
 	const graph *g = reverse->graph;
-	u32 *edges_left = reverse->scratch;
-	u64 count = 0;
+	u32 *edges_left = reverse->scratch; /* for each node: its allowed edges to remaining nodes */
+	u64 queued = 0;
 	for (u64 node = 0; node < g->node_count; node++) {
 		if (!nodes[node])
 			continue;
@@ -118,10 +120,10 @@ void dsmc_reach_endless(reverse_graph *reverse, const flag *allowed, flag *nodes
 			if (nodes[g->targets[edge]] && is_allowed(allowed, g->labels[edge]))
 				edges_left[node]++;
 		if (!edges_left[node])
-			reverse->queue[count++] = (u32)node;
+			reverse->queue[queued++] = (u32)node;
 	}
 
-	for (u64 next = 0; next < count; next++) {
+	for (u64 next = 0; next < queued; next++) {
 		u32 dead_end = reverse->queue[next];
 		nodes[dead_end] = 0;
 		for (u64 edge = reverse->first_edge[dead_end]; edge < reverse->first_edge[dead_end + 1]; edge++) {
@@ -130,7 +132,7 @@ void dsmc_reach_endless(reverse_graph *reverse, const flag *allowed, flag *nodes
 				continue;
 			edges_left[source]--;
 			if (!edges_left[source])
-				reverse->queue[count++] = source;
+				reverse->queue[queued++] = source;
 		}
 	}
 }
@@ -141,15 +143,15 @@ static u32 find_nearest_goal(reverse_graph *reverse, const flag *allowed, const 
 {
 	const graph *g = reverse->graph;
 	u32 *parent = reverse->scratch;
-	u64 count = 0;
+	u64 queued = 0;
 	for (u64 node = 0; node < g->node_count; node++)
 		parent[node] = NO_NODE;
 	for (u32 node = 0; node < g->initial_count; node++) {
 		parent[node] = node;
-		reverse->queue[count++] = node;
+		reverse->queue[queued++] = node;
 	}
 
-	for (u64 next = 0; next < count; next++) {
+	for (u64 next = 0; next < queued; next++) {
 		u32 node = reverse->queue[next];
 		if (goals[node])
 			return node;
@@ -157,7 +159,7 @@ static u32 find_nearest_goal(reverse_graph *reverse, const flag *allowed, const 
 			u32 target = g->targets[edge];
 			if (parent[target] == NO_NODE && is_allowed(allowed, g->labels[edge])) {
 				parent[target] = node;
-				reverse->queue[count++] = target;
+				reverse->queue[queued++] = target;
 			}
 		}
 	}
@@ -168,11 +170,12 @@ static u32 find_nearest_goal(reverse_graph *reverse, const flag *allowed, const 
  * points to these nodes, from the last to the first, until the next call. */
 u64 dsmc_reach_path(reverse_graph *reverse, const flag *allowed, const flag *goals, const u32 **path)
 {
-	const u32 *parent = reverse->scratch;
+	const u32 *parent = reverse->scratch; /* filled by the next call; an initial node is its own parent */
 	u32 node = find_nearest_goal(reverse, allowed, goals);
 	if (node == NO_NODE)
 		return 0;
 
+	/* The search is over, so its queue can hold the path. */
 	u64 count = 0;
 	for (; parent[node] != node; node = parent[node])
 		reverse->queue[count++] = node;

@@ -1,5 +1,9 @@
 /* Adapts fairness to the graph of a reduced system (docs/design/liveness-reductions.md).
  *
+ * Data: the *label* of an edge names its fairness constraint, and is UNFAIR if it has none.
+ * `graph.components` has the number of each node's strongly connected component, once `dsmc_graph_has_cycle`
+ * has computed them.
+ *
  * Correctness: each fair run of the original system must remain fair. A reduction may hide what a step
  * changes, so self-loops must count as steps. It may also discard messages whose delivery would satisfy a
  * constraint. Only a cycle can supply such messages forever, so those constraints are dropped in the nodes on

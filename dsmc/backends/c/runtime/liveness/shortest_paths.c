@@ -3,6 +3,15 @@
  * The array `nodes` of a tree is also the queue of its search. A node enters it at most once, so it cannot
  * overflow. Nodes are visited in the same order as in `engine/liveness/paths.py`, so that both engines
  * find the same paths.
+ *
+ * `depths` is indexed like `nodes`, but `parents` and `parent_labels` by the nodes of the graph. A root is its
+ * own parent, with the label UNFAIR, and a node outside the tree has the parent NO_NODE.
+ *
+ * Terms:
+ *
+ *   lasso    a counterexample: a path from an initial node, the *stem*, and then a cycle
+ *   fact     a bit which says that a predicate of a property may be true in a node, or may be false
+ *   pattern  the violating runs: from a node with the *trigger* facts on, the *pending* facts stay true
  */
 #include "liveness/liveness.h"
 
@@ -85,18 +94,18 @@ bfs_tree *dsmc_tree_from_initial(const graph *g)
 	if (!tree)
 		return NULL;
 	for (u32 node = 0; node < g->initial_count; node++)
-		add_to_bfs_tree(tree, node, node, UNFAIR, 0);
+		add_to_bfs_tree(tree, node, /* parent */ node, UNFAIR, /* depth */ 0);
 
 	u64 level_start = 0;
 	while (level_start < tree->count)
-		level_start = add_bfs_level(tree, g, level_start, 0);
+		level_start = add_bfs_level(tree, g, level_start, /* required_facts */ 0);
 	return tree;
 }
 
 /* Fill an empty tree with the nodes that a run reaches from a trigger while the pending facts stay true.
  *
- * Each trigger becomes a root at the depth that it has in `reachable`. So a depth in the new tree is the
- * length of a whole stem, from an initial node through a trigger. */
+ * `reachable` is the tree from the initial nodes. Each trigger becomes a root at the depth that it has there.
+ * So a depth in the new tree is the length of a whole stem, from an initial node through a trigger. */
 void find_pending_nodes(bfs_tree *tree, const graph *g, const bfs_tree *reachable,
 			const violation_pattern *pattern)
 {
@@ -104,6 +113,7 @@ void find_pending_nodes(bfs_tree *tree, const graph *g, const bfs_tree *reachabl
 	u64 candidate = 0; /* the next position in `reachable`, which is sorted by depth */
 	u64 level_start = 0;
 
+	/* Each turn adds the triggers of one depth to the last level, and then expands that level. */
 	for (u32 depth = 0; candidate < reachable->count || level_start < tree->count; depth++) {
 		for (; candidate < reachable->count && reachable->depths[candidate] == depth; candidate++) {
 			u32 node = reachable->nodes[candidate];

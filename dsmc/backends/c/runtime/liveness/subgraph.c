@@ -1,8 +1,13 @@
 /* Builds the pending subgraph of a pattern: the states that a run reaches from a trigger while the pending
  * facts stay true. It is often small, and suffices to prove a property (`search/temporal/shortcuts.py`).
  *
+ * A *fact* is a bit for a predicate in a state, and a *pattern* describes the violating runs by facts. For
+ * `p leads to q`, the *trigger* is `p`, and `not q` is *pending*. If a pattern `starts_initially`, only an
+ * initial state can trigger it.
+ *
  * Data: a partial graph (`expansion.c`). Its roots are the triggers, which a scan of the stored states finds.
- * SINK_NODE stands for all states that are not pending. It has no facts and no edges.
+ * SINK_NODE stands for all states that are not pending. It has no facts and no edges. So far, the scan has
+ * read `scanned_count` of `scan_limit` states, and the first `linked_count` nodes have their edges.
  *
  * Correctness: the search must be complete, so that the scan finds every trigger. The cycle of a violating
  * run then lies in the subgraph. The edges to the sink are kept, so each node enables the same constraints as
@@ -65,6 +70,6 @@ bfs_tree *dsmc_subgraph_tree(const graph *g)
 	if (!tree)
 		return NULL;
 	for (u32 node = SINK_NODE + 1; node < g->node_count; node++)
-		add_to_bfs_tree(tree, node, node, UNFAIR, 0);
+		add_to_bfs_tree(tree, node, /* parent */ node, UNFAIR, /* depth */ 0);
 	return tree;
 }

@@ -9,6 +9,11 @@
  * *entry*, to which the edges from other components lead. A graph's initial nodes must come first, so they
  * are extra copies, to which no edge leads.
  *
+ * Nodes are *linked*, that is, given their edges, in order. An entry may not exist yet when an edge needs it,
+ * so the target is `orbit | ORBIT_MARK` until the end. A *key* is a compressed state. `node_by_key` finds a
+ * new node by its concrete state, and in the quotient an orbit by its canonical form. The *label* of an edge
+ * is the index in `tags` of its fairness constraint. Both graphs use the labels of the quotient.
+ *
  * Correctness: the concrete states form a component of the unreduced graph, and all its other components over
  * the same orbits are isomorphic to that. A run ends in one component, so fairness is exact. The stem may
  * jump between symmetric states, which have the same facts.
@@ -25,13 +30,14 @@ typedef struct unfolding {
 	u64 next_orbit;  /* all before this one have an entry */
 } unfolding;
 
-/* Return an empty graph that takes over a complete quotient, after `dsmc_graph_has_cycle`.
- * Return NULL if there is no room. The caller then still owns the quotient. */
+/* Return an empty graph into which a complete quotient will be unfolded, and which then owns it.
+ * `dsmc_graph_has_cycle` must have numbered the quotient's components. Return NULL if memory runs out or the
+ * quotient is too large. The caller then still owns it. */
 graph *dsmc_unfolding_open(graph *quotient)
 {
 	if (quotient->node_count >= ORBIT_MARK)
 		return NULL;
-	graph *g = open_partial_graph(0, quotient->has_fairness);
+	graph *g = open_partial_graph(/* node_capacity */ 0, quotient->has_fairness);
 	if (!g)
 		return NULL;
 
@@ -112,7 +118,7 @@ static int add_concrete_node(graph *g, u64 key, u64 orbit)
 	g->node_count++;
 
 	int is_initial_copy = node < g->initial_count;
-	if (!is_initial_copy && !progress->entries[orbit])
+	if (!is_initial_copy && !progress->entries[orbit]) /* 0 means none, since node 0 is an initial copy */
 		progress->entries[orbit] = (u32)node;
 	return 1;
 }
@@ -176,7 +182,8 @@ static int expand_concrete_node(worker *w, graph *g, u64 node)
 	return 1;
 }
 
-/* Give the next node its edges, which must be concrete only on a cycle. Return false if memory runs out. */
+/* Give the next node its edges. Fairness matters only on cycles, so only there is its concrete state
+ * expanded. Elsewhere the edges of its orbit will do. Return false if memory runs out. */
 static int link_unfolded_node(worker *w, graph *g)
 {
 	u64 node = g->linked_count;
@@ -196,7 +203,7 @@ static int link_unfolded_node(worker *w, graph *g)
 
 /* ---- The job */
 
-/* Redirect the edges to orbits to their entries, take over the labels, and free the quotient. */
+/* Replace each target that is still an orbit by its entry, take over the labels, and free the quotient. */
 static void finish_unfolding(graph *g)
 {
 	unfolding *progress = g->unfolding;
@@ -207,7 +214,7 @@ static void finish_unfolding(graph *g)
 	}
 
 	g->tags = progress->quotient->tags;
-	memset(&progress->quotient->tags, 0, sizeof(list));
+	memset(&progress->quotient->tags, 0, sizeof(list)); /* so that they are not freed with the quotient */
 	close_unfolding(g);
 }
 

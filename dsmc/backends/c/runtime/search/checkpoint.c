@@ -1,5 +1,12 @@
 /* Lets Python save an exact breadth-first search, and restore it in another process.
  *
+ * Terms:
+ *
+ *   extent  the lengths of the saved arrays, and the counters of the search
+ *   node    a number from 1 that stands for a word, its *pair*; states are compressed into these
+ *   key     a compressed state; under symmetry, the visited set has the keys of canonical *forms*
+ *   hit     a violation or a witness of a property
+ *
  * Data: a checkpoint is an `extent` and three arrays: the stored states, the start of each level, and the
  * pairs of the nodes. Python reads and fills the arrays in place. The hash tables are rebuilt from them.
  *
@@ -11,7 +18,8 @@
 
 /* ---- Saving */
 
-/* Note the end of a level, with its event, as the point from which another process can continue. */
+/* Note the end of a level as the point from which another process can continue. `event` is what
+ * `finish_level` reports for it, such as DECIDED. */
 void record_checkpoint(search *s, int event)
 {
 	if (s->is_out_of_memory)
@@ -24,8 +32,8 @@ void record_checkpoint(search *s, int event)
 		.initial = s->initial_count,
 		.event = (u64)event,
 		.load_limit = s->load_limit,
-		.grows = s->unbounded_since,
-		.unreduced = s->unreduced_count,
+		.grows = s->unbounded_since,     /* the level at which a channel was found to grow forever, or 0 */
+		.unreduced = s->unreduced_count, /* the states that the stored ones stand for under symmetry */
 	};
 }
 
@@ -35,12 +43,13 @@ void dsmc_read_extent(const search *s, extent *size)
 	*size = s->checkpoint;
 }
 
-/* Enlarge the three arrays of a checkpoint to a size, and write their addresses. Return false if memory runs
- * out. */
+/* Write the addresses of the three arrays of a checkpoint, for Python to read or fill. They get room for the
+ * lengths in `size` first. Return false if memory runs out. */
 int dsmc_expose_arrays(search *s, const extent *size, u64 **states, u64 **levels, u64 **nodes)
 {
 	if (!list_reserve(&s->states, size->states) || !list_reserve(&s->level_starts, size->levels))
 		return 0;
+	/* `commit_pairs` stops at the end of the reserved addresses, so it may succeed with too little room. */
 	if (!commit_pairs(s, size->nodes) || size->nodes >= s->pair_capacity)
 		return 0;
 	*states = s->states.items;
@@ -79,24 +88,26 @@ static int rebuild_node_table(search *s)
 	for (u64 node = 1; node <= s->node_count; node++)
 		if (!table_add(&s->nodes, s->pairs[node], (u32)node))
 			return 0;
-	return commit_pairs_for_table(s);
+	return commit_pairs_for_table(s); /* the table may have grown, and its future nodes need memory */
 }
 
-/* Return the key for the visited set of the restored state at a position. A stored canonical form is replaced
- * if `renews_forms` asks for that. */
+/* Return the key under which the restored state `s->states.items[position]` belongs in the visited set.
+ *
+ * That is the saved key, unless there is symmetry and the state was saved as it was found, or as a form that
+ * must be renewed. Its canonical form is then computed, and a renewed form also replaces the saved one. */
 static u64 restore_key(worker *w, u64 position)
 {
 	search *s = w->search;
-	u64 handle = s->states.items[position];
+	u64 saved_key = s->states.items[position];
 	if (!s->model->canonical)
-		return handle;
+		return saved_key; /* there is no symmetry */
 	int is_form = s->stores_forms && position >= s->initial_count; /* initial states are stored as found */
 	if (is_form && !s->renews_forms)
-		return handle;
+		return saved_key;
 
 	u64 orbit_size;
 	reset_buffers(w);
-	load_state(w, handle);
+	load_state(w, saved_key);
 	u64 key = compute_canonical_key(w, w->state, &orbit_size);
 	if (is_form)
 		s->states.items[position] = key;
@@ -108,7 +119,7 @@ NOINLINE static int rebuild_visited_set(worker *w)
 {
 	search *s = w->search;
 	for (u64 position = 0; position < s->states.count; position++)
-		if (!table_add(&s->visited, restore_key(w, position), 0))
+		if (!table_add(&s->visited, restore_key(w, position), /* value */ 0))
 			return 0;
 	reset_buffers(w);
 	return 1;
@@ -123,17 +134,19 @@ NOINLINE static void restore_hits(search *s, const u32 *hit_levels, const u32 *h
 }
 
 /* Continue a saved search in place of `dsmc_begin`, once Python has filled the arrays. Return false if memory
- * runs out, or if the arrays have duplicates. */
+ * runs out, or if the arrays have duplicates. `hit_levels` and `hit_kinds` are what `dsmc_read_hits` gave for
+ * the saved search. */
 int dsmc_restore(search *s, const extent *saved, const u32 *hit_levels, const u32 *hit_kinds)
 {
 	restore_counts(s, saved);
-	s->has_parents = 1;
+	s->has_parents = 1; /* all further states are successors, and not initial */
+	/* The first level holds states as they were found; only later ones can hold canonical forms. */
 	s->stores_forms = s->model->expands_forms && saved->levels > 1;
 	divide_frontier(s);
 	lend_state_storage(s);
 
 	if (SET_JUMP(&s->workers[0].abort_point))
-		return 0;
+		return 0; /* the worker has jumped back here, because it could not load or compress a state */
 	if (!rebuild_node_table(s) || !rebuild_visited_set(&s->workers[0]) || !find_overloaded(s))
 		return 0;
 	restore_hits(s, hit_levels, hit_kinds);

@@ -1,6 +1,15 @@
 /* Depth-first search on one thread, for state spaces that are too large to search level by level. It may find
  * a deep counterexample soon, though not the shortest.
  *
+ * Terms:
+ *
+ *   position  where a state is in `search.states`
+ *   handle    64 bits from which `load_state` rebuilds a state in `w->state`
+ *   hit       a violation or a witness of a property; its *kind* says whether it is in a state, in a step, or
+ *             in a successor that `explore while` excludes
+ *   event     the result for Python: DECIDED after a new hit, OVERLOADED at a state with too many messages in
+ *             flight, FINISHED if no state is left, or else why the search has stopped
+ *
  * Data: a state enters the visited set and the stack when it is found. It is flagged when it is expanded, and
  * popped once all states above it are gone. So the flagged states are a path from an initial state to the
  * current one.
@@ -49,7 +58,8 @@ static int save_paths_to_hits(worker *w, u32 kind)
 	return has_new_hit;
 }
 
-/* Push `count` consecutive stored states, so that the first is on top. Return false if memory runs out. */
+/* Push the `count` consecutive stored states from a position, so that the first is on top. Return false if
+ * memory runs out. */
 static int push_stored_states(search *s, u64 position, u64 count)
 {
 	list *stack = &s->dfs.stack;
@@ -68,13 +78,14 @@ static int push_stored_states(search *s, u64 position, u64 count)
 static int push_successors(worker *w)
 {
 	search *s = w->search;
-	w->ctx.wanted = s->dfs.no_properties;
+	w->ctx.wanted = s->dfs.no_properties; /* storing checks only the wanted properties */
 	store_successors(w);
 	w->ctx.wanted = s->wanted;
 	report_found_states(w);
 	if (s->is_out_of_memory)
 		return 0;
 
+	/* The new states are still in the worker's own list. They go to the end of `s->states`. */
 	u64 first_position = s->states.count;
 	u64 count = w->new_count;
 	return append_new_states(s) && push_stored_states(s, first_position, count);
@@ -88,6 +99,7 @@ static int visit_depth_first(worker *w, u64 handle)
 	u64 transitions_before = w->ctx.count;
 	reset_buffers(w);
 	load_state(w, handle);
+	/* `model->load` counts the messages in flight. It is NULL if all channels are bounded. */
 	int is_overloaded = s->model->load && s->model->load(w->state) > s->load_limit;
 	if (is_overloaded && !copy_stack_path(s, &s->overloaded))
 		return NO_MEMORY;
@@ -148,9 +160,9 @@ int dsmc_run_depth_first(search *s, double seconds)
 	if (s->is_abandoned || s->is_out_of_memory)
 		return get_stop_reason(s); /* a flagged state may have lost successors */
 	if (SET_JUMP(&w->abort_point))
-		return get_stop_reason(s);
+		return get_stop_reason(s); /* the worker has given up in the middle of a state */
 
-	w->may_store_early = 1;
+	w->may_store_early = 1; /* so that a state with very many successors need not buffer them all */
 	int event = explore_stack(s);
 	w->may_store_early = 0;
 	return event;
@@ -160,7 +172,7 @@ int dsmc_run_depth_first(search *s, double seconds)
 int dsmc_switch_to_depth_first(search *s)
 {
 	u32 property_count = s->model->properties;
-	s->overloaded.count = 0;
+	s->overloaded.count = 0; /* an overloaded initial state is reported when it is visited */
 	s->dfs.no_properties = allocate_zeroed(BITSET_WORDS(property_count), sizeof(u64));
 	s->dfs.paths = allocate_zeroed(property_count + 1, sizeof(list));
 	if (!s->dfs.no_properties || !s->dfs.paths)

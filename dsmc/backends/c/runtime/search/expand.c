@@ -8,6 +8,17 @@
  *   3. `prefetch_and_probe` prefetches the line of the visited set for each key;
  *   4. `probe_successor` inserts the key, PROBE_WINDOW successors later. A new state is stored and checked.
  *
+ * Terms:
+ *
+ *   loaded state  the parent that is being expanded, in `w->state`; `load_state` rebuilds it from a *handle*
+ *   buffer        the successors from `w->successors` up to `w->ctx.out`, each of `model.words` words
+ *   key           64 bits that stand for a state in the visited set
+ *   form          under symmetry, the canonical one among symmetric states; the *orbit size* is their number
+ *   hit           a violation or a witness of a property, noted as a bit in `w->hits`
+ *   home line     the cache line where a lookup starts, in one of the *shards* (parts) of the visited set
+ *   narrow        said of a visited set that stores only some bits of each hash, the *remainder*; a *wide*
+ *                 one stores whole keys
+ *
  * Data: `worker.successors` and `worker.keys`, and a count for each stage.
  *
  * Correctness: `insert_buffered` takes every successor through all stages before it empties the buffer.
@@ -18,12 +29,13 @@
 
 /* ---- Checking properties */
 
-/* Evaluate the wanted properties of single states, such as invariants, and note their hits under a kind. */
+/* Evaluate the properties of single states, such as invariants, that are still looked for. Their hits go to
+ * `w->hits[hit_kind]`: HIT_STATE for a stored state, or HIT_OUTSIDE for one that `explore while` excludes. */
 void check_state(worker *w, const u64 *state, u32 hit_kind)
 {
-	w->ctx.flags = w->hits[hit_kind];
+	w->ctx.flags = w->hits[hit_kind]; /* where generated code notes its hits */
 	w->search->model->look(&w->ctx, state);
-	w->ctx.flags = w->hits[HIT_STEP];
+	w->ctx.flags = w->hits[HIT_STEP]; /* at all other times, it evaluates steps */
 }
 
 /* Check the successors that `explore while` excludes from the search, and forget them. */
@@ -35,13 +47,15 @@ void check_outside_states(worker *w)
 	w->outside.count = 0;
 }
 
-/* Check what the expansion of the loaded state has shown: a range error, quiescence or a deadlock. */
+/* Check what the expansion of the loaded state has shown: a range error, quiescence or a deadlock.
+ * `ctx.moved` says which kinds of action could change the state: the system's own work, or a request from
+ * outside. */
 static void check_expansion(worker *w)
 {
 	const model *m = w->search->model;
 	ctx *c = &w->ctx;
 	if (c->failed) {
-		BITSET_ADD(w->hits[HIT_STEP], m->error);
+		BITSET_ADD(w->hits[HIT_STEP], m->error); /* the property that a range error violates */
 		return;
 	}
 	if (!m->ends)
@@ -61,7 +75,8 @@ static inline int are_states_keys(const search *s)
 	return s->is_single_word && !s->model->canonical;
 }
 
-/* Begin the next entry of `w->keys`, as the key of a state. It is complete after `finish_keys`. */
+/* Begin the next entry of `w->keys`, as the key of exactly this state, in whichever way the search stores
+ * states. It is complete after `finish_keys`. */
 void begin_any_key(worker *w, const u64 *state)
 {
 	if (w->search->uses_fingerprints || w->search->is_single_word) {
@@ -69,7 +84,7 @@ void begin_any_key(worker *w, const u64 *state)
 		w->keys[w->keys_begun] = compute_key(w, state);
 		w->keys_finished = ++w->keys_begun;
 	} else
-		begin_tree_key(w, state);
+		begin_tree_key(w, state); /* it is compressed later, together with others */
 }
 
 /* Begin the next entry of `w->keys`, as the key of a state or, under symmetry, of its canonical form. */
@@ -77,7 +92,7 @@ void begin_canonical_key(worker *w, const u64 *state)
 {
 	const model *m = w->search->model;
 	if (m->canonical) {
-		w->orbit_sizes[w->keys_begun] = m->canonical(&w->ctx, state, w->form);
+		w->orbit_sizes[w->keys_begun] = m->canonical(&w->ctx, state, w->form); /* writes `w->form` */
 		state = w->form;
 	}
 	begin_any_key(w, state);
@@ -116,8 +131,8 @@ static const u64 *finish_buffered_keys(worker *w, u64 *count)
 void expand_state(worker *w, u64 handle)
 {
 	load_state(w, handle);
-	w->ctx.moved = 0;
-	w->ctx.failed = 0;
+	w->ctx.moved = 0;  /* `expand` notes here which kinds of action change the state, */
+	w->ctx.failed = 0; /* and here whether a step has a range error */
 	w->search->model->expand(&w->ctx, w->state);
 
 	begin_successor_keys(w);
@@ -149,14 +164,16 @@ static void keep_successor(worker *w, u64 index, u64 key)
 	w->found_count++;
 	w->unreduced_count += m->canonical ? w->orbit_sizes[index] : 1;
 
-	if (m->decides)
+	if (m->decides) /* whether there are properties of single states */
 		check_state(w, state, HIT_STATE);
 	if (m->load && m->load(state) > s->load_limit)
-		w->has_overloaded = 1;
+		w->has_overloaded = 1; /* too many messages are in flight, which the end of the level reports */
 }
 
-/* Count an insertion into the visited set. Let the tables grow if its shard would be full, had every thread
- * added as many keys as this one. */
+/* Count an insertion into the visited set, and let the tables grow if its shard may be full.
+ *
+ * Each worker counts for itself, so that threads do not compete for a counter. It estimates the total by
+ * assuming that every thread has added as many keys as it has. */
 static inline void count_added_key(worker *w, u64 hash)
 {
 	const search *s = w->search;
@@ -171,15 +188,15 @@ static inline int insert_visited(worker *w, u64 hash, u64 key)
 {
 	search *s = w->search;
 	for (;;) {
-		int result = table_insert(&s->visited, hash, key, s->task_threads > 1);
+		int result = table_insert(&s->visited, hash, key, /* is_shared */ s->task_threads > 1);
 		if (result != KEY_NOT_PLACED)
 			return result == KEY_ADDED;
 		grow_tables(w);
 	}
 }
 
-/* Insert the key of a buffered successor whose home line has been prefetched, and keep the state if it is
- * new. */
+/* Insert `keys[index]`, whose home line has been prefetched, and keep that successor if it is new. `field`
+ * says which bits of a hash are the remainder. Its mask is 0 if the visited set is wide. */
 static inline void probe_successor(worker *w, const u64 *keys, u64 index, remainder_field field)
 {
 	const pending_probe *probe = &w->probes[index % PROBE_WINDOW];
@@ -192,18 +209,22 @@ static inline void probe_successor(worker *w, const u64 *keys, u64 index, remain
 	if (LIKELY(result == KEY_PRESENT))
 		return;
 
+	/* If the home line alone did not settle it, the full insertion does. */
 	if (result == KEY_ADDED || insert_visited(w, probe->hash, keys[index])) {
 		keep_successor(w, index, keys[index]);
 		count_added_key(w, probe->hash);
 	}
 }
 
-/* Prefetch the home lines of the remaining keys. Whenever the window of pending probes is full, complete the
- * oldest. Return early if the visited set grows, since its layout is held in local variables. */
+/* Prefetch the home lines of the keys from `w->prefetched_count` up to `count`. Whenever PROBE_WINDOW of them
+ * are pending in the ring `w->probes`, insert the oldest.
+ *
+ * Return early if the visited set grows, since that outdates `line_count` and `field`, which says where a
+ * hash has its remainder. */
 static inline void prefetch_and_probe(worker *w, const u64 *keys, u64 count, remainder_field field)
 {
 	const table *visited = &w->search->visited;
-	u32 generation = visited->generation;
+	u32 generation = visited->generation; /* how often it has grown */
 	u32 key_bits = visited->key_bits;
 	u64 line_count = visited->line_count;
 
@@ -226,8 +247,8 @@ static inline void prefetch_and_probe(worker *w, const u64 *keys, u64 count, rem
 	w->probed_count = oldest;
 }
 
-/* Insert all buffered successors into the visited set, and empty the buffer. Their boxes stay in the
- * arena. */
+/* Insert all buffered successors into the visited set, and empty the buffer. Unlike `store_successors`, this
+ * does not free the values that they point to, such as bags. */
 static void insert_buffered(worker *w)
 {
 	const table *visited = &w->search->visited;
@@ -271,8 +292,9 @@ void store_full_batch(worker *w)
 
 /* Store the buffered successors in the middle of a step, because one state has very many.
  *
- * Checking them runs generated code, which may make choices of its own. So the choices of the interrupted
- * step are set aside meanwhile. The arena is kept, since that step still uses its boxes. */
+ * Checking them runs generated code, which may make nondeterministic choices of its own. So it gets a new
+ * stack of choices, and that of the interrupted step is set aside meanwhile. `reset_buffers` is not called,
+ * since it would free values that this step still uses. */
 void store_successors_early(worker *w)
 {
 	ctx *c = &w->ctx;
@@ -290,6 +312,7 @@ void store_successors_early(worker *w)
 	insert_buffered(w);
 	report_found_states(w);
 
+	/* Give the step its stack back, with the capacity, the height and its place in it. */
 	deallocate(c->choice);
 	w->suspended_choices = NULL;
 	c->choice = interrupted.choice;
@@ -303,11 +326,11 @@ void store_successors_early(worker *w)
 void store_initial_states(worker *w)
 {
 	const model *m = w->search->model;
-	w->may_store_early = 1;
+	w->may_store_early = 1; /* there may be too many to buffer them all */
 	m->initial(&w->ctx);
 	begin_successor_keys(w);
 	if (w->ctx.failed)
-		BITSET_ADD(w->hits[HIT_STEP], m->error);
+		BITSET_ADD(w->hits[HIT_STEP], m->error); /* the property that a range error violates */
 	check_outside_states(w);
 	store_successors(w);
 	w->may_store_early = 0;

@@ -1,5 +1,15 @@
 /* One level of a breadth-first search: workers expand the frontier, and their new states become the next one.
  *
+ * Terms:
+ *
+ *   frontier  the last level of `search.states`, which holds all stored states in order
+ *   position  an index into that list; a state takes one word there, or with fingerprints a longer *record*
+ *   hit       a violation or a witness of a property; its *kind* says whether it is in a state, in a step, or
+ *             in a successor outside `explore while`
+ *   load      the number of messages in flight; an *overloaded* state has more than `search.load_limit`
+ *   event     the result for Python, such as DECIDED after a new hit
+ *   abort     a jump back to SET_JUMP, which then gives true; a worker does that if it cannot go on
+ *
  * Data: the frontier is cut into *units* of UNIT_STATES states, and the units into one *share* for each
  * worker. Neighbouring states have successors in common, so workers that are far apart compete less for cache
  * lines. A worker that has finished its share takes units from the others.
@@ -57,7 +67,7 @@ static u64 take_unit(const worker *w)
 		u32 share = (worker_index + i) % s->share_count;
 		u64 share_begin = unit_count * share / s->share_count;
 		u64 share_end = unit_count * (share + 1) / s->share_count;
-		u64 unit = share_begin + ADD(&s->units_taken[share], 1);
+		u64 unit = share_begin + ADD(&s->units_taken[share], 1); /* ADD gives the count before the addition */
 		if (unit < share_end)
 			return unit;
 	}
@@ -72,6 +82,8 @@ static void expand_states(worker *w, u64 position, u64 count)
 	search *s = w->search;
 	int are_compressed = !s->is_single_word && !s->uses_fingerprints;
 	for (u64 remaining = count; remaining > 0; remaining--) {
+		/* A compressed state is a tree, whose second layer can be located only through its first. So the
+		 * states ahead are prefetched in two stages. */
 		if (are_compressed && remaining > PREFETCH_DISTANCE)
 			prefetch_children(s, s->states.items[position + PREFETCH_DISTANCE]);
 		if (are_compressed && remaining > PREFETCH_DISTANCE / 2)
@@ -117,7 +129,7 @@ static void run_expansion_task(worker *w, void *unused)
 	(void)unused;
 	if (SET_JUMP(&w->abort_point))
 		return;
-	w->may_store_early = 1;
+	w->may_store_early = 1; /* so that a state with very many successors need not buffer them all */
 	expand_units(w);
 	w->may_store_early = 0;
 }
@@ -130,7 +142,8 @@ void expand_level(search *s)
 
 /* ---- Collecting the hits */
 
-/* Note where a property was hit, and stop looking for it. */
+/* Note where a property was hit, and stop looking for it. `level` counts from 1, so it is the number of
+ * stored states on the path to the hit. */
 void record_hit(search *s, u32 property, u32 kind, u32 level)
 {
 	s->hit_levels[property] = level;
@@ -168,7 +181,7 @@ void lend_state_storage(search *s)
 		.items = states->items + states->count,
 		.count = 0,
 		.capacity = states->capacity - states->count,
-		.is_borrowed = 1,
+		.is_borrowed = 1, /* it is never moved or freed, but grows in place up to `reserved` words */
 		.reserved = states->reserved - states->count,
 	};
 }
@@ -247,7 +260,9 @@ static int collect_overload_flags(search *s)
 
 /* ---- The end of a level */
 
-/* Return how many distinct questions the workers have put to observers. */
+/* Return how many distinct questions the workers have put to the observers of histories in Python. Each has
+ * an entry in the cache of answers: the shared one if there are several workers, or else the first
+ * worker's. */
 static u64 count_observer_answers(const search *s)
 {
 	const memory *cache = s->workers[0].ctx.memory;
@@ -269,7 +284,8 @@ static int choose_level_event(const search *s, int has_new_hit)
 {
 	if (s->overloaded.count)
 		return OVERLOADED;
-	/* A symbolic search reports every level, because only there is Python's work the same in every run. */
+	/* A symbolic search, whose model has a `subsumption`, returns to Python after every level. Python's
+	 * work for a whole level is the same in every run, but that for a part of one is not. */
 	if (has_new_hit || s->model->subsumption)
 		return DECIDED;
 	return PAUSED;
@@ -286,6 +302,7 @@ int finish_level(search *s)
 
 	if (!advance_frontier(s))
 		return NO_MEMORY;
+	/* A symbolic search drops the new states that others subsume. A limit may interrupt that. */
 	int is_interrupted = s->model->subsumption && !drop_covered(s);
 	has_new_hit |= collect_hits(s, HIT_STATE, expanded_level + 1);
 	if (is_interrupted)

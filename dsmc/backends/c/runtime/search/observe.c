@@ -4,6 +4,10 @@
  * and its words hold the observer's state and the event's arguments. The answer is the next state, or ~0 if
  * the event is a range error. The symbolic engine puts its questions to Python in the same way.
  *
+ * Data: a cache has the type `memory`. Its `entries` vary in length, and lie one after another in an array of
+ * words. Its `slots` are a hash table with linear probing. A slot holds the offset of an entry plus one, or 0
+ * if it is empty.
+ *
  * Correctness: an answer depends only on its query, and queries are compared in full. If an answer is
  * evicted, or cannot be stored for lack of memory, it is asked for again. NO_ANSWER is never stored.
  *
@@ -32,7 +36,7 @@ typedef struct cached_answer {
 #define ANSWER_HEADER_WORDS (sizeof(cached_answer) / sizeof(u64))
 #define ANSWER_AT(cache, offset) ((cached_answer *)((cache)->entries + (offset)))
 
-/* Return a hash of all parts of a query. */
+/* Return a hash of all parts of a query. The multipliers are odd constants that mix bits well. */
 static inline u64 hash_query(const observer_query *query)
 {
 	u64 hash = ((u64)query->observer << 32 | query->event) * 0x9e3779b97f4a7c15ull;
@@ -154,7 +158,8 @@ static u32 find_answer(const ctx *c, memory *cache, const observer_query *query)
 	return answer;
 }
 
-/* Return an observer's answer to generated code. If there is none, abandon the step, with no lock held. */
+/* Return an observer's answer to generated code. If the observer has failed or was interrupted, this does not
+ * return: `abandon` jumps out of the step, with no lock held. */
 u32 observe(ctx *c, u32 observer, u32 event, const u64 *words, u32 word_count)
 {
 	observer_query query; /* for an initialiser, TinyCC would call `memset` */

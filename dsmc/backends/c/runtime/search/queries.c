@@ -1,5 +1,13 @@
 /* Lets Python read the counts, the hits and the states of a search (`search/native/binding/search.py`).
  *
+ * Terms:
+ *
+ *   hit        a violation or a witness of a property
+ *   handle     64 bits from which `load_state` rebuilds a state in `w->state`
+ *   box        a value without a fixed width; a state is `packed` words of bits, and then pointers to boxes
+ *   reference  32 bits that stand for a box, as a chain of 32-bit *leaves* (`storage/boxes.c`)
+ *   abort      a jump back to SET_JUMP, which then gives true; a worker does that if memory runs out
+ *
  * Correctness: these functions run between tasks, when no worker has buffered successors. They may use the
  * first worker's buffers and add nodes, but they change neither the stored states nor the hits.
  */
@@ -35,7 +43,7 @@ void dsmc_read_counts(const search *s, u64 *words)
 	memcpy(words, &counts, sizeof counts);
 }
 
-/* Return how many distinct questions the finished levels have put to observers. */
+/* Return how many distinct questions the finished levels have put to the observers of histories in Python. */
 u64 dsmc_count_observer_calls(const search *s)
 {
 	return s->observer_calls;
@@ -58,7 +66,8 @@ void dsmc_read_hits(const search *s, u32 *levels, u32 *kinds)
 	memcpy(kinds, s->hit_kinds, s->model->properties * sizeof(u32));
 }
 
-/* Write the handles of the states for which the last time slice has reported OVERLOADED. */
+/* Write the handles of the states with too many messages in flight, after a time slice has reported
+ * OVERLOADED. A depth-first search gives the path to one. `search_counts.overloaded` is their number. */
 void dsmc_read_overloaded(const search *s, u64 *handles)
 {
 	memcpy(handles, s->overloaded.items, s->overloaded.count * sizeof(u64));
@@ -102,7 +111,8 @@ u32 dsmc_read_box(const search *s, u32 reference, u32 *leaves)
 	return count;
 }
 
-/* Return whether some stored state has a value in the bit field at an offset. The worker may abort. */
+/* Return whether some stored state has `value` in the `width` bits from bit `offset`. The worker may
+ * abort. */
 NOINLINE static int scan_for_value(worker *w, u64 offset, u32 width, u64 value)
 {
 	const search *s = w->search;
@@ -115,7 +125,8 @@ NOINLINE static int scan_for_value(worker *w, u64 offset, u32 width, u64 value)
 	return 0;
 }
 
-/* Return whether some stored state has a value in a bit field, or -1 if memory runs out. */
+/* Return whether some stored state has `value` in the `width` bits from bit `offset`, or -1 if memory runs
+ * out. */
 int dsmc_has_value(search *s, u64 offset, u32 width, u64 value)
 {
 	if (SET_JUMP(&s->workers[0].abort_point))

@@ -3,17 +3,30 @@
  * Python calls `dsmc_open`, then `dsmc_begin` or `dsmc_restore`, and then `dsmc_run` for one time slice after
  * another. Between two slices, code from a better compiler may take over the same data.
  *
+ * Terms:
+ *
+ *   build      the runtime or the model as one compiler has compiled it: first TinyCC, and later gcc or Clang
+ *   event      why a time slice has ended, such as FINISHED, PAUSED, or DECIDED after a new hit
+ *   hit        a violation or a witness of a property
+ *   milestone  the number of transitions at which the search pauses
+ *   driver     the thread that Python has called, which acts as the first worker
+ *   observer   Python code that follows the history of a run; its answers are cached (`observe.c`)
+ *   node       a number that stands for a word, its *pair*; states are compressed into these
+ *   headroom   the entries that each part of a hash table keeps free for insertions that are under way
+ *
  * Correctness: FINISHED means that every reachable state was checked and expanded. It is returned only when
- * the frontier is empty, and the frontier is replaced only after a task in which nobody asked to stop.
- * Workers pause only between units, so a later slice can continue the level. A worker that gives up inside a
- * unit leaves `is_abandoned` or `is_out_of_memory` set, and then the level is never finished.
+ * the frontier is empty, and the frontier is replaced only after an expansion in which nobody asked to stop.
+ * Workers take states in small *units*, and pause only between those, so a later slice can continue the level.
+ * A worker that gives up inside a unit leaves `is_abandoned` or `is_out_of_memory` set, and then the level is
+ * never finished.
  */
 #include "search/search.h"
 
 #define DEFAULT_STACK_BYTES (8ull << 20)
 #define MAX_STATE_WORDS (1ull << 32) /* the addresses that are reserved for `search.states` */
 #define MIN_RESERVED_BYTES (8ull << 20)
-#define MIN_KEY_BITS 8
+#define MIN_KEY_BITS 8 /* the least that `table_open` accepts */
+#define NO_MILESTONE (~0ull)
 
 /* ---- Stopping */
 
@@ -69,15 +82,15 @@ void poll_should_abandon(search *s)
 int dsmc_begin(search *s)
 {
 	worker *w = &s->workers[0];
-	lend_state_storage(s);
+	lend_state_storage(s); /* the worker writes its new states straight to the end of `s->states` */
 	if (SET_JUMP(&w->abort_point))
-		return get_stop_reason(s);
+		return get_stop_reason(s); /* the worker has given up, and jumped back here */
 
 	store_initial_states(w);
 	gather_counts(s);
 	report_found_states(w);
 	s->initial_count = s->found_count;
-	s->has_parents = 1;
+	s->has_parents = 1; /* all further states are successors, whose keys can reuse parts of their parent's */
 	return s->is_out_of_memory ? NO_MEMORY : finish_level(s);
 }
 
@@ -85,11 +98,12 @@ int dsmc_begin(search *s)
 int dsmc_run(search *s, double seconds)
 {
 	begin_time_slice(s, seconds);
-	/* This was off for the initial states, because a trace must start in a real one. */
+	/* Under symmetry, store canonical forms in place of the states that are found, if the model allows it.
+	 * This was off for the initial states, because a trace must start in a real one. */
 	s->stores_forms = s->model->expands_forms;
 
 	while (count_frontier(s)) {
-		s->overloaded.count = 0;
+		s->overloaded.count = 0; /* forget the previous level's states with too many messages */
 		if (s->transitions >= LOAD(&s->milestone))
 			return get_stop_reason(s);
 
@@ -98,7 +112,7 @@ int dsmc_run(search *s, double seconds)
 			return get_stop_reason(s);
 
 		int event = finish_level(s);
-		if (event != PAUSED)
+		if (event != PAUSED) /* from `finish_level`, that means that there is nothing to report */
 			return event;
 	}
 	return FINISHED;
@@ -156,7 +170,7 @@ int dsmc_adopt(search *s, u32 threads)
 	table_set_headroom(&s->nodes, BATCH_STATES * threads);
 
 	for (u32 i = 0; i < s->worker_count; i++)
-		install_callbacks(&s->workers[i]);
+		install_callbacks(&s->workers[i]); /* they still point into the previous build */
 	if (threads > s->worker_count && !add_workers(s, threads))
 		return 0;
 	if (s->worker_count > 1)
@@ -165,7 +179,7 @@ int dsmc_adopt(search *s, u32 threads)
 }
 
 /* Continue with another compiler's build of the same model. The first build must stay loaded, because
- * `s->tree` points to its shapes. */
+ * `s->tree` points to its descriptions of types. */
 void dsmc_replace_model(search *s, const model *m)
 {
 	s->model = m;
@@ -209,19 +223,21 @@ static int open_properties(search *s, const u64 *wanted)
 /* Reserve the arrays of pairs and of states, which grow in place. Return false if that fails. */
 static int reserve_storage(search *s)
 {
-	s->pairs = reserve_array(&s->pair_addresses, INLINE_LEAF); /* every node must be less than that */
-	in_large_pages(s->pairs, s->pair_addresses.bytes);         /* they are read at random */
+	/* `pairs` is indexed by nodes. The numbers from INLINE_LEAF on have another meaning, so no node has one. */
+	s->pairs = reserve_array(&s->pair_addresses, INLINE_LEAF);
+	in_large_pages(s->pairs, s->pair_addresses.bytes); /* they are read at random */
 
 	s->states.items = reserve_array(&s->state_addresses, MAX_STATE_WORDS);
-	s->states.is_borrowed = 1;
+	s->states.is_borrowed = 1; /* the list must never reallocate or free these addresses */
 	s->states.reserved = s->state_addresses.bytes / sizeof(u64);
 	return s->pairs && s->states.items;
 }
 
-/* Create the visited set and the node table. Return false if memory runs out. */
+/* Create the visited set, and the table from pairs to nodes with the memory for its pairs. Return false if
+ * memory runs out. */
 static int open_tables(search *s, u32 threads)
 {
-	u32 key_bits = s->is_single_word ? s->model->bits : 64;
+	u32 key_bits = s->is_single_word ? s->model->bits : 64; /* a state of one word is its own key */
 	if (key_bits < MIN_KEY_BITS)
 		key_bits = MIN_KEY_BITS;
 	u32 headroom = BATCH_STATES * threads;
@@ -258,19 +274,20 @@ void dsmc_close(search *s)
 	deallocate(s);
 }
 
-/* Create an empty search for the properties in the bit set `wanted`. Return NULL if memory runs out. */
+/* Create an empty search for the properties in the bit set `wanted`. `wants_fingerprints` asks for a visited
+ * set of 64-bit hashes, in place of exact keys. Return NULL if memory runs out. */
 search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 max_states, u32 wants_fingerprints)
 {
 	search *s = allocate_zeroed(1, sizeof *s);
 	if (!s)
 		return NULL;
 	s->model = m;
-	s->is_single_word = m->packed <= 1 && !m->boxes;
+	s->is_single_word = m->packed <= 1 && !m->boxes; /* boxes are the variables without a fixed width */
 	s->uses_fingerprints = wants_fingerprints && !s->is_single_word; /* a hash would be no smaller */
 	s->batch_words = BATCH_STATES * m->words;
 	s->stack_bytes = DEFAULT_STACK_BYTES;
 	s->max_states = max_states;
-	s->milestone = ~0ull;
+	s->milestone = NO_MILESTONE;
 	s->task_threads = 1;
 	s->barrier.active = 1;
 
@@ -306,7 +323,8 @@ void dsmc_set_stack_size(search *s, u64 bytes)
 	s->stack_bytes = bytes;
 }
 
-/* Report states with more than `limit` messages in flight. `unbounded_since` is only kept for checkpoints. */
+/* Report states with more than `limit` messages in flight. `unbounded_since` is the level at which a channel
+ * was found to grow forever, or 0. It is only kept for checkpoints. */
 void dsmc_set_load_limit(search *s, u64 limit, u64 unbounded_since)
 {
 	s->load_limit = limit;

@@ -7,6 +7,10 @@
  *   handle    64 bits from which a state can be loaded: its exact key, or the position of its record
  *   position  an index into `search.states`
  *   level     the states at one distance from the initial states; the last level is the *frontier*
+ *   record    a serialised state, which is what a search with fingerprints stores (`storage/records.c`)
+ *   box       a value without a fixed width, such as a bag; a state is packed words, then pointers to boxes
+ *   node      a number of 32 bits that stands for a word, its *pair*, in compressed states (`storage/nodes.c`)
+ *   event     why a time slice has ended: FINISHED, PAUSED, DECIDED (a property was hit), and so on
  *   hit       a violation or a witness of a property
  *   load      the number of messages in flight in a state; an *overloaded* state has more than a limit
  *
@@ -425,7 +429,7 @@ void close_covering(search *s);
 static inline u32 intern_pair(worker *w, u64 pair)
 {
 	const cached_node *cached = NODE_CACHE_ENTRY(w, pair);
-	if (LIKELY(cached->pair == pair && cached->node))
+	if (LIKELY(cached->pair == pair && cached->node)) /* an empty entry has node 0 */
 		return cached->node;
 	return intern_uncached_pair(w, pair);
 }
@@ -437,7 +441,7 @@ static inline void report_found_states(worker *w)
 	w->reported_count = w->found_count;
 }
 
-/* Return whether the search has been switched to depth-first order. */
+/* Return whether the search has been switched to depth-first order. Only that allocates `dfs.paths`. */
 static inline int is_depth_first(const search *s)
 {
 	return s->dfs.paths != NULL;

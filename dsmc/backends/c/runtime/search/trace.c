@@ -12,6 +12,17 @@
  *   fewest bits from the state marked after it. A step changes few bits, so most states are ruled out without
  *   being expanded. Fingerprints break ties, so the order of a level does not matter.
  *
+ * Terms:
+ *
+ *   hit           a violation or a witness of a property: in a state (HIT_STATE), or found while expanding
+ *                 one
+ *   target        where a path must end: at any state with the hit or, for the kind HIT_KEY, at a given state
+ *   handle        64 bits from which a state can be *loaded*, that is, rebuilt in `w->state`
+ *   packed words  the part of a state that has its variables of fixed width
+ *   fingerprint   a 64-bit hash of a state
+ *   signature     a small, cheap hash; a state is unmarked if no marked state of its level has its signature
+ *   abort         a jump back to SET_JUMP, which then gives true; the worker does that if it cannot go on
+ *
  * Data: one pass serves several targets, so a mark is the bit set of the targets that a state leads to. Marks
  * are looked up by the keys of the visited set, which under symmetry are those of canonical forms.
  *
@@ -27,6 +38,8 @@ enum {
 	TRACE_POLL_STATES = 1024, /* between two readings of the clock */
 };
 
+#define INFINITE_DISTANCE (~0ull)
+
 /* The marked states of one level. */
 typedef struct level_marks {
 	list marked;                           /* pairs of a key and the targets that it leads to */
@@ -38,7 +51,7 @@ typedef struct level_marks {
 
 /* The best predecessor for a target so far. */
 typedef struct nearest_state {
-	u64 distance; /* ~0 if there is none yet */
+	u64 distance; /* INFINITE_DISTANCE if there is none yet */
 	u64 fingerprint;
 	u64 handle;
 } nearest_state;
@@ -77,7 +90,7 @@ static u64 compute_loaded_key(worker *w, u64 handle)
 {
 	const search *s = w->search;
 	if (!s->model->canonical && !s->uses_fingerprints)
-		return handle;
+		return handle; /* an exact search without symmetry uses its keys as handles */
 	u64 orbit_size;
 	return compute_canonical_key(w, w->state, &orbit_size);
 }
@@ -86,7 +99,7 @@ static u64 compute_loaded_key(worker *w, u64 handle)
  * so under symmetry it depends only on the number of messages in flight. */
 static u64 compute_trace_signature(const model *m, const u64 *state)
 {
-	u64 hash = m->load ? m->load(state) : 0;
+	u64 hash = m->load ? m->load(state) : 0; /* `load` counts those messages, if a channel is unbounded */
 	if (!m->canonical)
 		for (u32 i = 0; i < m->packed; i++)
 			hash = hash_key(hash ^ state[i], 64);
@@ -99,6 +112,7 @@ static void mark_loaded_state(worker *w, level_marks *marks, u64 handle, u64 tar
 	u64 signature = compute_trace_signature(w->search->model, w->state);
 	BITSET_ADD(marks->signatures, signature);
 
+	/* Note the first marked state for each target. Those of level 0 start the forward pass. */
 	for (u64 new_targets = targets & ~marks->targets; new_targets; new_targets &= new_targets - 1)
 		marks->first_handles[lowest(new_targets)] = handle;
 	marks->targets |= targets;
@@ -114,7 +128,7 @@ static void select_next_level(tracer *trace, u32 level)
 	trace->next_level = &trace->levels[level];
 	free_key_map(&trace->next_marks);
 
-	const list *marked = &trace->next_level->marked;
+	const list *marked = &trace->next_level->marked; /* each key is followed by its targets */
 	for (u64 i = 0; i < marked->count; i += MAP_ENTRY_WORDS) {
 		u64 *targets = insert_key(&trace->next_marks, marked->items[i + MAP_KEY]);
 		if (!targets)
@@ -192,7 +206,7 @@ static u64 find_reached_targets(const tracer *trace, u64 handle)
 		return unite_successor_marks(trace, handle);
 	if (trace->hit_kind == HIT_KEY)
 		return match_target_keys(trace, handle);
-	return reproduces_hit(trace, handle) ? trace->all_targets : 0;
+	return reproduces_hit(trace, handle) ? trace->all_targets : 0; /* a hit is the only target */
 }
 
 /* ---- Nearest predecessors */
@@ -282,14 +296,15 @@ static u64 alternate_around(u64 centre, u64 index, u64 size)
 	return (centre + index / 2) % size;
 }
 
-/* Return whether to scan a level outwards from the relative position of a mark in the next level. States are
- * stored roughly in the order of their parents, so that finds a predecessor early. */
+/* Return whether to scan a level outwards from the place where a predecessor is likely. States are stored
+ * roughly in the order of their parents: if a mark lies a third of the way through the next level, its parent
+ * lies about a third of the way through this one. That helps only the two shortcuts. */
 static int should_scan_outwards(const tracer *trace, int is_hurried)
 {
 	if (!trace->next_level)
-		return 0;
+		return 0; /* this is the last level */
 	if (trace->worker->search->uses_fingerprints)
-		return 0; /* records vary in length, so they can only be read in order */
+		return 0; /* such a search stores states of varying length, which can only be read in order */
 	return is_hurried || trace->takes_nearest;
 }
 
@@ -307,8 +322,9 @@ static int scan_level(tracer *trace, u32 level)
 	int is_outwards = should_scan_outwards(trace, is_hurried);
 	u64 centre = is_outwards ? (u64)(i64)(trace->next_level->relative_position * (i64)size) : 0;
 
-	u64 reached = 0;
+	u64 reached = 0; /* the bit set of the targets that have a state in this level so far */
 	u64 scanned = 0;
+	/* In an outward scan each state takes one word, and `position` only counts the turns. */
 	for (u64 position = begin; position < begin + size; position = next_position(s, position)) {
 		u64 offset = is_outwards ? alternate_around(centre, scanned, size) : position - begin;
 		u64 handle = get_handle(s, begin + offset);
@@ -340,7 +356,7 @@ static int mark_backwards(tracer *trace)
 		if (level + 1 < trace->level_count)
 			select_next_level(trace, level + 1);
 		for (u32 target = 0; target < trace->target_count; target++)
-			trace->nearest[target].distance = ~0ull;
+			trace->nearest[target].distance = INFINITE_DISTANCE;
 
 		if (!scan_level(trace, level))
 			return 0;
@@ -352,8 +368,8 @@ static int mark_backwards(tracer *trace)
 
 /* ---- The forward pass */
 
-/* Write the handle of the first successor of a state that is marked for a target. Return false if there is
- * none. */
+/* Find the first successor of the state `handle` that leads to a target by the marks of the next level, and
+ * write its handle to `successor`. Return false if there is none. */
 static int find_marked_successor(const tracer *trace, u32 target, u64 handle, u64 *successor)
 {
 	worker *w = trace->worker;
@@ -388,7 +404,9 @@ static int follow_marks(tracer *trace, u64 *paths)
 
 /* ---- Both passes */
 
-/* Fill `paths` as `dsmc_trace` describes, and return TRACE_FOUND or TRACE_LOST. The worker may abort. */
+/* Run both passes, and write the handles to `paths`, with a row for each level and a column for each target.
+ * For HIT_KEY, its first row holds the targets on entry. Return TRACE_FOUND, or TRACE_LOST if a path breaks
+ * off. The worker may abort. */
 NOINLINE static int rebuild_paths(tracer *trace, u64 *paths)
 {
 	if (trace->hit_kind == HIT_KEY) {
@@ -400,7 +418,8 @@ NOINLINE static int rebuild_paths(tracer *trace, u64 *paths)
 	return mark_backwards(trace) && follow_marks(trace, paths) ? TRACE_FOUND : TRACE_LOST;
 }
 
-/* Call `rebuild_paths`, but return TRACE_NO_MEMORY if the worker aborts or runs out of nodes. */
+/* Call `rebuild_paths`, but return TRACE_NO_MEMORY if the worker aborts. Computing a key can also run out of
+ * memory without an abort. The key is then wrong, so the paths cannot be trusted. */
 NOINLINE static int try_rebuild_paths(tracer *trace, u64 *paths)
 {
 	if (SET_JUMP(&trace->worker->abort_point))
@@ -424,8 +443,8 @@ static int run_tracer(tracer *trace, u64 *paths)
 	s->is_abandoned |= s->is_out_of_memory;
 	s->is_out_of_memory = 0;
 
-	w->ctx.wanted = traced_properties;
-	w->ctx.is_tracing = 1;
+	w->ctx.wanted = traced_properties; /* the search itself no longer evaluates a property that was hit */
+	w->ctx.is_tracing = 1;             /* generate all successors, without partial-order reduction */
 	int status = try_rebuild_paths(trace, paths);
 	w->ctx.is_tracing = 0;
 	w->ctx.wanted = s->wanted;
@@ -447,12 +466,14 @@ static void close_tracer(tracer *trace)
 	free_key_map(&trace->next_marks);
 }
 
-/* Write to `paths` the handles of the `level_count` states that lead to the hit of a property, and return a
- * status.
+/* Write to `paths` the handles of the `level_count` states that lead to the hit of a property. Return
+ * TRACE_FOUND, TRACE_NO_MEMORY, or TRACE_LOST if no such path is found.
  *
  * For HIT_KEY, the targets are instead the first `key_count` handles in `paths`, at most MAX_TRACE_TARGETS.
- * The result then has a row for each level and a column for each target. After `seconds`, any shortest path
- * will do. */
+ * The result then has a row for each level and a column for each target.
+ *
+ * After `seconds`, any shortest path will do. `takes_nearest` asks for the shortcut of nearest
+ * predecessors. */
 int dsmc_trace(search *s, u32 property, u32 hit_kind, u32 key_count, u32 level_count, u64 *paths,
                double seconds, u32 takes_nearest)
 {

@@ -1,5 +1,13 @@
 /* The memory of a worker, and the callbacks through which generated code asks for more.
  *
+ * Terms:
+ *
+ *   context  the `ctx` that generated code gets; it is a worker's first field, so a callback can cast it
+ *   box      a value without a fixed width, such as a bag, to which a state points
+ *   hit      a violation or a witness of a property
+ *   tree     a state during compression: its parts are *cells*, and their numbers are in *slots*
+ *            (`storage/tree.c`)
+ *
  * Data: successors go to a buffer, which doubles when it is full. Boxes come from an arena, which is a list
  * of chunks that is emptied all at once.
  *
@@ -18,15 +26,15 @@
 static void abort_expansion(worker *w)
 {
 	ctx *c = &w->ctx;
-	memset(c->depth, 0, w->search->model->functions * sizeof(u32));
-	c->probing = 0;
-	c->flags = w->hits[HIT_STEP];
+	memset(c->depth, 0, w->search->model->functions * sizeof(u32)); /* the recursion depths */
+	c->probing = 0; /* it may have been testing whether an action is enabled, */
+	c->flags = w->hits[HIT_STEP]; /* or noting hits of another kind */
 
-	deallocate(w->suspended_choices);
+	deallocate(w->suspended_choices); /* set aside by `store_successors_early`, if that was running */
 	w->suspended_choices = NULL;
 	w->may_store_early = 0;
-	w->outside.count = 0;
-	w->group.request_count = 0;
+	w->outside.count = 0;       /* the successors that `explore while` excludes */
+	w->group.request_count = 0; /* the postponed lookups of compression */
 	reset_buffers(w);
 	LONG_JUMP(&w->abort_point);
 }
@@ -52,7 +60,7 @@ static void abort_at_limit(worker *w)
 	search *s = w->search;
 	int is_driver = w == &s->workers[0];
 	if (is_driver)
-		poll_should_abandon(s);
+		poll_should_abandon(s); /* it calls Python, so only the thread that Python has called may do this */
 	if (LOAD(&s->found_count) >= s->max_states)
 		STORE(&s->is_abandoned, 1);
 	if (LOAD(&s->is_abandoned) || LOAD(&s->is_out_of_memory))
@@ -85,7 +93,8 @@ static int resize_successor_buffer(worker *w, u64 capacity)
 	return is_resized;
 }
 
-/* Make room in a full buffer of successors. It doubles until it is large, and from then on it is stored. */
+/* Make room in a full buffer of successors, by doubling it. Once it is large, its states are instead moved to
+ * the visited set, if the caller of generated code allows that. */
 static void make_successor_room(ctx *c)
 {
 	worker *w = (worker *)c;
@@ -98,6 +107,8 @@ static void make_successor_room(ctx *c)
 	u64 used_words = (u64)(c->out - w->successors);
 	if (!resize_successor_buffer(w, 2 * w->successor_capacity))
 		abort_out_of_memory(w);
+	/* The buffer may have moved. `out` is the place of the next successor, and `end` that of the last that
+	 * fits. */
 	c->out = w->successors + used_words;
 	c->end = w->successors + (w->successor_capacity - 1) * w->search->model->words;
 }
@@ -111,7 +122,7 @@ static void add_outside_state(ctx *c, const u64 *state)
 		abort_out_of_memory(w);
 
 	if (w->may_store_early && w->outside.count >= MAX_BUFFERED_STATES * state_words) {
-		store_successors_early(w);
+		store_successors_early(w); /* this also checks and empties `w->outside` */
 		abort_at_limit(w);
 	}
 }
@@ -184,7 +195,7 @@ void reset_buffers(worker *w)
 	w->keys_begun = 0;
 	w->keys_finished = 0;
 
-	w->parent.has_boxes = 0;
+	w->parent.has_boxes = 0; /* the next state that is loaded cannot reuse them */
 	enter_chunk(w, 0);
 	if (w->large_boxes.count)
 		free_listed(&w->large_boxes);
@@ -213,16 +224,16 @@ void install_callbacks(worker *w)
 /* Allocate the arrays that generated code needs in its context. Return false if memory runs out. */
 static int open_context(ctx *c, const model *m)
 {
-	if (m->subsumption) {
+	if (m->subsumption) { /* only a symbolic model has that */
 		c->workspace = allocate_padded(m->subsumption->workspace, 1);
 		if (!c->workspace)
 			return 0;
 	}
 	c->room = FIRST_CHOICES;
-	c->choice = allocate(FIRST_CHOICES * CHOICE_BYTES);
-	c->depth = allocate_padded(m->functions, sizeof(u32));
-	c->memory = allocate_zeroed(1, sizeof(memory));
-	c->rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking));
+	c->choice = allocate(FIRST_CHOICES * CHOICE_BYTES); /* the nondeterministic choices of a step */
+	c->depth = allocate_padded(m->functions, sizeof(u32)); /* the recursion depth of each function */
+	c->memory = allocate_zeroed(1, sizeof(memory)); /* a cache of Python's answers (`observe.c`) */
+	c->rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking)); /* a cache for canonical forms */
 	return c->choice && c->depth && c->memory && c->rankings;
 }
 
@@ -272,7 +283,8 @@ static void close_buffers(worker *w)
 	list_free(&w->large_boxes);
 }
 
-/* Allocate a worker's arrays for tree compression. Return false if memory runs out. */
+/* Allocate a worker's arrays for tree compression: for the state that is being expanded, for a group of its
+ * successors, and for one further state. Return false if memory runs out. */
 static int open_trees(worker *w, const tree_plan *plan)
 {
 	parent_tree *parent = &w->parent;
@@ -320,8 +332,8 @@ int open_worker(worker *w, search *s)
 		return 0;
 
 	w->ctx.settings = &s->settings;
-	w->ctx.wanted = s->wanted;
-	w->ctx.flags = w->hits[HIT_STEP];
+	w->ctx.wanted = s->wanted;        /* the properties that generated code evaluates */
+	w->ctx.flags = w->hits[HIT_STEP]; /* where it notes their hits */
 	install_callbacks(w);
 	reset_buffers(w);
 	return 1;

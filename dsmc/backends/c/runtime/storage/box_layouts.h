@@ -1,5 +1,12 @@
 /* Decides from the shape of a box how it is stored. `boxes.c` describes the layouts.
  *
+ * Terms:
+ *
+ *   box    a value without a fixed width: an array, a map (an array with an entry for each key) or a variant
+ *   shape  its type; `cases` is 0 unless it is a variant, `keys` is 0 unless it is a map, `bits` is the width
+ *          of an element, and `of` is the shape of the elements if they are boxes too
+ *   leaf   one of the 32-bit pieces in which a box is stored
+ *
  * Correctness: checkpoints depend on these decisions, and `codegen/layout.py` repeats them to decode states.
  */
 #ifndef DSMC_BOX_LAYOUTS_H
@@ -22,8 +29,8 @@ static inline int is_sparse(const shape *type)
 	return type->keys && type->keys <= MAX_SPARSE_KEYS;
 }
 
-/* Return the number of rows of a small map of maps, each of which is a cell of the state's tree. Return 0 for
- * any other box. */
+/* Return the number of inner maps, the *rows*, of a small map of maps, such as the queues of a network. Each
+ * row is compressed like a variable of its own (`tree.c`). Return 0 for any other box. */
 static inline u32 count_rows(const shape *type)
 {
 	if (is_sparse(type) && type->keys > 1 && type->of->keys) /* only a map has keys */
@@ -46,6 +53,7 @@ static inline u32 pack_with_vectors(const u64 *elements, u32 count, u32 width)
 {
 	__m256i packed = _mm256_setzero_si256();
 	for (i64 i = 0; i < MAX_VECTOR_ELEMENTS; i += 4) {
+		/* Take four elements at once. Those from `count` on are not read, and give 0. */
 		__m256i indices = _mm256_setr_epi64x(i, i + 1, i + 2, i + 3);
 		__m256i values = _mm256_maskload_epi64((const i64 *)elements + i, indices < (i64)count);
 		__m256i shifts = _mm256_mul_epu32(indices, _mm256_set1_epi64x(width));
@@ -55,8 +63,8 @@ static inline u32 pack_with_vectors(const u64 *elements, u32 count, u32 width)
 }
 #endif
 
-/* Pack elements of at most LEAF_BITS bits in all into a leaf, the first one lowest. A 1 bit marks their
- * end. */
+/* Pack `count` elements of `width` bits, at most LEAF_BITS in all, into a leaf, the first one lowest. A 1 bit
+ * marks their end. For example, the elements 2 and 3 of width 4 give 0x132. */
 static inline u32 pack_leaf(const u64 *elements, u32 count, u32 width)
 {
 	u32 leaf = 1u << (count * width);
@@ -77,9 +85,9 @@ static inline box *allocate_variant(ctx *c, const shape *type, u32 tag)
 	u32 field_count = type->counts[tag];
 	if (field_count) {
 		const part *last_field = &type->parts[tag][field_count - 1];
-		words = last_field->at + words_of(last_field->bits);
+		words = last_field->at + words_of(last_field->bits); /* `at` is the index of its first word */
 	}
-	box *variant = box_new(c, words, 1);
+	box *variant = box_new(c, words, /* words per element */ 1);
 	variant->count = words;
 	variant->item[0] = tag;
 	return variant;

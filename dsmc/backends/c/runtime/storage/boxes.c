@@ -1,5 +1,15 @@
 /* Compresses a box, which is a value without a fixed width, into a *reference* of 32 bits, and back.
  *
+ * Terms:
+ *
+ *   shape  the type of a box; an array has elements of `bits` bits, or boxes of the shape `of`; a map is an
+ *          array of `keys` entries; a variant has `cases`, each with `counts[tag]` fields in `parts[tag]`,
+ *          and a field begins at word `at`
+ *   node   the number that `intern_pair` gives to a pair of 32-bit values; `search.pairs` maps it back
+ *   arena  the worker's memory, where `box_new(ctx, capacity, words per element)` makes an empty box
+ *
+ * BOX and WORD convert between a pointer to a box and the word that holds it.
+ *
  * Data: a box is written as a *chain* of 32-bit *leaves*. The reference of the empty chain is 0. That of a
  * longer one is the node of the pair (chain without its last leaf, last leaf), so boxes share their common
  * prefixes. A first leaf that is known to be small needs no node: its reference is INLINE_LEAF plus the leaf.
@@ -46,7 +56,8 @@ static u32 append_item(worker *w, u32 chain, const u64 *item, u32 width, const s
 	return chain;
 }
 
-/* Return the reference of an array of narrow elements. Most bags of messages fit in the inline leaf. */
+/* Return the reference of an array whose elements have `width` bits, at most LEAF_BITS. Most bags of messages
+ * fit in the inline leaf. */
 static inline u32 compress_narrow(worker *w, const box *array, u32 width)
 {
 	u32 count = array->count;
@@ -108,7 +119,7 @@ u32 compress_box(worker *w, const box *value, const shape *type)
 	if (is_narrow(type))
 		return compress_narrow(w, value, NARROW_WIDTH(type));
 	if (type->is_whole)
-		return intern_box(w, value);
+		return intern_box(w, value); /* it is stored in one piece, and not as a chain */
 	if (is_sparse(type))
 		return compress_sparse(w, value, type);
 	if (type->cases)
@@ -160,8 +171,8 @@ static const u32 *decompress_item(worker *w, u64 *item, const u32 *leaves, u32 w
 	return leaves + leaf_count;
 }
 
-/* Build an array of narrow elements from its leaves. A leaf is used up when only its end marker, 1, is
- * left. */
+/* Build an array of elements of `width` bits from its leaves. A leaf has its first element lowest, and a 1
+ * bit after its last: with a width of 4, 0x132 holds 2 and 3. So it is used up when only that 1 is left. */
 static const box *decompress_narrow(worker *w, const u32 *leaves, u32 leaf_count, u32 width)
 {
 	u32 element_mask = (1u << width) - 1;
@@ -222,7 +233,7 @@ const box *decompress_box(worker *w, u32 reference, const shape *type)
 		return decompress_narrow(w, &only_leaf, 1, NARROW_WIDTH(type));
 	}
 	if (type->is_whole)
-		return BOX(w->search->pairs[reference]); /* the address from `intern_box` */
+		return BOX(w->search->pairs[reference]); /* it is stored in one piece, and the pair is its address */
 
 	/* A temporary box in the arena holds the leaves, two in each word. */
 	u32 leaf_count = count_chain_leaves(w->search, reference);

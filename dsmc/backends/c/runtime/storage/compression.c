@@ -5,8 +5,20 @@
  * (`boxes.c`). Two siblings in the tree form a pair, which becomes a node in turn. The pair at the root is
  * the key. States share the nodes of their common parts, so most need little more memory than their key.
  *
- * Data: `tree.c` defines cells and slots. `worker.parent` has those of the loaded state, and `worker.group`
- * those of the successors that are being compressed.
+ * Terms:
+ *
+ *   box     a value without a fixed width; a state is `packed` words of bits, and then pointers to boxes
+ *   cell    a leaf of the tree: a packed word, a box, or one *row* (inner map) of a small map of maps
+ *   node    the 32-bit number that `intern_pair` gives to a word; `search.pairs` maps it back
+ *   slot    an entry of the array that holds a tree; slots 2i and 2i + 1 have the children of inner node i,
+ *           children are numbered before their parents, and `root` is the last
+ *   parent  the *loaded* state, which was decompressed last
+ *   group   the successors that are compressed together, its *members*; a set of them has a bit for each
+ *
+ * Data: all trees follow the plan `search.tree` (`tree.c`). Its `slot_of` gives the slot of each cell, and then
+ * of each inner node. The first `word_nodes` cells are words that need a node; a last packed word of at most 32
+ * bits goes into its slot as it is. `worker.parent` has the cells and the tree of the parent. `worker.group`
+ * has those of the members, which lie `cell_stride` and `slot_stride` entries apart.
  *
  * Correctness:
  *
@@ -20,7 +32,8 @@
 
 /* ---- Cells and slots */
 
-/* Copy words in whole vectors, which is faster for so few. Both arrays must be padded for that. */
+/* Copy a few words, four at a time (a QUAD), which is faster than `memcpy`. This may read and write up to
+ * three words too many, so both arrays must be padded. */
 static inline void copy_padded(void *to, const void *from, u64 words)
 {
 #ifdef __TINYC__
@@ -86,7 +99,7 @@ static inline u64 get_children(const u32 *tree, u64 inner)
 /* Prefetch the pairs of the two nodes in the key of a state that will be loaded soon. */
 void prefetch_children(const search *s, u64 key)
 {
-	/* In a tree of two cells, a half of the key need not be a node. */
+	/* With at most two cells, the halves of the key are their slots, which need not hold nodes. */
 	int has_inner_nodes = s->tree.cell_count > 2;
 	if (has_inner_nodes || s->tree.word_nodes > 0)
 		PREFETCH(&s->pairs[PAIR_LEFT(key)]);
@@ -152,7 +165,7 @@ void decompress_state(worker *w, u64 key)
 static inline u32 compress_cell(worker *w, u32 index, u64 value)
 {
 	const tree_plan *plan = &w->search->tree;
-	if (plan->shapes[index])
+	if (plan->shapes[index]) /* only a box has a shape, which is its type */
 		return compress_box(w, BOX(value), plan->shapes[index]);
 	if (index < plan->word_nodes)
 		return intern_pair(w, value);
@@ -199,7 +212,7 @@ u64 compress_state(worker *w, const u64 *state)
 void begin_tree_key(worker *w, const u64 *state)
 {
 	const search *s = w->search;
-	u64 member = w->keys_begun - w->keys_finished;
+	u64 member = w->keys_begun - w->keys_finished; /* its index in the group */
 	w->keys_begun++;
 
 	/* Start from the parent's tree. A short last word needs no lookup, so its slot is set at once. */
@@ -216,12 +229,13 @@ void begin_tree_key(worker *w, const u64 *state)
 	u64 cell_count = s->tree.cell_count;
 	u64 member_bit = 1ull << member;
 	if (member == 0)
-		clear(changed, (u32)cell_count);
+		clear(changed, (u32)cell_count); /* a new group begins */
 #ifdef __TINYC__
 	for (u64 i = 0; i < cell_count; i++)
 		if (cells[i] != parent_cells[i])
 			changed[i] |= member_bit;
 #else
+	/* The same for four cells at once. Comparing vectors gives a word of ones wherever they differ. */
 	for (u64 i = 0; i < cell_count; i += VECTOR_WORDS)
 		QUAD(changed + i) |= (quad)(QUAD(cells + i) != QUAD(parent_cells + i)) & member_bit;
 #endif
@@ -246,7 +260,7 @@ static inline void request_nodes(worker *w, u32 slot, u64 members, const void *p
 		memcpy(&pair, (const char *)pairs + member * pair_stride, sizeof pair);
 		const cached_node *cached = NODE_CACHE_ENTRY(w, pair);
 		u64 is_miss = (cached->pair != pair) | (cached->node == 0);
-		slots[member * tree_stride] = cached->node;
+		slots[member * tree_stride] = cached->node; /* wrong after a miss, until the request is answered */
 		missed |= is_miss << member;
 	}
 
@@ -277,7 +291,8 @@ static inline u64 compress_group_boxes(worker *w, u32 cell, u64 members)
 	return changed;
 }
 
-/* Fill the slots of the changed cells in all trees of the group, and note them in `changed_slots`. */
+/* Fill the slots of the changed cells in all trees of the group. For the slot of each cell, note in
+ * `changed_slots` the members in which it may differ from the parent's. */
 static void compress_group_cells(worker *w)
 {
 	const search *s = w->search;
@@ -291,17 +306,19 @@ static void compress_group_cells(worker *w)
 	for (u32 cell = 0; cell < plan->cell_count; cell++) {
 		u32 slot = plan->slot_of[cell];
 		u64 members = group->changed_cells[cell] | parentless;
+		/* A short last word takes neither branch, since `begin_tree_key` has filled its slot. */
 		if (cell < plan->word_nodes)
 			request_nodes(w, slot, members, group->cells + cell, plan->cell_stride * sizeof(u64));
 		else if (plan->shapes[cell])
 			members = compress_group_boxes(w, cell, members) | parentless;
 		group->changed_slots[slot] = members;
 	}
-	intern_requested_pairs(w);
+	intern_requested_pairs(w); /* fills the slots that `request_nodes` could not fill from the cache */
 }
 
-/* Fill the slots of the inner nodes that have a changed child, in all trees of the group, from the bottom
- * up. */
+/* Fill the slots of the inner nodes that have a changed child, in all trees of the group, from the bottom up.
+ * `request_nodes` postpones its lookups in the shared table, and `intern_requested_pairs` does those of one
+ * height together. */
 static void compress_group_inner_nodes(worker *w)
 {
 	const tree_plan *plan = &w->search->tree;
@@ -318,6 +335,7 @@ static void compress_group_inner_nodes(worker *w)
 		u32 slot = plan->slot_of[plan->cell_count + inner];
 		u32 left_child = 2 * inner;
 		u64 members = group->changed_slots[left_child] | group->changed_slots[left_child + 1];
+		/* The slots of the two children are adjacent, so they are read as one pair. */
 		request_nodes(w, slot, members, group->trees + left_child, plan->slot_stride * sizeof(u32));
 		group->changed_slots[slot] = members;
 	}

@@ -1,4 +1,9 @@
-/* Growing arrays and hash maps of words; `containers.h` describes their data.
+/* Growing arrays and hash maps of words.
+ *
+ * Data: a list owns its memory, unless it is *borrowed*. It then lies in `reserved` words of address space,
+ * and grows in place by *committing* pages, that is, by asking the system for their memory. A map is an array
+ * of (key, value) entries with linear probing. Its capacity is a power of two, and the value 0 marks a free
+ * entry.
  *
  * Correctness: a container that cannot grow reports that, and keeps its contents.
  */

@@ -2,6 +2,10 @@
  * Wolper and Leroy, "Reliable Hashing without Collision Detection", CAV 1993). Fingerprints also assign
  * states to the machines of a cluster, and break ties between traces.
  *
+ * A state is `packed` words of plain bits, and then pointers to *boxes*, which are arrays or variants. The
+ * *shape* of a box is its type. An element or a field is a box too if it has a shape `of`, and otherwise has
+ * `bits` plain bits.
+ *
  * Data: the hash of a sequence is the sum of a hash of each word and its index, so the processor can compute
  * the terms in parallel.
  *
@@ -25,7 +29,7 @@ static inline u64 hash_at_index(u64 word, u64 index)
 static inline u64 hash_words(const u64 *words, u64 count)
 {
 	u64 sum = 0;
-	for (u64 i = 0; i < count; i++, KEEP_LOOP)
+	for (u64 i = 0; i < count; i++, KEEP_LOOP) /* KEEP_LOOP is only a hint for the optimiser */
 		sum += hash_at_index(words[i], i);
 	return sum;
 }
@@ -33,7 +37,8 @@ static inline u64 hash_words(const u64 *words, u64 count)
 static u64 hash_variant(const box *variant, const shape *type);
 static u64 hash_array(const box *array, const shape *type);
 
-/* Return one word that stands for a box: its packed elements if they fit in a leaf, or else their hash. */
+/* Return one word that stands for a box. An array of plain elements with at most LEAF_BITS bits in all is
+ * just packed into that word, which is cheaper. Any other box is hashed. */
 static inline u64 digest_box(const box *value, const shape *type)
 {
 	u32 width = NARROW_WIDTH(type);

@@ -4,6 +4,14 @@
  * barrier. The others notice that after their current batch, and join it. Together they move the shards of
  * the full tables, and the one that finishes the last shard opens the barrier.
  *
+ * Terms:
+ *
+ *   node table  the hash table that numbers the parts of compressed states, its *pairs* (`nodes.c`)
+ *   shard       one of the SHARDS parts of a table
+ *   job         moving one shard to a larger table; job `t * SHARDS + i` moves shard i of table t
+ *   active      said of a worker that has not finished its *task*, such as its part of a level
+ *   driver      the thread that Python has called
+ *
  * Data: `search.barrier` and `search.growth`, both under `barrier.lock`.
  *
  * Correctness:
@@ -16,7 +24,6 @@
  */
 #include "search/search.h"
 
-/* Job number `t * SHARDS + i` moves shard i of table t. */
 enum { JOB_COUNT = TABLE_COUNT * SHARDS, NO_JOB = JOB_COUNT };
 
 /* Add a worker's own counts of insertions to those of the tables. No worker may be inserting. */
@@ -39,8 +46,8 @@ static table *get_table(search *s, u32 index)
 	return index == VISITED_TABLE ? &s->visited : &s->nodes;
 }
 
-/* Allocate a larger table for each full one, and count the jobs. The exact counts may show that none is
- * full. */
+/* Allocate a larger table for each full one, and count the jobs. A worker asks for growth on an estimate, so
+ * the exact counts may show that no table is full. */
 static void begin_growth(search *s)
 {
 	for (u32 i = 0; i < s->worker_count; i++) {
@@ -82,7 +89,8 @@ static void run_growth_job(search *s, u32 job)
 	table_move_shard(&s->growth.larger[table_index], get_table(s, table_index), shard_index);
 }
 
-/* Point a worker's pending probes at their home lines in the new visited set. */
+/* Update the lookups that a worker has prefetched but not done yet. Each points to the cache line at which it
+ * will start, which has moved if the visited set has grown. */
 static void relocate_probes(worker *w)
 {
 	for (u32 i = 0; i < PROBE_WINDOW; i++)
@@ -96,7 +104,7 @@ static void finish_growth(search *s)
 	for (u32 i = 0; i < TABLE_COUNT; i++)
 		if (plan->is_growing[i] && !table_finish_growth(get_table(s, i), &plan->larger[i]))
 			STORE(&s->is_out_of_memory, 1);
-	if (!commit_pairs_for_table(s))
+	if (!commit_pairs_for_table(s)) /* a larger node table needs memory for more pairs */
 		STORE(&s->is_out_of_memory, 1);
 
 	for (u32 i = 0; i < s->worker_count; i++)
@@ -156,7 +164,7 @@ static void grow_together(search *s)
 {
 	growth_barrier *barrier = &s->barrier;
 	lock_mutex(&barrier->lock);
-	u32 generation = barrier->generation;
+	u32 generation = barrier->generation; /* it changes when the barrier opens */
 	STORE(&barrier->waiting, barrier->waiting + 1);
 	if (have_all_arrived(barrier))
 		offer_growth_jobs(s);
@@ -192,7 +200,7 @@ void leave_barrier(worker *w)
 	lock_mutex(&barrier->lock);
 	STORE(&barrier->active, barrier->active - 1);
 	if (have_all_arrived(barrier))
-		offer_growth_jobs(w->search);
+		offer_growth_jobs(w->search); /* the others were waiting only for this one */
 	if (!barrier->active)
 		wake_all(&barrier->changed); /* for `wait_for_workers` */
 	unlock_mutex(&barrier->lock);

@@ -1,6 +1,10 @@
 /* Stores some arrays of words, such as zones, in one piece. They are large and differ early, so a chain of
  * nodes (`boxes.c`) would share little, and would miss the processor's cache at each word.
  *
+ * Such an array is a *box*, which at first lies in a worker's temporary memory, the *arena*. A compressed
+ * state holds a *reference* of 32 bits in its place. A *node* is the 32-bit number that `intern_pair` gives
+ * to a word. BOX and WORD convert between a pointer to a box and a word.
+ *
  * Data: `search.interned_boxes` maps the hash of a box to the address of its one permanent copy. The
  * reference of the box is the node of that address, so it has no meaning in another process.
  *
@@ -9,12 +13,15 @@
  */
 #include "search/search.h"
 
+/* A product carries bits only upwards, so the hash is rotated to let its high bits affect the low ones. */
+enum { HASH_ROTATION_BITS = 23 };
+
 /* Return a hash of an array of words. */
 static u64 hash_word_array(const box *array)
 {
 	u64 hash = array->count;
 	for (u32 i = 0; i < array->count; i++) {
-		u64 rotated = hash << 23 | hash >> (64 - 23);
+		u64 rotated = hash << HASH_ROTATION_BITS | hash >> (64 - HASH_ROTATION_BITS);
 		hash = (rotated ^ array->item[i]) * GOLDEN_MULTIPLIER;
 	}
 	return hash;
@@ -38,7 +45,7 @@ static const box *find_permanent_copy(key_map *copies, const box *array, u64 has
 {
 	/* If another box has the same hash, try the following keys. */
 	for (u64 key = hash;; key++) {
-		u64 *stored = insert_key(copies, key);
+		u64 *stored = insert_key(copies, key); /* the place of the key's value, which is 0 if the key is new */
 		if (!stored)
 			return NULL;
 		if (!*stored) {
@@ -68,7 +75,7 @@ NOINLINE u32 intern_box(worker *w, const box *value)
 	return intern_pair(w, WORD(permanent));
 }
 
-/* Free all permanent copies, and their map. */
+/* Free all permanent copies, and their map. An unused entry holds NULL. */
 void free_interned_boxes(search *s)
 {
 	key_map *copies = &s->interned_boxes;

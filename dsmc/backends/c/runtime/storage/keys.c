@@ -5,6 +5,10 @@
  *   exact         its tree (`compression.c`)   the key              the key
  *   fingerprints  its hash (`fingerprints.c`)  its record           the position of the record (`records.c`)
  *
+ * A *key* stands for a state in the visited set. A *handle* is a word from which the state can be rebuilt. A
+ * *record* is a serialised state, and a *position* is an index into `search.states`. A model has the function
+ * `canonical` only under symmetry. It writes the canonical form of a state to its last argument.
+ *
  * Correctness: under symmetry, the visited set has the key of a state's canonical form. But unless
  * `search.stores_forms` is set, the state itself must be expanded, so its handle is not that key.
  */
@@ -34,7 +38,8 @@ u64 compute_canonical_key(worker *w, const u64 *state, u64 *orbit_size)
 	return compute_key(w, w->form);
 }
 
-/* Rebuild the state of a handle in `w->state`. Its boxes live until `reset_buffers`. */
+/* Rebuild the state of a handle in `w->state`. The values that it points to, such as bags, live until
+ * `reset_buffers`. */
 void load_state(worker *w, u64 handle)
 {
 	search *s = w->search;
@@ -42,7 +47,7 @@ void load_state(worker *w, u64 handle)
 		w->state[0] = handle;
 	else if (!s->uses_fingerprints)
 		decompress_state(w, handle);
-	else if (handle & TRACE_RECORD_FLAG)
+	else if (handle & TRACE_RECORD_FLAG) /* it is from `make_handle`, and not that of a stored state */
 		read_record(w, s->trace_records.items + (handle & ~TRACE_RECORD_FLAG));
 	else
 		read_record(w, s->states.items + handle);
@@ -74,6 +79,8 @@ u64 make_handle(worker *w, const u64 *state, u64 key)
 	if (!s->uses_fingerprints)
 		return s->model->canonical ? compute_key(w, state) : key;
 
+	/* A hash cannot be turned back into a state, so keep a record in a separate list, and flag its
+	 * position. */
 	u64 position = s->trace_records.count;
 	if (!write_record(s->model, state, &s->trace_records))
 		abort_out_of_memory(w);
@@ -86,8 +93,10 @@ u64 get_handle(const search *s, u64 position)
 	return s->uses_fingerprints ? position : s->states.items[position];
 }
 
-/* Return the position of the next state in `s->states`. A scan that leaves a spilled block releases it, so
- * that reading the file does not fill the memory again. */
+/* Return the position of the state after the one at `position` in `s->states`.
+ *
+ * The start of that list may be mapped from a file (`spill.c`). A scan releases the memory of each such block
+ * when it leaves it, so that reading the file does not fill the memory again. */
 u64 next_position(const search *s, u64 position)
 {
 	u64 length = s->uses_fingerprints ? s->states.items[position] : 1; /* a record starts with its length */

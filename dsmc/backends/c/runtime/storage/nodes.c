@@ -1,6 +1,10 @@
 /* Gives each distinct word a number of 32 bits, its *node*. Most of the words are two such numbers, so they
  * are called *pairs*. Compressed states and boxes are built from nodes (hash consing).
  *
+ * The addresses of `search.pairs` are reserved at the start, so it never moves. A part must be *committed*,
+ * that is, given memory, before it is used. The table consists of SHARDS *shards*, each of `line_count` cache
+ * lines and one extra line with a single entry (`table.h`).
+ *
  * Data: `search.nodes` maps a pair to its node, and `search.pairs` maps it back. Nodes count from 1, and stay
  * below INLINE_LEAF. Each worker has a direct-mapped cache of the table.
  *
@@ -32,9 +36,11 @@ int commit_pairs_for_table(search *s)
 	return commit_pairs(s, SHARDS * shard_entries);
 }
 
-/* Return the next unused node, and record its pair. */
+/* Return the next unused node, and record its pair. If there is no room, set `is_out_of_memory`, which stops
+ * the search, and return a wrong node. */
 static inline u32 allocate_node(search *s, u64 pair)
 {
+	/* The atomic ADD also gives the old value, but is slower. */
 	u64 earlier_nodes = s->task_threads > 1 ? ADD(&s->node_count, 1) : s->node_count++;
 	u64 node = earlier_nodes + 1;
 	if (node >= s->pair_capacity) {
@@ -51,7 +57,7 @@ static inline u32 intern_in_table(worker *w, u64 pair, u64 hash)
 {
 	search *s = w->search;
 	if (w->needs_growth)
-		grow_tables(w);
+		grow_tables(w); /* an earlier call has found a shard full */
 
 	int is_new;
 	u32 *value = locate_value(insert_wide(&s->nodes, hash, pair, &is_new, s->task_threads > 1));
@@ -67,7 +73,7 @@ static inline u32 intern_in_table(worker *w, u64 pair, u64 hash)
 	node = allocate_node(s, pair);
 	STORE(value, node);
 
-	/* Assume that every thread has added as many nodes to the shard as this one. */
+	/* Each worker counts only its own insertions, and assumes that every thread has added as many. */
 	u64 shard_index = hash >> SHARD_SHIFT;
 	w->added_nodes[shard_index]++;
 	if (is_shard_full(&s->nodes, shard_index, w->added_nodes[shard_index] * s->task_threads))
@@ -85,8 +91,9 @@ NOINLINE u32 intern_uncached_pair(worker *w, u64 pair)
 	return node;
 }
 
-/* Answer and remove all of `w->group.requests`, and cache the nodes. The lines for later requests are
- * prefetched meanwhile, so that the waits for memory overlap. */
+/* Do the lookups that compression has postponed in `w->group.requests`: write the node of each pair to the
+ * address in its request, and cache it. The table's lines for later requests are prefetched meanwhile, so
+ * that the waits for memory overlap. */
 void intern_requested_pairs(worker *w)
 {
 	node_request *requests = w->group.requests;

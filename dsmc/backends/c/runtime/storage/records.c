@@ -1,6 +1,13 @@
 /* Serialises a state as a *record*, which needs no table to be read. A search with fingerprints stores its
  * states in this way, and the machines of a cluster exchange them so.
  *
+ * Terms:
+ *
+ *   box    an array or a variant; a state is `packed` words of bits, and then pointers to boxes, which BOX
+ *          and WORD convert from and to words
+ *   shape  the type of a box; an array has elements of `bits` bits, or boxes of the shape `of`; a variant has
+ *          `cases`, each with `counts[tag]` fields in `parts[tag]`, and a field begins at word `at`
+ *
  * Data: a record is its own length in words, the packed words of the state, and then its boxes as a stream of
  * bits. An array is its count and its elements, and a variant is its tag and its fields.
  *
@@ -22,7 +29,8 @@ typedef struct bit_writer {
 	u32 has_failed;   /* whether memory has run out */
 } bit_writer;
 
-/* Write a value of `width` bits, at most 64. */
+/* Write a value of `width` bits, at most 64. Its higher bits must be 0. Bits collect in `writer->pending`,
+ * the first ones lowest, until they fill a word. */
 static inline void write_bits(bit_writer *writer, u64 value, u32 width)
 {
 	writer->pending |= value << writer->pending_bits;
@@ -37,7 +45,7 @@ static inline void write_bits(bit_writer *writer, u64 value, u32 width)
 	writer->pending = writer->pending_bits ? value >> (width - writer->pending_bits) : 0;
 }
 
-/* Write a count or a tag, in few bits if it is small. */
+/* Write a count or a tag: in SHORT_NUMBER_BITS bits if it is small, or else as NUMBER_ESCAPE and 32 bits. */
 static inline void write_number(bit_writer *writer, u32 number)
 {
 	if (number < NUMBER_ESCAPE) {
@@ -126,7 +134,7 @@ static inline u64 read_bits(bit_reader *reader, u32 width)
 	return value;
 }
 
-/* Read a count or a tag, as `write_number` wrote it. */
+/* Read a count or a tag. It has SHORT_NUMBER_BITS bits, unless those are NUMBER_ESCAPE and 32 bits follow. */
 static inline u32 read_number(bit_reader *reader)
 {
 	u32 number = (u32)read_bits(reader, SHORT_NUMBER_BITS);

@@ -1,14 +1,18 @@
 /* Moves stored states to a file, to give their memory back.
  *
  * Expanded states are read again only for traces and liveness graphs, so the levels before the frontier are
- * spilled. Records are many times as large as keys, so with fingerprints the frontier and the unfinished
- * level are spilled too.
+ * spilled. An exact search stores one word for each state, but one with fingerprints stores all of it. So that
+ * also spills the frontier and the unfinished level, which is in the workers' `new_states`.
+ *
+ * Reading a spilled state brings its page back into memory, so scans *release* each block of
+ * SPILL_BLOCK_WORDS words behind them. EVICTS_IN_PLACE says whether this system can do that while other
+ * threads read the block.
  *
  * Data: the file holds the first `search.spilled_words` words of `search.states`. It is mapped in their
  * place, so readers need not know about it.
  *
  * Correctness: the mapping is read-only, and covers only whole pages of words that never change again. It is
- * made between tasks, after the words have been written. If either step fails, they stay in memory.
+ * made while no worker runs, after the words are written. If either step fails, they stay in memory.
  */
 #include "search/search.h"
 
@@ -41,6 +45,7 @@ u64 count_spillable(const search *s)
 /* Move the spillable states to a file, which must be the same in every call. Return false if that fails. */
 int dsmc_spill(search *s, i64 file)
 {
+	/* Gather the unfinished level in the first worker's list, so that all spillable words are consecutive. */
 	if (s->uses_fingerprints && !pool_new_states(s))
 		return 0;
 	u64 end = count_spillable(s) / SPILL_PAGE_WORDS * SPILL_PAGE_WORDS; /* whole pages only */
@@ -56,7 +61,7 @@ int dsmc_spill(search *s, i64 file)
 		return 0;
 	s->spilled_words = end;
 
-	/* On Windows the mapping moves the array. */
+	/* On Windows the mapping moves the array, so point both lists at their words again. */
 	s->states.items = s->state_addresses.at;
 	s->states.capacity = used_words;
 	lend_state_storage(s);

@@ -5,6 +5,17 @@
  * of their hashes, which makes a move one pass over both arrays (Maier, Sanders, Dementiev, "Concurrent Hash
  * Tables: Fast and General(?)!", section 5.3.1).
  *
+ * Terms:
+ *
+ *   shard     one of the SHARDS equal arrays of a table; the top bits of a hash select it
+ *   line      a cache line of entries; the next bits of a hash select the *home line*, where probing starts
+ *   wide      the layout in which an entry is its key plus one, and 0 if it is empty; the key ~0 has its
+ *             entry in an *extra line* at the end of its shard
+ *   narrow    the layout in which an entry is `(distance << remainder_bits | remainder) + 1`, in 32 bits; the
+ *             *remainder* is the rest of the hash, and the *distance* counts lines from the home line;
+ *             `remainder_bits` is 0 in a wide table
+ *   headroom  the entries that each shard keeps free for the insertions of other threads
+ *
  * Correctness: a key is in the same shard at every size, so threads that move different shards share no
  * entry. Each move inserts every entry again, and `table_finish_growth` reports if one found no place.
  */
@@ -80,18 +91,20 @@ static int map_small_shards(table *set)
 	return 1;
 }
 
-/* Give a table new, empty shards of a size and layout. Return false if memory runs out. */
+/* Give a table new, empty shards of `line_count` lines, which are wide if `remainder_bits` is 0. Its old
+ * shards are not freed. Return false if memory runs out. */
 static int open_shards(table *set, u64 line_count, u32 remainder_bits)
 {
 	memset(set->shards, 0, sizeof set->shards);
 	memset(&set->shared_pages, 0, sizeof set->shared_pages);
 	set->line_count = line_count;
 	set->remainder_bits = remainder_bits;
-	table_set_headroom(set, set->headroom);
+	table_set_headroom(set, set->headroom); /* computes `max_used` for the new size */
 	return count_shard_bytes(set) > LARGE_PAGE ? map_large_shards(set) : map_small_shards(set);
 }
 
-/* Create an empty table for keys of 8 to 64 bits. Return false if memory runs out. */
+/* Create an empty table for keys of 8 to 64 bits. Return false if memory runs out. With `has_values`, each
+ * key has a value of 32 bits. */
 int table_open(table *set, u64 expected_keys, u32 key_bits, int has_values, u32 headroom)
 {
 	memset(set, 0, sizeof *set);
@@ -102,7 +115,7 @@ int table_open(table *set, u64 expected_keys, u32 key_bits, int has_values, u32 
 	/* The expected keys take at most half of a shard, and the headroom at most a quarter. */
 	u64 shard_entries = 2 * (expected_keys / SHARDS) + 4 * (u64)headroom;
 	u64 line_count = shard_entries / count_line_entries(set) + EXTRA_LINES;
-	if (!open_shards(set, line_count, 0))
+	if (!open_shards(set, line_count, /* remainder_bits */ 0))
 		return 0;
 
 	if (expected_keys >= MIN_POPULATED_KEYS)
@@ -122,7 +135,8 @@ void table_close(table *set)
 
 /* ---- When and how far to grow */
 
-/* Make a table count as full `headroom` entries before a shard reaches its greatest load. */
+/* Set `max_used`, the number of entries above which a shard counts as full. It is a fixed fraction of the
+ * shard's capacity, less `headroom`. */
 void table_set_headroom(table *set, u32 headroom)
 {
 	u64 max_load;
@@ -139,11 +153,11 @@ void table_set_headroom(table *set, u32 headroom)
 		set->max_used = ~0ull;
 }
 
-/* Return whether a table must grow. */
+/* Return whether a table must grow: a shard is full, or a key found no narrow entry near its home line. */
 int table_is_full(const table *set)
 {
 	for (u32 i = 0; i < SHARDS; i++)
-		if (is_shard_full(set, i, 0))
+		if (is_shard_full(set, i, /* added */ 0))
 			return 1;
 	return (int)set->has_overflowed;
 }
@@ -159,8 +173,10 @@ static u64 choose_line_count(u64 line_count)
 	return line_count / 4 * 5;
 }
 
-/* Return the next size of a table's shards if they are to be narrow. It must be a power of two, so three
- * quarters of the usual number of entries are accepted. */
+/* Return the lines of each shard after the next growth, if the table is narrow then.
+ *
+ * That must be a power of two, so that a home line stands for whole bits of a hash. Rounding up could nearly
+ * double the memory, so three quarters of the entries that `choose_line_count` would give are enough. */
 static u64 choose_narrow_line_count(const table *set)
 {
 	int is_narrow_now = set->remainder_bits != 0;
@@ -177,8 +193,8 @@ static u64 choose_narrow_line_count(const table *set)
  * Return 0 if it cannot be narrow. */
 static u32 count_remainder_bits(const table *set, u64 line_count)
 {
-	u32 line_bits = (u32)lowest(line_count);
-	u32 implied_bits = SHARD_BITS + line_bits;
+	u32 line_bits = (u32)lowest(line_count);   /* the index of its only 1 bit, which is its logarithm */
+	u32 implied_bits = SHARD_BITS + line_bits; /* the bits of a hash that its shard and home line give */
 	if (set->has_values || set->key_bits <= implied_bits)
 		return 0;
 	u32 remainder_bits = set->key_bits - implied_bits;
@@ -206,11 +222,11 @@ static inline void move_wide_entry(table *larger, u64 key, const u64 *old_entry)
 {
 	u64 hash = hash_key(key, larger->key_bits);
 	if (larger->remainder_bits) {
-		insert_narrow(larger, hash, 0);
+		insert_narrow(larger, hash, /* is_shared */ 0);
 		return;
 	}
 	int is_new;
-	u64 *entry = insert_wide(larger, hash, key, &is_new, 0);
+	u64 *entry = insert_wide(larger, hash, key, &is_new, /* is_shared */ 0);
 	if (larger->has_values)
 		*locate_value(entry) = *locate_value(old_entry);
 }
@@ -243,8 +259,9 @@ static void move_narrow_shard(table *larger, const table *set, u32 index)
 		u32 distance = (entries[i] - 1) >> set->remainder_bits;
 		u32 remainder = (entries[i] - 1) & field.mask;
 		u64 home_line = (i / NARROW_LINE_ENTRIES - distance) & (set->line_count - 1); /* wraps around */
+		/* A hash lies in the top `key_bits` bits of its word, and `field.shift` moves it there. */
 		u64 hash_in_shard = (home_line << set->remainder_bits | remainder) << field.shift;
-		insert_narrow(larger, (u64)index << SHARD_SHIFT | hash_in_shard, 0);
+		insert_narrow(larger, (u64)index << SHARD_SHIFT | hash_in_shard, /* is_shared */ 0);
 	}
 }
 
@@ -288,14 +305,14 @@ int table_add(table *set, u64 key, u32 value)
 {
 	u64 hash = hash_key(key, set->key_bits);
 	u64 shard_index = hash >> SHARD_SHIFT;
-	if (is_shard_full(set, shard_index, 1) && !table_grow(set))
+	if (is_shard_full(set, shard_index, /* added */ 1) && !table_grow(set))
 		return 0;
 	set->shards[shard_index].used++;
 
 	if (!set->has_values)
-		return table_insert(set, hash, key, 0) == KEY_ADDED;
+		return table_insert(set, hash, key, /* is_shared */ 0) == KEY_ADDED;
 	int is_new;
-	u64 *entry = insert_wide(set, hash, key, &is_new, 0);
+	u64 *entry = insert_wide(set, hash, key, &is_new, /* is_shared */ 0);
 	*locate_value(entry) = value;
 	return is_new;
 }
@@ -310,11 +327,11 @@ const u32 *table_find(const table *set, u64 key)
 	}
 
 	for (u64 *line = get_home_line(set, hash);; line = get_next_line(set, hash, line)) {
-		u32 empty;
+		u32 empty; /* like `matches`, a bit for each entry of the line */
 		u32 matches = scan_wide_line(line, VALUED_LINE_ENTRIES, key + 1, &empty);
 		if (matches)
 			return locate_value(line + lowest(matches));
 		if (empty)
-			return NULL;
+			return NULL; /* an insertion would have gone no further */
 	}
 }

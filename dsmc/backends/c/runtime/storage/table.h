@@ -1,7 +1,11 @@
 /* A growing hash set of keys of up to 64 bits, optionally with a 32-bit value for each. Many threads may
  * insert at once. This header has the insertions, which must be inlined; `table.c` has the rest.
  *
- * Data: the top bits of a key's hash select one of SHARDS equal arrays, and the next bits its *home line*
+ * A parameter `is_shared` says whether other threads may be inserting too. Only then does CLAIM_ENTRY, which
+ * fills an empty entry, need compare-and-swap (SWAP_IF). A scan of a line gives bit sets with bit `i` for
+ * entry `i`, and `lowest` gives the first member of such a set.
+ *
+ * Data: the top bits of a key's hash select one of the equal *shards*, and the next bits its *home line*
  * there. A line is a cache line of entries. It is filled from the left, and compared all at once. If it is
  * full, the key goes to the next one (linear probing). An empty entry is 0. There are two layouts:
  *
@@ -217,7 +221,7 @@ static inline u32 scan_narrow_line(const u32 *line, u32 wanted, u32 *empty)
 
 #endif
 
-/* ---- Insertion. `is_shared` says whether other threads may be inserting too. */
+/* ---- Insertion */
 
 /* Write `wanted` into an entry that was empty, and give true. `*found` must be 0. If another thread was
  * faster, give false, and set `*found` to what it wrote. */
@@ -229,7 +233,7 @@ static inline u64 *insert_greatest_key(const table *set, u64 hash, int *is_new)
 {
 	u64 *entry = get_extra_line(set, hash);
 	u64 found = 0;
-	*is_new = SWAP_IF(entry, &found, 1);
+	*is_new = SWAP_IF(entry, &found, 1); /* no other key uses this entry, so 1 just means present */
 	return entry;
 }
 
@@ -269,7 +273,8 @@ typedef struct remainder_field {
 	u32 mask;
 } remainder_field;
 
-/* Return where the remainder lies in the hashes of a table: in the lowest of their significant bits. */
+/* Return the shift and the mask that extract the remainder from a hash. A hash fills the top `key_bits` bits
+ * of its word, and the remainder is the lowest `remainder_bits` of those. */
 static inline remainder_field get_remainder_field(const table *set)
 {
 	return (remainder_field){.shift = 64 - set->key_bits, .mask = (1u << set->remainder_bits) - 1};
@@ -286,6 +291,7 @@ static inline u32 get_remainder(remainder_field field, u64 hash)
 static inline int insert_narrow(table *set, u64 hash, int is_shared)
 {
 	u32 remainder = get_remainder(get_remainder_field(set), hash);
+	/* The distance gets the bits above the remainder. It is never all ones, so adding 1 cannot overflow. */
 	u32 distance_limit = (1u << (32 - set->remainder_bits)) - 1;
 	u32 *line = (u32 *)get_home_line(set, hash);
 
@@ -331,7 +337,7 @@ static inline int try_wide_home(u64 *line, u64 key, int is_shared)
 	if (LIKELY(scan_wide_line(line, LINE_WORDS, wanted, &empty)))
 		return KEY_PRESENT;
 	if (is_shared || !empty)
-		return KEY_NOT_PLACED;
+		return KEY_NOT_PLACED; /* it needs compare-and-swap, or the next line */
 	line[lowest(empty)] = wanted;
 	return KEY_ADDED;
 }
@@ -345,7 +351,7 @@ static inline int try_narrow_home(u32 *line, u32 remainder, int is_shared)
 	if (LIKELY(scan_narrow_line(line, wanted, &empty)))
 		return KEY_PRESENT;
 	if (is_shared || !empty)
-		return KEY_NOT_PLACED;
+		return KEY_NOT_PLACED; /* it needs compare-and-swap, or the next line */
 	line[lowest(empty)] = wanted;
 	return KEY_ADDED;
 }
