@@ -245,29 +245,63 @@ def list_findings(cases: Iterable[Case]) -> list[Finding]:
                 distinct[str(finding.span), finding.message] = finding
     # GitHub shows only the first warnings, and a diagnostic must not lose its place.
     findings = sorted(distinct.values(), key=lambda finding: finding.rule == UNCOVERED)
-    return findings + merge_caveats(cases, "warning")
+    return findings + _merge_warnings(cases)
 
 
-def merge_caveats(cases: Iterable[Case], level: str) -> list[Finding]:
-    """Return one finding for each caveat of a level. Its message begins with the models that have it."""
+def _merge_warnings(cases: Iterable[Case]) -> list[Finding]:
+    """Return one finding for each caveat that is a warning. Its message begins with its models."""
+    merged = []
+    for finding, affected in _group_caveats(cases, "warning"):
+        if _concerns_all_models(finding):
+            merged.append(finding)
+            continue
+        names = name_models([case.model or case.file.stem for case in affected])
+        merged.append(replace(finding, message=f"{names}: {finding.message}"))
+    return merged
+
+
+def list_remarks(cases: Sequence[Case], level: str) -> list[Finding]:
+    """Return the caveats of a level for a list that shows no places, so each message names its spec.
+
+    A caveat is listed once for each spec, as in `shop: bug, fixed: …` or `shop, in all 8 models: …`.
+    """
+    by_spec: dict[str, list[Case]] = {}
+    for case in cases:
+        by_spec.setdefault(case.spec, []).append(case)
+
+    remarks = []
+    for spec, models in by_spec.items():
+        for finding, affected in _group_caveats(models, level):
+            if _concerns_all_models(finding):
+                scope = spec
+            elif len(affected) == 1:
+                scope = affected[0].title
+            elif len(affected) == len(models):
+                scope = f"{spec}, in all {len(models)} models"
+            else:
+                names = name_models([case.model or case.file.stem for case in affected])
+                scope = f"{spec}: {names}"
+            remarks.append(replace(finding, message=f"{scope}: {finding.message}"))
+    return remarks
+
+
+def _group_caveats(cases: Iterable[Case], level: str) -> list[tuple[Finding, list[Case]]]:
+    """Return each distinct caveat of a level, with the cases that have it."""
     findings = {}
-    models: dict[tuple[str, str], list[str]] = {}
+    affected: dict[tuple[str, str], dict[str, Case]] = {}
     for case in cases:
         for finding in case.findings:
             if finding.is_caveat and finding.level == level:
                 # A note has no annotation, so its place does not matter.
                 key = ("" if level == "note" else str(finding.span), finding.message)
                 findings[key] = finding
-                models.setdefault(key, []).append(case.model or case.file.stem)
+                affected.setdefault(key, {})[case.name] = case
+    return [(finding, list(affected[key].values())) for key, finding in findings.items()]
 
-    merged = []
-    for key, finding in findings.items():
-        if finding.rule == CaveatKind.DEAD_CODE.value:
-            merged.append(finding)  # it concerns all models, although only the last one reports it
-            continue
-        names = name_models(models[key])
-        merged.append(replace(finding, message=f"{names}: {finding.message}"))
-    return merged
+
+def _concerns_all_models(caveat: Finding) -> bool:
+    """Return whether a caveat is about all models together, although only the last one reports it."""
+    return caveat.rule == CaveatKind.DEAD_CODE.value
 
 
 def name_models(models: Sequence[str]) -> str:

@@ -15,7 +15,7 @@ from dsmc.reports.cases import (
     Skipped,
     format_counts,
     list_findings,
-    merge_caveats,
+    list_remarks,
     summarise,
 )
 from dsmc.reports.failures import list_failures, omit_repeated_runs
@@ -61,7 +61,7 @@ def render_markdown(
     if warnings := [finding for finding in list_findings(cases) if finding.level == "warning"]:
         lines = (f"{warning.span}: {warning.rule}: {warning.text}" for warning in warnings)
         blocks.append(_Block(f"### Warnings\n\n{_render_list(lines)}"))
-    if notes := [finding.message for finding in merge_caveats(cases, "note")]:
+    if notes := [finding.message for finding in list_remarks(cases, "note")]:
         blocks.append(_Block(f"### Bounds and assumptions\n\n{_render_list(notes)}"))
     if skipped:
         blocks.append(_Block(f"### Skipped\n\n{_render_list(map(str, skipped))}"))

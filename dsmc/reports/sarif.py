@@ -27,7 +27,7 @@ from dsmc.reports.cases import (
     Status,
     list_causes,
     list_findings,
-    merge_caveats,
+    list_remarks,
 )
 from dsmc.reports.github import relate_to_workspace
 
@@ -106,7 +106,7 @@ def _render_log(
     notifications = [
         {"level": "note", "message": _to_message(f"skipped: {entry}")} for entry in skipped
     ]
-    for note in merge_caveats(cases, "note"):
+    for note in list_remarks(cases, "note"):
         notifications.append({"level": "note", "message": _to_message(note.message)})
     if omitted > 0:
         text = f"{omitted:,} results are omitted to stay within GitHub's limits"

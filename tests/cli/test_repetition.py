@@ -25,6 +25,7 @@ role Shop { process { s.step(pay); %s } }
 guarantee all_or_compensated(s)
 """
 REPEATED_STEP = SAGA % "s.compensate(pay); s.step(pay); s.end"
+DOUBLE_REFUND = SAGA % "s[self].compensate(pay); s[self].compensate(pay); s[self].end"
 MODEL = "model m { expect all hold }"
 UNHEARD = """message Ping
 role A { on start { send Ping to self } }
@@ -106,6 +107,25 @@ def test_shared_constants_are_stated_once(run):
     assert output.count("TOP = 4") == 1
     assert "counter, in all 2 models: constants: TOP = 4\n" in output
     assert "constants: START = 1\n" in output
+
+
+@pytest.mark.slow
+def test_remarks_name_their_spec(run):
+    text = DOUBLE_REFUND
+    accepting = "{ expect all hold; expect all_or_compensated excuses exactly_once }"
+    text += f"model x {accepting}\nmodel y {accepting}\n"
+    Path("b.dsm").write_text(f"spec bank\n{text}{MODEL}")
+    output = run(f"spec shop\n{text}", "test --markdown s.md b.dsm").stdout
+    for scope in ("shop, in all 2 models", "bank: x, y", "bank: m"):
+        assert f"\n{scope}: all_or_compensated holds, but" in output
+    assert "- bank: x, y: " in Path("s.md").read_text()
+
+
+def test_an_excuse_that_fails_is_not_also_a_remark(run):
+    text = DOUBLE_REFUND + MODEL
+    output = run(text, "test --strict").stdout
+    assert "FAILED m: expected: all_or_compensated excuses no run; found: it excuses" in output
+    assert "holds, but" not in output
 
 
 def test_remarks_fit_the_width(run):

@@ -22,7 +22,7 @@ from dsmc.traces.page.document import Cell
 
 
 def list_caveat_findings(report: Report) -> list[Finding]:
-    """Return a finding for each caveat. One that the model accepts is only a note."""
+    """Return a finding for each caveat that is not a failure. An accepted one is only a note."""
     job = report.job
     accepted: set[Caveat] = set()
     for result in report.results:
@@ -30,7 +30,19 @@ def list_caveat_findings(report: Report) -> list[Finding]:
         accepted.update(result.describe_excuse(e) for e in result.excuses if e.name in names)
         if AcceptVacuity(result.name) in job.acceptances:
             accepted.update(c for c in result.caveats if c.kind is CaveatKind.VACUITY)
-    return list(_describe_caveats(job, report.caveats, accepted))
+
+    failing = set(_find_failing_excuses(report))
+    remarks = [caveat for caveat in report.caveats if caveat not in failing]
+    return list(_describe_caveats(job, remarks, accepted))
+
+
+def _find_failing_excuses(report: Report) -> Iterator[Caveat]:
+    """Yield the excuses that a failure of a strict check quotes in full."""
+    for result in report.results:
+        failures = [unmet for unmet in report.surprises if unmet.property == result.name]
+        for excuse in result.excuses:
+            if any(excuse.describe() in unmet.found for unmet in failures):
+                yield result.describe_excuse(excuse)
 
 
 def _describe_caveats(

@@ -25,7 +25,7 @@ from dsmc.cli.pictures import (
     update_smaller_traces,
 )
 from dsmc.cli.process.facts import keep
-from dsmc.reports.cases import Case, Skipped, Status, format_counts, merge_caveats, summarise
+from dsmc.reports.cases import Case, Skipped, Status, format_counts, list_remarks, summarise
 from dsmc.reports.failures import list_failures, omit_repeated_runs
 from dsmc.reports.json import FORMAT, mistakes_as_data
 from dsmc.reports.shared_settings import extract_shared_settings
@@ -147,16 +147,14 @@ def _print_table(cases: Sequence[Case]) -> None:
 
 
 def _print_caveats(cases: Sequence[Case]) -> None:
-    """Print each caveat once. The warnings come last, where they stay on the screen."""
+    """Print each caveat of a spec once. The warnings come last, where they stay on the screen."""
     in_table = {bound for case in cases if case.basis for bound in case.basis.configuration.bounds}
-    for note in merge_caveats(cases, "note"):
+    for note in list_remarks(cases, "note"):
         if note.subject not in in_table:
             click.echo(_wrap(note.message))
 
-    titles = {str(finding.span): case.spec for case in cases for finding in case.findings}
-    for warning in merge_caveats(cases, "warning"):
-        line = f"{titles[str(warning.span)]}: {warning.message}"
-        click.echo(click.style(_wrap(line), fg="yellow"))
+    for warning in list_remarks(cases, "warning"):
+        click.echo(click.style(_wrap(warning.message), fg="yellow"))
 
 
 def _wrap(text: str) -> str:
