@@ -1,4 +1,4 @@
-"""What each fault does: the counts and verdicts are worked out by hand from the reference."""
+"""What each fault does: the counts and verdicts are derived from the manual."""
 
 from __future__ import annotations
 

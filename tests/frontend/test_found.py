@@ -1,4 +1,4 @@
-"""What was wrong once, made small, with what is right worked out by hand."""
+"""What was wrong once, made small, with what is right derived from the manual."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How messages travel: the counts and verdicts are worked out by hand from the reference."""
+"""How messages travel: the counts and verdicts are derived from the manual."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sequential code: what its steps may and may not do, worked out by hand from the reference.
+"""Sequential code: what its steps may and may not do, derived from the manual.
 
 Facts only: into how many steps a process is cut is not what it means.
 """

@@ -1,4 +1,4 @@
-"""Handlers that wait for many: the counts and verdicts are worked out by hand from the reference."""
+"""Handlers that wait for many: the counts and verdicts are derived from the manual."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a crash leaves of each class of variables, worked out by hand from the reference."""
+"""What a crash leaves of each class of variables, derived from the manual."""
 
 from __future__ import annotations
 
