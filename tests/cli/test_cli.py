@@ -746,7 +746,9 @@ def test_drive(counter: Path) -> None:
 
 def test_every_command_is_tested() -> None:
     text = "".join(path.read_text(encoding="utf-8") for path in Path(__file__).parent.glob("*.py"))
-    assert [name for name in main.commands if not re.search(rf'[(\[]"{name}"', text)] == []
+    assert [
+        name for name in main.commands if not re.search(rf'([(\[]|run_dsmc, )"{name}"', text)
+    ] == []
 
 
 # ---------------------------------------------------------------- warnings
