@@ -147,6 +147,7 @@ def test_a_shallow_clone_rotates_too(tmp_path):
 )
 def test_there_are_as_many_shares_as_the_budget_needs(monkeypatch, required, other, count):
     monkeypatch.setattr(rotation, "BUDGET", 1_900)
+    monkeypatch.setattr(rotation, "_SMALLEST_SHARE", 600)
     assert rotation.count_shares(required, other) == count
 
 

@@ -8,7 +8,7 @@ import zlib
 #: that sum after recording on a faster one.
 BUDGET = 3_600.0
 #: A share may always take this long, so that the rotation stays short if the required tests grow.
-_SMALLEST_SHARE = 600.0
+_SMALLEST_SHARE = 480.0
 
 
 def count_shares(required_seconds, other_seconds):
