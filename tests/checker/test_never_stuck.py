@@ -55,7 +55,10 @@ def test_a_partial_graph_proves_nothing(decide):
     role A { action up when n < 200 { n += 1 } }
     fair action spin when n == 200 { lit := not lit }
     never stuck p { n < 200 }"""
-    assert decide(text.replace("200", "3500")).word == "violated"
+    long_run = text.replace("200", "3500")
+    assert decide(long_run).word == "violated"
+    # C builds this graph whole at its first try, but Python begins with a part of it.
+    assert decide(long_run, replace(PLAIN, engine="python")).word == "violated"
     limited = decide(text, replace(PLAIN, limits=Limits(states=50), hunt=False))
     assert (limited.word, limited.verified) in (("unknown", ()), ("violated", ()))
 
