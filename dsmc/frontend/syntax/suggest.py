@@ -62,7 +62,8 @@ def _explain_unfinished(tokens: list[Token], at: int, source: Source) -> Diagnos
     """Return the error of a send that ends after its keyword or after `to`, as it does while it is typed."""
     if not 0 < at < len(tokens) or tokens[at].type not in ("_SEP", "_RBRACE"):
         return None
-    first, last = tokens[find_start(tokens, at)], tokens[at - 1]
+    first = tokens[find_start(tokens, at)]
+    last = tokens[at - 1]
     if first.type not in _SENDS or not (last is first or last.type == "TO"):
         return None
     message = f"`{first}` lacks its {'message' if last is first else 'recipient'}"
