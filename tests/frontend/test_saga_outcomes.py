@@ -103,7 +103,8 @@ def test_the_monitor_of_that_reading_needs_all_steps(spec):
     ("giving_up", "modifier", "excuses"),
     [
         ("done := true; s.end", "", []),
-        ("done := true", "", []),
+        ("done := true", "", ["unended_saga"]),
+        ("done := true", "never stuck", ["unended_saga"]),
         ("skip", "", ["stuck"]),
         ("skip", "never stuck", ["stuck"]),
     ],
@@ -121,6 +122,35 @@ def test_a_compensated_saga_must_not_retry_forever(spec, giving_up, modifier, ex
     assert result.word == "holds"
     assert [excuse.name for excuse in result.excuses] == excuses
     assert not result.excuse_doubt
+
+
+@pytest.mark.parametrize("modifier", ["", "never stuck"])
+@pytest.mark.parametrize(
+    ("end", "repeats", "excuse"),
+    [("skip", "true", "unended_saga"), ("s.end", "true", "stuck"), ("skip", "false", None)],
+)
+def test_a_saga_without_an_end_does_not_hide_a_stuck_one(
+    run_dsmc, spec, modifier, end, repeats, excuse
+):
+    text = f"""history s: saga<1..1>
+        message Refund
+        role Shop {{
+          var waiting: bool
+          on start {{ s.step(1); s.compensate(1); either {{ {end} }} or {{ waiting := true }} }}
+          timeout retry when waiting {{ send Refund to Bank; waiting := {repeats} }}
+        }}
+        role Bank {{ on Refund {{ skip }} }}
+        guarantee all_or_compensated(s) {modifier}
+        """
+    acceptance = ""
+    if excuse:
+        acceptance = f"expect all_or_compensated_at_rest excuses {excuse}"
+        failed = run_dsmc("check", spec(text + "model m { expect all hold }"), "--strict")
+        assert failed.exit_code == 1
+        assert acceptance in failed.output
+
+    path = spec(text + f"model m {{ expect all hold\n{acceptance} }}")
+    assert run_dsmc("check", path, "--strict").exit_code == 0
 
 
 @pytest.mark.parametrize("arguments", ["a", "true, a", "true, {a}, {b}", "success: true"])

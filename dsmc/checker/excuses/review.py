@@ -13,7 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.excuses.half_transactions import find_half_transaction
-from dsmc.checker.excuses.saga_steps import require_all_steps, write_requirement
+from dsmc.checker.excuses.saga_steps import require_all_steps, write_end, write_requirement
 from dsmc.checker.excuses.search import Answer, ReadingSearch
 from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.limited import enforce_limits
@@ -65,6 +65,8 @@ _WARNED_RUNS = {
 }
 #: The name of the reading that forbids stuck states.
 _STUCK = "stuck"
+#: The name of the reading in which a failed saga records its end, so that a stuck one can be recognised.
+_UNENDED_SAGA = "unended_saga"
 #: The names of the readings that change the model instead of the guarantee.
 _CHANGED_MODELS = {
     Premise.HEALING: "lasting_partition",
@@ -233,21 +235,21 @@ class _Review:
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
                 self._check_guarantee(promise, parts[0], find_readings(self._program, promise))
                 if promise in list_sagas(self._program):
-                    self._check_saga_ends(parts[-1])
+                    self._check_saga_ends(promise, parts[-1])
             elif self._relies_only_on_safety(parts):
                 readings = filter(self._is_safety_reading, find_readings(self._program, promise))
                 self._check_guarantee(promise, parts[0], readings)
 
-    def _check_saga_ends(self, result: Result) -> None:
+    def _check_saga_ends(self, promise: Promise, result: Result) -> None:
         """Excuse a saga that has undone its steps but retries forever. `result` is the part at rest."""
         is_reported = self._excuses[result.name] or self._doubts[result.name]
         if is_reported or not isinstance(result.prop, Quiescent):
             return
-        find_excuse = partial(self._find_endless_saga, result)
+        find_excuse = partial(self._find_endless_saga, promise, result)
         if excuse := self._run_limited(result, _STUCK, find_excuse):
             self._excuses[result.name].append(excuse)
 
-    def _find_endless_saga(self, result: Result) -> Excuse | None:
+    def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
         variant = derive(self._job, properties=[result.name], rewrite=require_saga_ends)
         stuck = self._saga_ends.get(result.name)
         if stuck is None:  # the spec says `never stuck`, which has no budget
@@ -257,13 +259,34 @@ class _Review:
 
         at_rest = self._search.decide(variant, is_full=self._needs_full_search(result, _STUCK))
         if at_rest.is_violated:
-            return None  # the design lets a failed saga rest without an end, as it may
+            return self._excuse_unended_saga(promise, result, at_rest.counterexample)
         if reason := stuck.doubt or at_rest.doubt:
             doubt = f"the search for a saga that never ends was cut short: {reason}"
             self._doubts[result.name][_STUCK] = doubt
             return None
         stuck = stuck._replace(run=f"a failed saga that never ends, in {stuck.run}")
         return self._excuse_stuck(result, stuck, "never stuck saga_ends { … }", _STUCK)
+
+    def _excuse_unended_saga(
+        self, promise: Promise, result: Result, violation: Result | None
+    ) -> Excuse | None:
+        """Ask for the end of a failed saga. Without it, a finished saga looks like a stuck one."""
+        if not self._may_work_forever(result):
+            return None
+        return Excuse(
+            "a failed saga that records no end, which may hide one that retries forever",
+            write_end(self._program, promise),
+            name=_UNENDED_SAGA,
+            changes_model=True,
+            counterexample=rename_result(violation, _UNENDED_SAGA) if violation else None,
+        )
+
+    def _may_work_forever(self, result: Result) -> bool:
+        if needs_reading(result):
+            return result.name in self._recovering
+        stated = derive(self._job, properties=[result.name])
+        reading = self._read_stuck(stated, is_full=True)[result.name]
+        return reading.is_endless or bool(reading.doubt)
 
     def _relies_only_on_safety(self, parts: list[Result]) -> bool:
         """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""

@@ -38,8 +38,13 @@ def write_requirement(program: Program, promise: SagaWithSteps) -> str:
     """Return the code with which a spec says which steps success needs."""
     if not has_bare_success(program, promise.history):
         return write_declaration(promise)
+    return f"{write_end(program, promise)}(true, required_steps)"
+
+
+def write_end(program: Program, promise: Promise) -> str:
+    """Return the event with which an orchestrator ends its saga."""
     saga = "[self]" if find_history(program, promise).delegated else ""
-    return f"{promise.history}{saga}.end(true, required_steps)"
+    return f"{promise.history}{saga}.end"
 
 
 def write_declaration(promise: SagaWithSteps) -> str:
