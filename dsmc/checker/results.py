@@ -56,13 +56,15 @@ class Excuse(Frozen):
     changes_model: bool = False
     #: The violation of the stricter reading. Only a strict check keeps it.
     counterexample: Result | None = None
+    #: What to do if there is neither a statement nor a warning.
+    advice: str = "state the requirement with `eventually always`"
 
     def describe(self) -> str:
         """Return a line such as "excuses a run in which …; `guarantee …` forbids that"."""
         if self.warning:
             return f"excuses {self.run}; see warning {self.warning}"
         if not self.statement:
-            return f"excuses {self.run}; state the requirement with `eventually always`"
+            return f"excuses {self.run}; {self.advice}"
         effect = "exposes that" if self.changes_model else "forbids that"
         return f"excuses {self.run}; `{self.statement}` {effect}"
 

@@ -10,6 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check_program, program_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.lower import PASSES
+from dsmc.frontend.saga_starts import require_first_event
 from dsmc.frontend.lower.faults.copies import BACKLOG
 from dsmc.ir.protocol import Fault
 
@@ -43,6 +44,8 @@ def test_verdict(spec, name):
     path.with_name("counter.dsm").write_text(COUNTER)
     (job,) = load(path)
     program = replace(program_of(job), **VARIANTS.get(name, {}))
+    if name == "store_saga_stages":
+        program = require_first_event(*program.promises, program)
     report = check_program(job, program, Options(properties=(case["property"],)))
     assert report.result(case["property"]).verdict.value == case["verdict"]
 

@@ -52,6 +52,9 @@ _EDITS: dict[str, Edit | Skip] = {
         "clocks", "clock.drifting(fault.limit)", "clock"
     ),
     "partition: each one heals": Skip("faults.partition", "must_heal"),
+    "store_saga_stages: the marks of steps stay": Edit(
+        "saga_stages", "_expand_marks(step.body)", "step.body"
+    ),
     "histories: no observer sees an event": Edit(
         "histories", "return self._event(statement)", "return ()"
     ),

@@ -13,7 +13,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.excuses.half_transactions import find_half_transaction
-from dsmc.checker.excuses.saga_steps import require_all_steps, write_end, write_requirement
+from dsmc.checker.excuses.saga_ends import SagaEndSearch
+from dsmc.checker.excuses.saga_steps import require_all_steps, write_requirement
 from dsmc.checker.excuses.search import Answer, ReadingSearch
 from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.limited import enforce_limits
@@ -27,6 +28,7 @@ from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.stuck.readings import (
     NO_BUDGET,
+    STUCK,
     StuckReading,
     check_stuck_readings,
     needs_reading,
@@ -63,10 +65,6 @@ _WARNED_RUNS = {
     "D883": "a run in which a role outside the group never delivers",
     "D884": "a run in which a dependency travels outside the history",
 }
-#: The name of the reading that forbids stuck states.
-_STUCK = "stuck"
-#: The name of the reading in which a failed saga records its end, so that a stuck one can be recognised.
-_UNENDED_SAGA = "unended_saga"
 #: The names of the readings that change the model instead of the guarantee.
 _CHANGED_MODELS = {
     Premise.HEALING: "lasting_partition",
@@ -129,7 +127,7 @@ class _Review:
         holding = list(filter(needs_reading, self.results))
         if not holding:
             return
-        is_full = any(self._needs_full_search(result, _STUCK) for result in holding)
+        is_full = any(self._needs_full_search(result, STUCK) for result in holding)
         readings = self._read_with_saga_ends([result.name for result in holding], is_full=is_full)
 
         for result in holding:
@@ -137,17 +135,17 @@ class _Review:
             statement = write_never_stuck(self._program, result.name)
             if reading.run:
                 self._excuses[result.name].append(
-                    self._excuse_stuck(result, reading, statement, _STUCK)
+                    self._excuse_stuck(result, reading, statement, STUCK)
                 )
             elif reading.loop:
                 self.warnings.append(warn_of_endless_run(result.prop, reading, statement))
             elif reading.doubt:
                 doubt = f"the search for stuck states was cut short: {reading.doubt}"
-                self._doubts[result.name][_STUCK] = doubt
+                self._doubts[result.name][STUCK] = doubt
             elif reading.is_endless or _never_rests(result):
                 self._recovering.append(result.name)
             if _never_rests(result) and not reading.doubt:
-                self._run_limited(result, _STUCK, partial(self._revise_vacuity, result))
+                self._run_limited(result, STUCK, partial(self._revise_vacuity, result))
 
     def list_notes(self) -> list[Caveat]:
         """Return the assumption behind the properties whose work may go on forever, but is never stuck."""
@@ -158,7 +156,7 @@ class _Review:
         return [Caveat(CaveatKind.ASSUMPTION, note)]
 
     def _has_stuck_run(self, name: str) -> bool:
-        return any(excuse.name == _STUCK for excuse in self._excuses.get(name, ()))
+        return any(excuse.name == STUCK for excuse in self._excuses.get(name, ()))
 
     def _read_with_saga_ends(self, names: list[str], *, is_full: bool) -> dict[str, StuckReading]:
         """Return the readings of some properties, and record those in which their sagas must end.
@@ -210,9 +208,15 @@ class _Review:
     def _excuse_stuck(
         self, result: Result, reading: StuckReading, statement: str, name: str
     ) -> Excuse:
-        violation = reading.counterexample if self._needs_full_search(result, name) else None
-        counterexample = rename_result(violation, name) if violation else None
-        return Excuse(reading.run, statement, name=name, counterexample=counterexample)
+        excuse = Excuse(reading.run, statement, name=name, counterexample=reading.counterexample)
+        return self._select_trace(result, excuse)
+
+    def _select_trace(self, result: Result, excuse: Excuse) -> Excuse:
+        """Keep the counterexample, under the name of its excuse, only if that fails the check."""
+        violation = excuse.counterexample
+        if violation and self._needs_full_search(result, excuse.name):
+            return replace(excuse, counterexample=rename_result(violation, excuse.name))
+        return replace(excuse, counterexample=None)
 
     def _revise_vacuity(self, result: Result) -> None:
         """Test a property for vacuity as `never stuck`, since it was judged although no run rests."""
@@ -241,52 +245,30 @@ class _Review:
                 self._check_guarantee(promise, parts[0], readings)
 
     def _check_saga_ends(self, promise: Promise, result: Result) -> None:
-        """Excuse a saga that has undone its steps but retries forever. `result` is the part at rest."""
+        """Excuse a saga that has no step in effect but retries forever. `result` is the part at rest."""
         is_reported = self._excuses[result.name] or self._doubts[result.name]
         if is_reported or not isinstance(result.prop, Quiescent):
             return
         find_excuse = partial(self._find_endless_saga, promise, result)
-        if excuse := self._run_limited(result, _STUCK, find_excuse):
+        if excuse := self._run_limited(result, STUCK, find_excuse):
             self._excuses[result.name].append(excuse)
 
     def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
-        variant = derive(self._job, properties=[result.name], rewrite=require_saga_ends)
-        stuck = self._saga_ends.get(result.name)
-        if stuck is None:  # the spec says `never stuck`, which has no budget
-            stuck = self._read_stuck(variant, is_full=True)[result.name]
-        if not (stuck.run or stuck.doubt):
-            return None
-
-        at_rest = self._search.decide(variant, is_full=self._needs_full_search(result, _STUCK))
-        if at_rest.is_violated:
-            return self._excuse_unended_saga(promise, result, at_rest.counterexample)
-        if reason := stuck.doubt or at_rest.doubt:
-            doubt = f"the search for a saga that never ends was cut short: {reason}"
-            self._doubts[result.name][_STUCK] = doubt
-            return None
-        stuck = stuck._replace(run=f"a failed saga that never ends, in {stuck.run}")
-        return self._excuse_stuck(result, stuck, "never stuck saga_ends { … }", _STUCK)
-
-    def _excuse_unended_saga(
-        self, promise: Promise, result: Result, violation: Result | None
-    ) -> Excuse | None:
-        """Ask for the end of a failed saga. Without it, a finished saga looks like a stuck one."""
-        if not self._may_work_forever(result):
-            return None
-        return Excuse(
-            "a failed saga that records no end, which may hide one that retries forever",
-            write_end(self._program, promise),
-            name=_UNENDED_SAGA,
-            changes_model=True,
-            counterexample=rename_result(violation, _UNENDED_SAGA) if violation else None,
+        is_full = self._needs_full_search(result, STUCK)
+        known = self._saga_ends.get(result.name)
+        is_unlimited = is_full or known is None  # the spec says `never stuck`, which has no budget
+        search = SagaEndSearch(
+            self._job,
+            promise,
+            read_stuck=partial(self._read_stuck, is_full=is_unlimited, has_own_budget=True),
+            check_at_rest=partial(self._search.decide, is_full=is_full),
         )
 
-    def _may_work_forever(self, result: Result) -> bool:
-        if needs_reading(result):
-            return result.name in self._recovering
-        stated = derive(self._job, properties=[result.name])
-        reading = self._read_stuck(stated, is_full=True)[result.name]
-        return reading.is_endless or bool(reading.doubt)
+        excuse, reason = search.run(known)
+        if reason:
+            doubt = f"the search for a saga that never ends was cut short: {reason}"
+            self._doubts[result.name][STUCK] = doubt
+        return self._select_trace(result, excuse) if excuse else None
 
     def _relies_only_on_safety(self, parts: list[Result]) -> bool:
         """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""

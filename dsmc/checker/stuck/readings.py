@@ -25,6 +25,8 @@ from dsmc.ir.names import written
 from dsmc.ir.protocol import Program
 from dsmc.traces.runs.stuck import get_work_explorer
 
+#: The name of this reading, with which a model accepts its violation.
+STUCK = "stuck"
 NO_BUDGET = "it needs a longer search"
 #: A sentence names this many of the steps that repeat.
 _STEPS_SHOWN = 3

@@ -43,6 +43,7 @@ from dsmc.frontend.lower.refinements import replace_placeholders
 from dsmc.frontend.lower.remote_calls import list_private_calls
 from dsmc.frontend.lower.requests import requests
 from dsmc.frontend.lower.roles import roles
+from dsmc.frontend.lower.saga_stages import store_saga_stages
 from dsmc.frontend.lower.scheduling import schedule
 from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.selection import lower_selection
@@ -84,8 +85,8 @@ PASSES: tuple[Pass, ...] = (
     locate_servers, infer_punctuality, note_recorders,
     fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes,
     detach_shared_steps, schedule,
-    pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
-    limit_slow_timeouts,
+    pause, detectors, crash, signatures, slow, clocks, partition, store_saga_stages, histories,
+    network, slow_receivers, limit_slow_timeouts,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,
     in_flight, specialise,
     scratch, enabled, unforce_faults, share_fairness, detect_standstill, drain_backlogs,

@@ -103,9 +103,9 @@ def check_excuses(subject, _):
     for promise in program.promises:
         results = [r for r in subject.ordinary_report.results if r.name in promise.list_names()]
         excuses = [excuse for r in results for excuse in r.excuses]
-        # A placeholder needs the author's knowledge, and so does the place of a saga's end.
+        # A line with a placeholder needs the author's knowledge.
         statements = [excuse.statement for excuse in excuses if excuse.statement]
-        lines = [line for line in statements if not re.search(r"\(keys\)|\.end\b|…", line)]
+        lines = [line for line in statements if not re.search(r"\(keys\)|required_steps|…", line)]
         for line in lines:
             yield confirm("violated", _judge_line(subject, promise, line), line)
         if all(result.word == "holds" and not result.is_qualified for result in results):
