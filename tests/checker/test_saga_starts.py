@@ -36,6 +36,7 @@ DECLARATIONS = {
     "call": """import "std/rpc.dsm"
         use bank: RemoteCall<Shop, Bank, bool, bool>""",
 }
+DATABASE = 'import "std/database.dsm"\nuse db: Database<bool, bool>\n'
 DIRECT = "on Charge from o { decide(o); if answers(o) { reply Answer } }"
 
 
@@ -108,3 +109,41 @@ def test_the_c_engine_agrees(spec, setting, is_correct):
     path = spec(f"{write_saga('timeout', is_correct=is_correct)}\n{setting}")
     excuses, _ = check_saga(path, engine="c", threads=2)
     assert excuses == ([] if is_correct else ["stuck"])
+
+
+@pytest.mark.slow
+def test_a_heartbeat_to_the_serving_process_is_no_request(spec):
+    text = write_saga("timeout", extra="timeout beat { send Ping to Bank }")
+    arms = "Ping { skip }; Charge from o { decide(o); send Answer to o }"
+    text = text.replace(DIRECT, f"process {{ loop {{ receive {{ {arms} }} }} }}")
+    assert check_saga(spec(f"message Ping\n{text}")) == ([], "holds")
+
+
+@pytest.mark.slow
+def test_a_call_that_only_reads_is_no_request(spec):
+    text = write_saga("call").replace("decide(o); return", "if request { decide(o) }; return")
+    text = text.replace("await started", "bank.call_and_wait(Bank, false); await started")
+    assert check_saga(spec(text)) == ([], "holds")
+
+
+@pytest.mark.slow
+def test_an_end_on_commit_counts(spec):
+    ending = "db.begin(); on commit { s[self].end }; db.commit(); done := true"
+    text = write_saga("process").replace("atomic { done := true; s[self].end }", ending)
+    assert check_saga(spec(DATABASE + text)) == ([], "holds")
+
+
+@pytest.mark.slow
+def test_a_step_that_is_rolled_back_does_not_count(spec):
+    server = """var is_open: bool
+        start { either { is_open := true } or { skip } }
+        on Charge from o {
+          if not paid[o] {
+            db.begin()
+            s[o].step(1)
+            if is_open { db.commit(); paid[o] := true } else { db.rollback() }
+          }
+          if paid[o] { send Answer to o }
+        }"""
+    text = write_saga("timeout").replace(DIRECT, server)
+    assert check_saga(spec(DATABASE + text)) == (["stuck"], "violated")

@@ -10,8 +10,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check_program, program_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.lower import PASSES
-from dsmc.frontend.saga_starts import require_first_event
 from dsmc.frontend.lower.faults.copies import BACKLOG
+from dsmc.frontend.saga_starts import require_saga_progress
 from dsmc.ir.protocol import Fault
 
 pytestmark = pytest.mark.required
@@ -45,7 +45,7 @@ def test_verdict(spec, name):
     (job,) = load(path)
     program = replace(program_of(job), **VARIANTS.get(name, {}))
     if name == "store_saga_stages":
-        program = require_first_event(*program.promises, program)
+        program = require_saga_progress(*program.promises, program)
     report = check_program(job, program, Options(properties=(case["property"],)))
     assert report.result(case["property"]).verdict.value == case["verdict"]
 

@@ -53,7 +53,7 @@ _EDITS: dict[str, Edit | Skip] = {
     ),
     "partition: each one heals": Skip("faults.partition", "must_heal"),
     "store_saga_stages: the marks of steps stay": Edit(
-        "saga_stages", "_expand_marks(step.body)", "step.body"
+        "saga_stages", "rewrite(step.body)", "step.body"
     ),
     "histories: no observer sees an event": Edit(
         "histories", "return self._event(statement)", "return ()"

@@ -18,7 +18,7 @@ from dsmc.checker.stuck.readings import NO_BUDGET, STUCK, StuckReading
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import require_saga_ends
-from dsmc.frontend.saga_starts import SAGA_ENDS, require_first_event
+from dsmc.frontend.saga_starts import SAGA_ENDS, require_saga_progress
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
 from dsmc.ir.history import Promise
 
@@ -57,7 +57,7 @@ class SagaEndSearch(Frozen):
 
     def _examine_starts(self) -> SagaFinding:
         """Look for a saga that gets stuck before its history has any event."""
-        rewrite = partial(require_first_event, self.promise)
+        rewrite = partial(require_saga_progress, self.promise)
         stuck = self._read(SAGA_ENDS, rewrite)
         if stuck.doubt not in ("", NO_BUDGET):
             # FIFO links and delays need a proof of liveness, which a bounded search cannot give.
@@ -84,7 +84,7 @@ def _report_stuck(stuck: StuckReading) -> SagaFinding:
     if stuck.doubt or not stuck.run:
         return SagaFinding(doubt=stuck.doubt)
     excuse = Excuse(
-        f"a saga that never ends, in {stuck.run}",
+        f"a saga that never records its end, in {stuck.run}",
         f"never stuck {SAGA_ENDS} {{ … }}",
         name=STUCK,
         counterexample=stuck.counterexample,
