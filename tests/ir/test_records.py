@@ -35,7 +35,7 @@ reachable done { A.1.sent }
 PARSING = re.compile(
     r"\b(startswith|endswith|removeprefix|removesuffix|partition)\([^)]*"
     r"\b(BUDGET|PC|NETWORK|SCRATCH|SIGNED|SUSPECTS|CONFIGURED|CUT_BY|EARLY|OPTIONAL|own\(\S+\))"
-    r"|\b(BUDGET|PC|NETWORK|SCRATCH|SUSPECTS|CONFIGURED|CUT_BY|own\(\S+\))( not)? in "
+    r"|(?<!Purpose\.)\b(BUDGET|PC|NETWORK|SCRATCH|SUSPECTS|CONFIGURED|CUT_BY|own\(\S+\))( not)? in "
     r"|\b(origin|step)\.title(\.\w+\(| in )|origin\.title [=!]=|match\(\w+\.title\)"
 )
 #: Bound names carry no records.

@@ -107,9 +107,8 @@ def _describe_run(found: Counterexample, violation: Result) -> str:
 
     def name_step(number: int) -> str:
         step = trace.steps[number]
-        node = "" if step.lane is None else trace.lanes[step.lane].name
-        is_named = not node or step.title.startswith(node)
-        return f"`{step.title}`" if is_named else f"`{node}: {step.title}`"
+        node = "" if step.lane is None or step.is_server_step else trace.lanes[step.lane].name
+        return f"`{node}: {step.title}`" if node else f"`{step.title}`"
 
     since = f"after {name_step(trace.decisive)}" if trace.decisive else "from the start"
     loop = trace.steps[trace.loop + 1 :]
