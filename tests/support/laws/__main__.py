@@ -33,7 +33,8 @@ from tests.support.laws.trial import run_trial, try_task
 COMMAND = "python -m tests.support.laws"
 _DEFAULT_SECONDS = 300
 #: A law that still has no comparison after this many further specs fails the run.
-_MOST_FURTHER_SPECS = 300
+#: Some laws need a shape that only one spec in 100 has.
+_MOST_FURTHER_SPECS = 2000
 
 
 def parse_arguments(arguments):

@@ -245,6 +245,8 @@ def compare_budgets(subject, _):
     A loop of calls is finite with the budget, so this tests the abstractions that decide it without one.
     """
     for use in list_instances(subject):
+        if any(constant.name.text == "TIMEOUT" for constant in use.constants):
+            continue  # the component allows no budget then
         name = f"{use.name.text}.SLOW_TIMEOUTS"
         try:
             limited, unlimited = (subject.check(constants=[f"{name}={n}"]) for n in (2, -1))

@@ -34,6 +34,7 @@ _RARE_SHAPES = {
     91: "punctual",
     31: "sleepers",
     81: "sleepers",
+    99: "call loops",
 }
 
 
