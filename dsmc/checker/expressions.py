@@ -13,10 +13,10 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.compile import program_of
-from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
 from dsmc.frontend.questions import Question, parse_question
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.variants import derive
 from dsmc.ir import expr as x
 from dsmc.ir.access import looked_at
 from dsmc.ir.evaluate import World
@@ -99,7 +99,7 @@ def _compile_value(job: Job, system: System, question: Question) -> tuple[System
 def _lower_with(job: Job, system: System, name: str) -> System:
     """Add a property to those of a system. They decide how threads are divided into steps."""
     selected = {name, *(prop.name for prop in system.properties)}
-    return lower(program_of(job).select_properties(selected))
+    return derive(job, properties=selected).system
 
 
 def _is_stored_alike(name: str, system: System, extended: System) -> bool:

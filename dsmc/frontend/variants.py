@@ -7,7 +7,7 @@ options means. Editing a checked program would not do: `misconfigure`, for one, 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from typing import TypeAlias
 
 from dsmc.base.caching import cached_property
@@ -128,3 +128,9 @@ def restate_progress(form: ProgressForm, program: Program) -> Program:
 def make_fair(program: Program) -> Program:
     """A `Rewrite` in which every message is `fair`."""
     return replace(program, messages=tuple(replace(m, fair=True) for m in program.messages))
+
+
+def require_recurrence(names: Container[str], program: Program) -> Program:
+    """A `Rewrite`, once it has its `names`, that keeps these as `always eventually`, with fair messages."""
+    selected = program.select_properties(names)
+    return make_fair(restate_progress(ProgressForm.ALWAYS_EVENTUALLY, selected))

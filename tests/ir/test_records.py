@@ -47,6 +47,7 @@ def reduce_all(system: y.System) -> tuple[passes.Reduced, ...]:
     return passes.reduce_system(system, Goal(wanted, frozenset(), Reductions()))
 
 
+@pytest.mark.required
 def test_no_source_file_searches_a_name_for_a_generated_word() -> None:
     """This knows only common spellings. `tests/traces/test_typed_text.py` is strict about `dsmc.traces`."""
     assert PARSING.search("v.name.startswith(BUDGET)")

@@ -47,7 +47,8 @@ def decide_instrumented(
         return _select_probes(instrument(program), keys)
 
     def check_variant(variant: Variant) -> Checked:
-        system, probes = build(_restore_properties(variant.program, original.program))
+        # Probes may be derived from any property.
+        system, probes = build(variant.restore_properties(original.program))
         wanted = frozenset(system.properties[number].name for number in probes.values())
         labels = dict.fromkeys(filter(None, (original.label, variant.label)))
         instrumented = replace(
@@ -73,16 +74,6 @@ def decide_instrumented(
             entry = Transferred(entry, decision.evidence, number)
         entries[key] = entry
     return entries
-
-
-def _restore_properties(variant: Program, original: Program) -> Program:
-    """Undo the plan's selection of properties, because probes may be derived from them."""
-    return replace(
-        variant,
-        properties=original.properties,
-        promises=original.promises,
-        unselected=original.unselected,
-    )
 
 
 def _select_probes(made: Instrumentation, keys: Sequence[Hashable]) -> Instrumentation:

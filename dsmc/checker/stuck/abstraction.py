@@ -17,6 +17,7 @@ from dsmc.checker.plan.variants.approximations import (
     list_duplicable,
     list_exact_calls,
     may_merge,
+    remove_budgets,
     with_copies,
 )
 from dsmc.frontend.lower import lower
@@ -44,9 +45,8 @@ class Abstraction(Frozen):
         """The approximating program."""
         calls = list_exact_calls(self.original, self.original_system)
         program = with_copies(self.original, self.merged, calls=calls)
-        removed = self._list_removed_budgets()
-        faults = (replace(f, limit=None) if f in removed else f for f in program.faults)
-        return replace(program, faults=tuple(faults), alike=self.alike)
+        program = remove_budgets(program, self._list_removed_budgets())
+        return replace(program, alike=self.alike)
 
     @cached_property
     def system(self) -> y.System:

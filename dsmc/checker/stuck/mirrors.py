@@ -44,7 +44,7 @@ def judge_mirrors(
         return _retract(ledger, numbers, FIRST_FOUND)
 
     names = tuple(system.properties[number].name for number in sorted(numbers))
-    program = original.program.select_properties(names)
+    program = original.select(names).program
     with catch_stop(check.runner.notice) as caught:
         check.runner.raise_if_stopped()
         # Often no mirror lags. That is an invariant, which allows more reductions.
@@ -56,7 +56,7 @@ def judge_mirrors(
         if not numbers:
             return ledger
 
-        program = program.select_properties(names)
+        program = original.select(names).program
         variant = Variant(require_catching_up(program), LABEL, deadline=original.deadline)
         stricter = decide(variant)
         unproved = stricter.ledger.select({*stricter.ledger.with_run, *stricter.ledger.open})

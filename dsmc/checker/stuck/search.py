@@ -43,9 +43,8 @@ from dsmc.engine.doubts import ReductionError, blame
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import GROWS, Cause, catch_stop, cause_of
 from dsmc.frontend.lower import lower
-from dsmc.frontend.variants import make_fair, restate_progress
+from dsmc.frontend.variants import require_recurrence
 from dsmc.ir import system as y
-from dsmc.ir.history import ProgressForm
 from dsmc.ir.protocol import Program
 from dsmc.reduce.interface import Reduced, list_switches
 
@@ -329,8 +328,7 @@ class _Search:
         """Try `always eventually`. Any fairness of work may be assumed, so every message is `fair`."""
         if not (self.open and self._can_afford_more):
             return
-        selected = self._question.program.select_properties(self.open)
-        program = make_fair(restate_progress(ProgressForm.ALWAYS_EVENTUALLY, selected))
+        program = require_recurrence(self.open, self._question.program)
         system = lower(program)
         if proofs.is_only_work_fair(system):
             proved = self._prove(self._check, program, system, self.open, self._work_left)

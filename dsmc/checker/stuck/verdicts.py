@@ -59,7 +59,7 @@ def _answer(
     if not names or decision.has_enough:
         return dict.fromkeys(names, StuckAnswer(doubt=FIRST_FOUND))
 
-    program = original.program.select_properties(names)
+    program = original.select(names).program
     question = StuckQuestion(
         program,
         lower(program),

@@ -8,7 +8,7 @@ and a run without duplication is a real run. The same goes for allowing more los
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
@@ -224,4 +224,10 @@ def with_copies(
     for kind in sorted(set(kinds) - list_duplicable(program)):
         own_flags = flags | {ABANDONED} if kind in calls else flags
         faults.append(Fault("duplicate", None, kind, "", None, own_flags))
+    return replace(program, faults=tuple(faults))
+
+
+def remove_budgets(program: Program, unlimited: Container[Fault]) -> Program:
+    """Return a program in which some of its faults may occur any number of times."""
+    faults = (replace(f, limit=None) if f in unlimited else f for f in program.faults)
     return replace(program, faults=tuple(faults))

@@ -81,6 +81,15 @@ class Variant(Frozen):
         """Return the variant with only some properties."""
         return replace(self, program=self.program.select_properties(names), system=None)
 
+    def restore_properties(self, original: Program) -> Program:
+        """Return its program with the properties that the plan has left out of the original."""
+        return replace(
+            self.program,
+            properties=original.properties,
+            promises=original.promises,
+            unselected=original.unselected,
+        )
+
     def carries_over(self, result: Result) -> bool:
         """Return whether a verdict on a safety property is also that of the original program."""
         if self.parent and not self.parent.carries_over(result):
