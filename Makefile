@@ -35,7 +35,7 @@ help:
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
 	@echo "make bench           run the benchmarks and update their pages (several hours)"
-	@echo "make bench-release   measure only what bench/RESULTS.md has"
+	@echo "make bench-release   measure only the figures of the README"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
@@ -133,9 +133,9 @@ bench: $(DEV)
 bench-release: $(DEV)
 	$(BIN)/python -m bench.field
 	$(BIN)/python -m bench.growth.reach
-	$(BIN)/python -m bench.ladder --budget 150 --only '^(protocol|larger|production)'
-	$(BIN)/python -m bench.ladder --budget 60 --only '^spin'
-	$(BIN)/python -m bench.peers --limit 60
+	$(BIN)/python -m bench.ladder --budget 150 --output bench/HEADLINES.md \
+	  --only '^(production raft$$|spin paxos PROPOSERS=2 ACCEPTORS=4)'
+	$(BIN)/python -m bench.peers --limit 20 --output bench/HEADLINES.md --only 'twophase N=9'
 
 bench-all: $(DEV)
 	$(BIN)/python -m bench.peers --all --runs 2
