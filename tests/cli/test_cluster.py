@@ -453,12 +453,16 @@ class TestOnRay:
     def test_notices_of_ray_stay_out_of_json(self, invoke, address, monkeypatch):
         from dsmc.search.cluster.coordinator import Coordinator
 
+        real_advance = Coordinator.advance
+
         def advance(self, before_round):
-            monkeypatch.undo()
+            monkeypatch.setattr(Coordinator, "advance", real_advance)
             kill_first_worker()
             until(lambda: sys.stderr.flush() or b"raylet" in sys.stderr.buffer.getvalue())
             self.advance(before_round)
 
+        # Ray would withhold the notice if another test had killed a worker in the last five seconds.
+        monkeypatch.setattr("ray._private.ray_logging.RAY_DEDUP_LOGS", False)
         monkeypatch.setattr(Coordinator, "advance", advance)
         arguments = "-D N=4 --no-reductions --engine c --no-cache --json --cluster".split()
         result = invoke("check", ROOT / "bench/peers/twophase.dsm", *arguments, address)
