@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.laws import corpus
-from tests.support.laws.__main__ import list_tasks, main, parse_arguments
+from tests.support.laws.__main__ import MOST_FURTHER_SPECS, list_tasks, main, parse_arguments
 from tests.support.laws.law import AGREES, Law, skip
 from tests.support.laws.rewriting import keep_verdicts
 from tests.support.laws.subject import Spec
@@ -78,7 +78,7 @@ def test_a_law_that_compares_nothing_fails(run_law):
     [
         ([AGREES], 1, []),
         ([skip("undecided"), AGREES], 10, ["rare skipped 10 of 20, more than 20%"]),
-        ([], 300, ["rare compared nothing"]),
+        ([], MOST_FURTHER_SPECS, ["rare compared nothing"]),
     ],
     ids=["agrees", "skips often", "never applies"],
 )

@@ -34,7 +34,7 @@ COMMAND = "python -m tests.support.laws"
 _DEFAULT_SECONDS = 300
 #: A law that still has no comparison after this many further specs fails the run.
 #: Some laws need a shape that only one spec in 100 has.
-_MOST_FURTHER_SPECS = 2000
+MOST_FURTHER_SPECS = 2000
 
 
 def parse_arguments(arguments):
@@ -76,7 +76,7 @@ def list_tasks(options, tally):
         return
 
     seeds = (source for source in sources if isinstance(source, int))
-    for seed in islice(seeds, _MOST_FURTHER_SPECS):
+    for seed in islice(seeds, MOST_FURTHER_SPECS):
         names = tally.list_undersampled()
         if not names:
             return
