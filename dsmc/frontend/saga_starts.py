@@ -6,6 +6,9 @@ for a payment forever, while the bank ignores it. A further variable records tha
 An *orchestrator* is a role that records `end`. A *request* is its send of a message that may lead to a
 `step`, or its call of a component whose callback may record one. Only the first request counts, so the
 messages after an end raise no alarm.
+
+A saga may have no such request, because it starts with a row in an outbox or with a local step. It then
+counts as requested from the beginning. Plain actions become work, since the saga may be waiting for one.
 """
 
 from __future__ import annotations
@@ -22,9 +25,9 @@ from dsmc.ir import types as t
 from dsmc.ir.build import conj, internal, me, of_role, quantify, ranging, read
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.history import Promise
-from dsmc.ir.protocol import Proc, Program
+from dsmc.ir.protocol import Proc, Process, Program, RoleAction
 from dsmc.ir.simplify import simplify_block
-from dsmc.ir.system import Purpose, Quiescent, Storage
+from dsmc.ir.system import Fairness, Purpose, Quiescent, Storage
 from dsmc.ir.traversal import rewrite_block, walk_with_calls
 
 #: The name of the only property of the rewritten program.
@@ -40,12 +43,21 @@ def require_saga_progress(
     one node may finish the work of another. Any event then counts, and `stops_early` ends the search there.
     """
     code = _SagaCode(program, promise.history)
-    role = code.find_separate_role()
+    # Statements are compared without their spans, and another role may have an equal call.
+    requests = {(request, request.span) for request in code.list_requests()}
+    if requests:
+        role = code.find_separate_role()
+        initial = IDLE
+    else:
+        role = None
+        initial = REQUESTED
+        program = _make_actions_fair(program)
+
     if role:
-        variable = of_role(f"{role.name}.{SAGA_STAGE}", role, STAGE_TYPE, Storage.INTERNAL, IDLE)
+        variable = of_role(f"{role.name}.{SAGA_STAGE}", role, STAGE_TYPE, Storage.INTERNAL, initial)
         nodes = [me(role)]
     else:
-        variable = internal(SAGA_STAGE, STAGE_TYPE, IDLE)
+        variable = internal(SAGA_STAGE, STAGE_TYPE, initial)
         nodes = []
     variable = replace(variable, purpose=Purpose.AUXILIARY, subject=promise.history)
     stage = read(variable, *nodes)
@@ -53,8 +65,6 @@ def require_saga_progress(
         is_unrecorded = x.negation(x.equal(stage, RECORDED))
         program = replace(program, within=conj(program.within, is_unrecorded))
 
-    # Statements are compared without their spans, and another role may have an equal call.
-    requests = {(request, request.span) for request in code.list_requests()}
     next_stage = x.Cond(x.equal(stage, IDLE), REQUESTED, stage, STAGE_TYPE)
     mark = s.Mark(s.STORE, (read(variable), *nodes, next_stage))
 
@@ -69,6 +79,25 @@ def require_saga_progress(
         properties=(Quiescent(SAGA_ENDS, none_waits).at(promise.span),),
         promises=(),
     )
+
+
+def _make_actions_fair(program: Program) -> Program:
+    """Turn the plain actions of all roles into work, so that they can lead out of a stuck state."""
+
+    def make_fair(action: RoleAction) -> RoleAction:
+        if action.fairness is Fairness.NONE:
+            return replace(action, fairness=Fairness.STRONG)
+        return action
+
+    def make_start_fair(process: Process) -> Process:
+        return replace(process, action=make_fair(process.action)) if process.action else process
+
+    codes = []
+    for code in program.codes:
+        actions = tuple(map(make_fair, code.actions))
+        processes = tuple(map(make_start_fair, code.processes))
+        codes.append(replace(code, actions=actions, processes=processes))
+    return replace(program, codes=tuple(codes))
 
 
 class _SagaCode:

@@ -72,10 +72,10 @@ class SagaEndSearch(Frozen):
     def _report_missing_end(self, violation: Result | None) -> SagaFinding:
         end = write_end(unchosen(self.job), self.promise)
         excuse = Excuse(
-            "a failed saga that records no end, which may hide one that retries forever",
+            "a failed or unstarted saga that records no end, which may hide one that retries forever",
             name="unended_saga",
             counterexample=violation,
-            advice=f"record `{end}` after each failure too",
+            advice=f"record `{end}` in such a run too",
         )
         return SagaFinding(excuse)
 
