@@ -3,69 +3,10 @@
 import pytest
 
 from dsmc import Options, check, load
+from tests.support.generator.shapes.sagas import HEARTBEAT, ON_CHARGE, STYLES, write_saga
+from tests.support.laws.trial import try_source
 
-ORCHESTRATORS = {
-    "timeout": """timeout ask when started and not done { send Charge to Bank }
-        on Answer when not done { finish() }""",
-    "process": """process {
-          await started
-          loop { send Charge to Bank; receive { Answer { break }; timeout { skip } } }
-          finish()
-        }""",
-    "gateway": """timeout ask when started and not done { send Order to Gateway }
-        on Answer when not done { finish() }""",
-    "queue": """process { await started; jobs.publish(self) }
-        on Answer when not done { finish() }""",
-    "call": """process {
-          await started
-          loop { let answer = bank.call(Bank, true); if answer == some(true) { break } }
-          finish()
-        }""",
-}
-SERVERS = {
-    "gateway": "on Forwarded(o) { decide(o); if answers(o) { send Answer to o } }",
-    "queue": "on jobs.deliver(o) { decide(o); if answers(o) { send Answer to o } else { throw } }",
-    "call": "on bank.serve(o, request) { decide(o); return answers(o) }",
-}
-DECLARATIONS = {
-    "gateway": """message Order
-        message Forwarded(shop: Shop)
-        role Gateway { on Order from o { send Forwarded(o) to Bank } }""",
-    "queue": """import "std/queue.dsm"
-        use jobs: Queue<Bank, Shop>""",
-    "call": """import "std/rpc.dsm"
-        use bank: RemoteCall<Shop, Bank, bool, bool>""",
-}
-DATABASE = 'import "std/database.dsm"\nuse db: Database<bool, bool>\n'
-DIRECT = "on Charge from o { decide(o); if answers(o) { reply Answer } }"
-
-
-def write_saga(style, *, is_correct=True, shops=1, extra=""):
-    """The bank may decline a charge. Only the correct one then answers."""
-    return f"""{DECLARATIONS.get(style, "")}
-        message Charge
-        message Answer
-        history s: saga<1..1>
-        role Shop[{shops}] {{
-          var started: bool
-          var done: bool
-          action place when not started {{ started := true }}
-          proc finish() {{ atomic {{ done := true; s[self].end }} }}
-          {ORCHESTRATORS[style]}
-          {extra}
-        }}
-        role Bank {{
-          var seen: map<Shop, bool>
-          var paid: map<Shop, bool>
-          fun answers(o: Shop): bool = {"true" if is_correct else "paid[o]"}
-          atomic proc decide(o: Shop) {{
-            if not seen[o] {{ either {{ paid[o] := true; s[o].step(1) }} or {{ skip }} }}
-            seen[o] := true
-          }}
-          {SERVERS.get(style, DIRECT)}
-        }}
-        never stuck finishes {{ forall o in Shop: o.done or not o.started }}
-        guarantee all_or_compensated(s)"""
+DATABASE = 'import "std/database.dsm"\nuse db: Database<bool, bool>'
 
 
 def check_saga(path, **options):
@@ -79,9 +20,7 @@ def check_saga(path, **options):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_correct", [True, False])
-@pytest.mark.parametrize(
-    ("style", "shops"), [*((style, 1) for style in ORCHESTRATORS), ("timeout", 2)]
-)
+@pytest.mark.parametrize(("style", "shops"), [*((style, 1) for style in STYLES), ("timeout", 2)])
 def test_the_excuse_agrees_with_an_explicit_property(spec, style, shops, is_correct):
     path = spec(write_saga(style, is_correct=is_correct, shops=shops))
     assert check_saga(path) == (([], "holds") if is_correct else (["stuck"], "violated"))
@@ -89,8 +28,8 @@ def test_the_excuse_agrees_with_an_explicit_property(spec, style, shops, is_corr
 
 @pytest.mark.slow
 def test_an_idle_orchestrator_with_a_heartbeat_is_not_stuck(spec):
-    text = write_saga("timeout", extra="timeout beat { send Ping to self }\non Ping { skip }")
-    assert check_saga(spec(f"message Ping\n{text} never stuck")) == ([], "holds")
+    text = write_saga("timeout", extra=HEARTBEAT)
+    assert check_saga(spec(f"{text} never stuck\nmessage Ping")) == ([], "holds")
 
 
 @pytest.mark.slow
@@ -99,7 +38,7 @@ def test_a_declined_first_step_needs_an_end(spec):
     text = text.replace(
         "answers(o) { reply Answer }", "paid[o] { reply Answer } else { reply Declined }"
     )
-    assert check_saga(spec(f"message Declined\n{text}")) == (["unended_saga"], "holds")
+    assert check_saga(spec(f"{text}\nmessage Declined")) == (["unended_saga"], "holds")
 
 
 @pytest.mark.slow
@@ -115,8 +54,8 @@ def test_the_c_engine_agrees(spec, setting, is_correct):
 def test_a_heartbeat_to_the_serving_process_is_no_request(spec):
     text = write_saga("timeout", extra="timeout beat { send Ping to Bank }")
     arms = "Ping { skip }; Charge from o { decide(o); send Answer to o }"
-    text = text.replace(DIRECT, f"process {{ loop {{ receive {{ {arms} }} }} }}")
-    assert check_saga(spec(f"message Ping\n{text}")) == ([], "holds")
+    text = text.replace(ON_CHARGE, f"process {{ loop {{ receive {{ {arms} }} }} }}")
+    assert check_saga(spec(f"{text}\nmessage Ping")) == ([], "holds")
 
 
 @pytest.mark.slow
@@ -130,7 +69,7 @@ def test_a_call_that_only_reads_is_no_request(spec):
 def test_an_end_on_commit_counts(spec):
     ending = "db.begin(); on commit { s[self].end }; db.commit(); done := true"
     text = write_saga("process").replace("atomic { done := true; s[self].end }", ending)
-    assert check_saga(spec(DATABASE + text)) == ([], "holds")
+    assert check_saga(spec(f"{text}\n{DATABASE}")) == ([], "holds")
 
 
 @pytest.mark.slow
@@ -145,5 +84,44 @@ def test_a_step_that_is_rolled_back_does_not_count(spec):
           }
           if paid[o] { send Answer to o }
         }"""
-    text = write_saga("timeout").replace(DIRECT, server)
-    assert check_saga(spec(DATABASE + text)) == (["stuck"], "violated")
+    text = write_saga("timeout").replace(ON_CHARGE, server)
+    assert check_saga(spec(f"{text}\n{DATABASE}")) == (["stuck"], "violated")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_correct", [True, False])
+def test_a_local_first_step_is_followed(spec, is_correct):
+    text = f"""history s: saga<1..1>
+        role Shop {{
+          var started: bool
+          var done: bool
+          var backoff: 0..1
+          var in_stock: bool
+          start {{ either {{ in_stock := true }} or {{ skip }} }}
+          action place when not started {{ started := true }}
+          timeout reserve when started and not done {{
+            if in_stock {{ s.step(1) }}
+            if in_stock or {str(is_correct).lower()} {{ done := true; s.end }}
+            backoff := 1 - backoff
+          }}
+        }}
+        never stuck finishes {{ Shop.done or not Shop.started }}
+        guarantee all_or_compensated(s)"""
+    assert check_saga(spec(text)) == (([], "holds") if is_correct else (["stuck"], "violated"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("waits", [False, True])
+def test_a_saga_without_a_request_may_wait_for_a_plain_action(spec, waits):
+    text = write_saga("batching gateway", extra=HEARTBEAT)
+    if waits:  # the action then runs as a thread
+        text = text.replace("{ started := true }", "{ started := true; await done }")
+    assert check_saga(spec(f"{text}\nmessage Ping")) == ([], "holds")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [49, 149])
+def test_the_law_applies_to_generated_specs(seed):
+    (trial,) = try_source(seed, ["saga-starts"], seed)
+    assert trial.list_failures() == []
+    assert sum(outcome.agrees for outcome in trial.outcomes["saga-starts"]) > 1

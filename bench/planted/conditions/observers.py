@@ -353,6 +353,10 @@ FAULTS |= {
         "frontend/test_saga_outcomes.py::test_a_compensated_saga_must_not_retry_forever",
         Edit(_SAGAS, "self._ending.must_end", "False"),
     ),
+    "observers, sagas: a saga without a request is followed from the start": Fault(
+        "checker/test_saga_starts.py::test_a_local_first_step_is_followed",
+        Edit("frontend.saga_starts", "initial = REQUESTED", "initial = IDLE"),
+    ),
     "observers, mirrors: the owner decides": Fault(
         _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")
     ),

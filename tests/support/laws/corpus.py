@@ -16,6 +16,7 @@ from tests.support.common import MODELS, ROOT
 from tests.support.generator.shapes.amounts import write_spec
 from tests.support.generator.shapes.designs import write_design
 from tests.support.generator.shapes.retries import write_retries_with_goal
+from tests.support.generator.shapes.sagas import write_saga_start
 from tests.support.generator.shapes.unmarked_ghosts import write_unmarked_ghost
 from tests.support.laws.extras import add_extras
 from tests.support.laws.subject import Spec, count_states
@@ -150,6 +151,8 @@ def generate(seed):
         return Spec(f"seed {seed}", write_design(rng))
     if seed % 25 == 23:  # its channels are unbounded, so its states cannot be counted
         return Spec(f"seed {seed}", write_retries_with_goal(rng))
+    if seed % 100 == 49:  # likewise
+        return Spec(f"seed {seed}", write_saga_start(rng))
     while True:
         text = _write_draft(seed, rng)
         if "std/" not in text and rng.random() < _WITH_EXTRAS:  # components are slow to compile
