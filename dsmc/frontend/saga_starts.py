@@ -13,7 +13,7 @@ counts as requested from the beginning. Plain actions become work, since the sag
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Mapping
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all
@@ -34,6 +34,11 @@ from dsmc.ir.traversal import rewrite_block, walk_with_calls
 SAGA_ENDS = "saga_ends"
 
 
+def has_saga_request(promise: Promise, program: Program) -> bool:
+    """Return whether an orchestrator of a guarantee's sagas has a request."""
+    return bool(_SagaCode(program, promise.history).list_requests())
+
+
 def require_saga_progress(
     promise: Promise, program: Program, *, stops_early: bool = True
 ) -> Program:
@@ -46,13 +51,12 @@ def require_saga_progress(
     # Statements are compared without their spans, and another role may have an equal call.
     requests = {(request, request.span) for request in code.list_requests()}
     if requests:
-        role = code.find_separate_role()
         initial = IDLE
     else:
-        role = None
         initial = REQUESTED
         program = _make_actions_fair(program)
 
+    role = code.find_separate_role()
     if role:
         variable = of_role(f"{role.name}.{SAGA_STAGE}", role, STAGE_TYPE, Storage.INTERNAL, initial)
         nodes = [me(role)]
@@ -84,18 +88,18 @@ def require_saga_progress(
 def _make_actions_fair(program: Program) -> Program:
     """Turn the plain actions of all roles into work, so that they can lead out of a stuck state."""
 
-    def make_fair(action: RoleAction) -> RoleAction:
+    def add_fairness(action: RoleAction) -> RoleAction:
         if action.fairness is Fairness.NONE:
             return replace(action, fairness=Fairness.STRONG)
         return action
 
-    def make_start_fair(process: Process) -> Process:
-        return replace(process, action=make_fair(process.action)) if process.action else process
+    def add_fairness_at_start(process: Process) -> Process:
+        return replace(process, action=add_fairness(process.action)) if process.action else process
 
     codes = []
     for code in program.codes:
-        actions = tuple(map(make_fair, code.actions))
-        processes = tuple(map(make_start_fair, code.processes))
+        actions = tuple(map(add_fairness, code.actions))
+        processes = tuple(map(add_fairness_at_start, code.processes))
         codes.append(replace(code, actions=actions, processes=processes))
     return replace(program, codes=tuple(codes))
 
@@ -105,42 +109,63 @@ class _SagaCode:
 
     def __init__(self, program: Program, history: str) -> None:
         self._program = program
+        self._routines = Routines(program).all
         self._history = history
         self._procs = {proc.name: proc for proc in program.procs}
         #: All code of the orchestrators.
         self._statements: list[s.Statement] = []
-        self._ends: dict[t.Role, list[s.Event]] = {}
+        self._orchestrators: list[t.Role] = []
 
         for code in program.codes:
             body = tuple(statement for block in list_blocks(code) for statement in block)
             statements = list(walk_with_calls(body, self._procs))
-            if ends := self._select_events(statements, "end"):
-                self._ends[code.role] = ends
+            if self._select_events(statements, "end"):
+                self._orchestrators.append(code.role)
                 self._statements += statements
 
     def find_separate_role(self) -> t.Role | None:
         """Return the only orchestrator, if it has several nodes that each end just their own sagas."""
-        match list(self._ends.items()):
-            case [(role, ends)] if role.size > 1:
-                if all(_find_owner(end.client) == me(role) for end in ends):
+        match self._orchestrators:
+            case [role] if role.size > 1:
+                routines = [routine for routine in self._routines if routine.role == role]
+                if all(self._ends_only_own_sagas(routine, role) for routine in routines):
                     return role
         return None
 
-    def list_requests(self) -> Iterator[s.Statement]:
-        """Yield the sends and calls of the orchestrators that may lead to a step."""
+    def _ends_only_own_sagas(self, routine: Routine, role: t.Role) -> bool:
+        """A routine has its procedures inlined, so a parameter appears as a `let`."""
+        owners: dict[str, x.Expr] = {}
+        for statement in s.walk(routine.body):
+            match statement:
+                case s.Let(name, value):
+                    owners[name] = _find_owner(value, owners)
+                case s.Event(method="end") if statement.history == self._history:
+                    if _find_owner(statement.client, owners) != me(role):
+                        return False
+        return True
+
+    def list_requests(self) -> list[s.Statement]:
+        """Return the sends and calls of the orchestrators that may lead to a step."""
         serving = self._list_serving_routines()
+        requests: list[s.Statement] = []
         for statement in self._statements:
             match statement:
                 case s.Send() | s.Broadcast() if self._is_accepted(statement, serving):
-                    yield statement
+                    requests.append(statement)
                 case s.CallProc() if self._calls_for_step(statement):
-                    yield statement
+                    requests.append(statement)
+        return requests
 
     def _list_serving_routines(self) -> list[Routine]:
         """Return the routines that record a step, or send a message that may lead to one."""
-        routines = Routines(self._program).all
-        serving = [self._keep_serving_arms(one) for one in routines if self._has_step(one.body)]
-        others = [routine for routine in routines if not self._has_step(routine.body)]
+        serving = []
+        others = []
+        for routine in self._routines:
+            if self._has_step(routine.body):
+                serving.append(self._keep_serving_arms(routine))
+            else:
+                others.append(routine)
+
         for receiver in serving:  # the list grows meanwhile
             for sender in others:
                 if sender not in serving and any(map(receiver.accepts, sender.sends)):
@@ -193,9 +218,14 @@ def _specialise(callback: Proc, call: s.CallProc) -> s.Block:
     return simplify_block(s.substitute_in(callback.body, {name: payload}))
 
 
-def _find_owner(saga: x.Expr) -> x.Expr:
-    """Return the node in the name of a saga, such as `self` in `s[(self, 2)]`."""
+def _find_owner(saga: x.Expr, owners: Mapping[str, x.Expr]) -> x.Expr:
+    """Return the node in the name of a saga, such as `self` in `s[(self, 2)]`.
+
+    `owners` has the node in the value of each local name.
+    """
     match saga:
         case x.Convert(inner) | x.Make(_, (inner, *_)):
-            return _find_owner(inner)
+            return _find_owner(inner, owners)
+        case x.Local(name) if name in owners:
+            return owners[name]
     return saga

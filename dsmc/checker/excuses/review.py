@@ -256,7 +256,8 @@ class _Review:
     def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
         is_full = self._needs_full_search(result, STUCK)
         known = self._saga_ends.get(result.name)
-        is_unlimited = is_full or known is None  # the spec says `never stuck`, which has no budget
+        says_never_stuck = known is None
+        is_unlimited = is_full or says_never_stuck
         search = SagaEndSearch(
             self._job,
             promise,

@@ -18,9 +18,14 @@ from dsmc.checker.stuck.readings import NO_BUDGET, STUCK, StuckReading
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import require_saga_ends
-from dsmc.frontend.saga_starts import SAGA_ENDS, require_saga_progress
+from dsmc.frontend.saga_starts import SAGA_ENDS, has_saga_request, require_saga_progress
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
 from dsmc.ir.history import Promise
+from dsmc.ir.system import is_never_stuck
+
+#: The name with which a model accepts a run that comes to rest without the end of a saga.
+_UNENDED_SAGA = "unended_saga"
+_REQUIREMENT = f"never stuck {SAGA_ENDS} {{ … }}"
 
 
 class SagaFinding(NamedTuple):
@@ -57,14 +62,21 @@ class SagaEndSearch(Frozen):
 
     def _examine_starts(self) -> SagaFinding:
         """Look for a saga that gets stuck before its history has any event."""
+        program = unchosen(self.job)
+        assumes_start = not has_saga_request(self.promise, program)
+        if assumes_start and any(map(is_never_stuck, program.properties)):
+            return SagaFinding()  # the spec itself says which sagas must end
+
         rewrite = partial(require_saga_progress, self.promise)
         stuck = self._read(SAGA_ENDS, rewrite)
         if stuck.doubt not in ("", NO_BUDGET):
-            # FIFO links and delays need a proof of liveness, which a bounded search cannot give.
+            # The cause may be the early stop: FIFO links and delays need a proof on the whole graph.
             stuck = self._read(SAGA_ENDS, partial(rewrite, stops_early=False))
-        if stuck.run and not stuck.is_endless:
-            return self._report_missing_end(stuck.counterexample)
-        return _report_stuck(stuck)
+        if not stuck.run or stuck.is_endless:
+            return _report_stuck(stuck)
+        if assumes_start:
+            return _report_missing_start(stuck.counterexample)
+        return self._report_missing_end(stuck.counterexample)
 
     def _read(self, name: str, rewrite: Rewrite | None = None) -> StuckReading:
         return self.read_stuck(derive(self.job, properties=[name], rewrite=rewrite))[name]
@@ -72,12 +84,22 @@ class SagaEndSearch(Frozen):
     def _report_missing_end(self, violation: Result | None) -> SagaFinding:
         end = write_end(unchosen(self.job), self.promise)
         excuse = Excuse(
-            "a failed or unstarted saga that records no end, which may hide one that retries forever",
-            name="unended_saga",
+            "a failed saga that records no end, which may hide one that retries forever",
+            name=_UNENDED_SAGA,
             counterexample=violation,
-            advice=f"record `{end}` in such a run too",
+            advice=f"record `{end}` after each failure too",
         )
         return SagaFinding(excuse)
+
+
+def _report_missing_start(violation: Result | None) -> SagaFinding:
+    excuse = Excuse(
+        "a saga that never starts or records no end, which may hide one that retries forever",
+        name=_UNENDED_SAGA,
+        counterexample=violation,
+        advice=f"say which sagas must end with `{_REQUIREMENT}`",
+    )
+    return SagaFinding(excuse)
 
 
 def _report_stuck(stuck: StuckReading) -> SagaFinding:
@@ -85,7 +107,7 @@ def _report_stuck(stuck: StuckReading) -> SagaFinding:
         return SagaFinding(doubt=stuck.doubt)
     excuse = Excuse(
         f"a saga that never records its end, in {stuck.run}",
-        f"never stuck {SAGA_ENDS} {{ … }}",
+        _REQUIREMENT,
         name=STUCK,
         counterexample=stuck.counterexample,
     )

@@ -1,7 +1,7 @@
 """The law that `all_or_compensated` has an excuse exactly if a saga can get stuck at its first request.
 
-Each spec of `generator.shapes.sagas` has a `never stuck` property for the end of its sagas. That property
-is checked without the variable that the stricter reading adds, so it serves as the oracle.
+It applies to the specs of `generator.shapes.sagas`. The oracle is a plain check of a `never stuck` property
+for the end of their sagas, which needs none of the analysis behind the excuse.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.base.frozen import replace
 from dsmc.reduce.plan import Reductions
-from tests.support.generator.shapes.sagas import HEADER
+from tests.support.generator.shapes.sagas import FINISHES, HEADER
 from tests.support.laws.law import Law, confirm, skip
-from tests.support.laws.subject import ORDINARY
+from tests.support.laws.subject import ORDINARY, list_verdicts
 from tests.support.miniature import ScriptedRuntime, use_runtime
 
 _STRICT = replace(ORDINARY, limits=Limits(states=20_000), hunt=False, fail_on_caveats=True)
@@ -30,6 +30,8 @@ _WAYS = {
 def check_saga_starts(subject, _rng):
     if not subject.text.startswith(HEADER):
         return
+    expected = list_verdicts(subject.check(f"{subject.text}\n{FINISHES}"))["finishes"]
+
     ways = dict(_WAYS)
     try:
         build.compiler()
@@ -45,7 +47,7 @@ def check_saga_starts(subject, _rng):
         else:
             is_reported = result.word == "violated" or bool(result.excuses)
             claimed = "violated" if is_reported else "holds"
-            yield confirm(claimed, subject.verdicts["finishes"], way)
+            yield confirm(claimed, expected, way)
 
 
 LAWS = (Law("saga-starts", check_saga_starts, rate=20.0, reads_traces=False),)

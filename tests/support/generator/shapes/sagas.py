@@ -1,7 +1,6 @@
 """Sagas that retry their first step forever, and ask for it in different ways.
 
 The bank may decline a charge. A correct bank answers in any case, and a faulty one only if it was paid.
-The property `finishes` states directly what the stricter readings of the guarantee must find out.
 """
 
 from __future__ import annotations
@@ -12,6 +11,8 @@ from typing import NamedTuple
 HEADER = "spec saga_start"
 #: Code for the shop that works forever without a saga. The spec must declare `Ping`.
 HEARTBEAT = "timeout beat { send Ping to self }\non Ping { skip }"
+#: States directly what the stricter readings of the guarantee must find out.
+FINISHES = "never stuck finishes { forall o in Shop: o.done or not o.started }"
 ON_CHARGE = "on Charge from o { decide(o); if answers(o) { reply Answer } }"
 _ON_ANSWER = "on Answer when not done { finish() }"
 _ON_FORWARDED = "on Forwarded(o) { decide(o); if answers(o) { send Answer to o } }"
@@ -118,7 +119,6 @@ def write_saga(style, *, is_correct=True, shops=1, extra=""):
           }}
           {parts.bank}
         }}
-        never stuck finishes {{ forall o in Shop: o.done or not o.started }}
         guarantee all_or_compensated(s)"""
 
 
