@@ -155,6 +155,14 @@ def test_a_saga_that_need_not_start_says_so_with_a_property(spec, extra, excuse)
 
 
 @pytest.mark.slow
+def test_the_report_names_a_property_that_replaces_the_search(spec, run_dsmc):
+    text = write_saga("batching gateway", is_correct=False)
+    path = spec(f"{text}\nnever stuck unrelated {{ Shop.started or not Shop.done }}")
+    output = " ".join(run_dsmc("check", path, "--strict").stdout.split())
+    assert "stuck before its first step is assumed to violate `unrelated`" in output
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [49, 149])
 def test_the_law_applies_to_generated_specs(seed):
     (trial,) = try_source(seed, ["saga-starts"], seed)

@@ -113,6 +113,8 @@ class _Review:
         self._saga_ends: dict[str, StuckReading] = {}
         #: The properties whose work may go on forever, but can always succeed.
         self._recovering: list[str] = []
+        #: What the searches for endless sagas took on trust, each after the name of its property.
+        self._assumptions: list[str] = []
         #: By the name of the property.
         self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
         #: By the name of the property, and then of the reading.
@@ -148,12 +150,14 @@ class _Review:
                 self._run_limited(result, STUCK, partial(self._revise_vacuity, result))
 
     def list_notes(self) -> list[Caveat]:
-        """Return the assumption behind the properties whose work may go on forever, but is never stuck."""
+        """Return the assumptions behind the properties whose work may go on forever, but is never stuck."""
+        notes = list(self._assumptions)
         names = [name for name in self._recovering if not self._has_stuck_run(name)]
-        if not names:
-            return []
-        note = f"{', '.join(names)}: never stuck; retries are assumed to succeed in the end"
-        return [Caveat(CaveatKind.ASSUMPTION, note)]
+        if names:
+            notes.append(
+                f"{', '.join(names)}: never stuck; retries are assumed to succeed in the end"
+            )
+        return [Caveat(CaveatKind.ASSUMPTION, note) for note in notes]
 
     def _has_stuck_run(self, name: str) -> bool:
         return any(excuse.name == STUCK for excuse in self._excuses.get(name, ()))
@@ -265,11 +269,13 @@ class _Review:
             check_at_rest=partial(self._search.decide, is_full=is_full),
         )
 
-        excuse, reason = search.run(known)
-        if reason:
-            doubt = f"the search for a saga that never ends was cut short: {reason}"
+        finding = search.run(known)
+        if finding.assumption:
+            self._assumptions.append(f"{result.name}: {finding.assumption}")
+        if finding.doubt:
+            doubt = f"the search for a saga that never ends was cut short: {finding.doubt}"
             self._doubts[result.name][STUCK] = doubt
-        return self._select_trace(result, excuse) if excuse else None
+        return self._select_trace(result, finding.excuse) if finding.excuse else None
 
     def _relies_only_on_safety(self, parts: list[Result]) -> bool:
         """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""

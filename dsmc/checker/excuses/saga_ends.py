@@ -34,6 +34,8 @@ class SagaFinding(NamedTuple):
     excuse: Excuse | None = None
     #: Why the question is undecided.
     doubt: str = ""
+    #: What was taken on trust instead of a search.
+    assumption: str = ""
 
 
 class SagaEndSearch(Frozen):
@@ -64,8 +66,13 @@ class SagaEndSearch(Frozen):
         """Look for a saga that gets stuck before its history has any event."""
         program = unchosen(self.job)
         assumes_start = not has_saga_request(self.promise, program)
-        if assumes_start and any(map(is_never_stuck, program.properties)):
-            return SagaFinding()  # the spec itself says which sagas must end
+        stated = [f"`{prop.name}`" for prop in program.properties if is_never_stuck(prop)]
+        if assumes_start and stated:
+            covering = " or ".join(stated)
+            assumption = (
+                f"a saga that is stuck before its first step is assumed to violate {covering}"
+            )
+            return SagaFinding(assumption=assumption)
 
         rewrite = partial(require_saga_progress, self.promise)
         stuck = self._read(SAGA_ENDS, rewrite)
