@@ -9,6 +9,7 @@ from pathlib import Path
 
 from dsmc.base.escaping import escape_workflow_commands
 from dsmc.base.files import append_to_file
+from dsmc.base.frozen import replace
 from dsmc.reports.cases import Case, Finding, Skipped, list_causes, list_findings
 from dsmc.reports.markdown import render_markdown
 
@@ -22,13 +23,46 @@ _MAX_SUMMARY = 1 << 20
 def render_annotations(cases: Sequence[Case]) -> str:
     """Return one workflow command for each finding, and a notice if GitHub will not show them all."""
     findings = list_findings(cases)
-    findings = [*list_causes(findings), *findings]  # first, so that no other warning displaces them
+    # The causes come first, so that no other warning displaces them.
+    findings = [*_merge_causes(findings), *_put_each_bug_first(findings)]
     notices = (
         f"::notice title=dsmc::only {_MAX_ANNOTATIONS} of {count} {level}s are shown; see the summary\n"
         for level, count in Counter(finding.level for finding in findings).items()
         if count > _MAX_ANNOTATIONS
     )
     return "".join([*map(_render_command, findings), *notices])
+
+
+def _merge_causes(findings: Sequence[Finding]) -> list[Finding]:
+    """Return one warning for each line of a spec that takes part in violations.
+
+    Otherwise a bug that breaks ten models would use up all the warnings that GitHub shows.
+    """
+    by_place: dict[str, list[Finding]] = {}
+    for cause in list_causes(findings):
+        by_place.setdefault(str(cause.span), []).append(cause)
+
+    merged = []
+    for first, *others in by_place.values():
+        lines = [first.message, *(f"also {other.subject}" for other in others)]
+        merged.append(replace(first, message="\n".join(lines)))
+    return merged
+
+
+def _put_each_bug_first(findings: Sequence[Finding]) -> list[Finding]:
+    """Move the repetitions of a bug behind the other findings, since GitHub shows only the first."""
+    seen = set()
+    distinct = []
+    repeated = []
+    for finding in findings:
+        place = finding.cause.span if finding.cause else finding.span
+        bug = (finding.trace.property, str(place)) if finding.trace else None
+        if bug and bug in seen:
+            repeated.append(finding)
+        else:
+            distinct.append(finding)
+        seen.add(bug)
+    return [*distinct, *repeated]
 
 
 def append_summary(cases: Sequence[Case], skipped: Sequence[Skipped]) -> None:

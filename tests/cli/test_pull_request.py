@@ -197,3 +197,26 @@ def test_mermaid_draws_a_summary_with_awkward_names(run):
         assert page.locator("b, i, a").count() == 0
     for text in ("End", "Note({true})", "<b>a</b>;", "$$x$$", "forever"):
         assert text in drawn
+
+
+def test_a_bug_in_many_models_leaves_annotations_for_another(run_dsmc, spec):
+    text = """const N = 1
+role Shop {
+  var paid: bool = true
+  var stock: -1..0 = 0
+  action skip_payment when N > 0 { paid := false }
+  action oversell when N == 0 { stock := -1 }
+}
+invariant is_paid { Shop.paid }
+invariant in_stock { Shop.stock >= 0 }
+"""
+    models = "".join(f"model m{n} {{ const N = {n} }}\n" for n in (*range(1, 12), 0))
+    path = spec(text + models.replace(" }", "; expect all hold }"))
+    lines = run_dsmc("test", path, "--github").stdout.splitlines()
+
+    errors = [line for line in lines if line.startswith("::error")]
+    assert len(errors) == 12
+    assert "in_stock" in errors[1]
+    causes = [line for line in lines if "violation-cause" in line]
+    assert len(causes) == 2
+    assert "also m11" in causes[0]
