@@ -54,7 +54,7 @@ def as_data(report: Report) -> dict[str, Any]:
         },
         "skips_range_errors": report.skips_range_errors,
         "within": report.within,
-        "asked": {asked.name: asked.condition for asked in report.job.asked},
+        "asked": report.asked,
         "coverage": report.coverage and coverage_data(report.coverage),
         "reductions": {
             "used": s.reductions, "applied": list(s.applied),

@@ -114,6 +114,7 @@ def test_the_cache_tells_conditions_apart_and_keeps_no_shown_value(spec, tmp_pat
     def check_second(condition, *shown):
         questions = Questions(("true", condition), shown=shown)
         report = check(*questions.apply(job, Options()), cache=cache)
+        assert report.asked == {"asked_invariant": "true", "asked_invariant_2": condition}
         return report.cached, report.result("asked_invariant_2")
 
     assert check_second("x < 4")[1].word == "holds"
