@@ -89,3 +89,9 @@ def test_a_counterexample_is_explained_only_if_it_is_shown(
     monkeypatch.setattr(causes, "add_causes", lambda trace, *_: explained.append(trace) or trace)
     run(f"seats.dsm {form}")
     assert bool(explained) == is_explained
+
+
+def test_the_table_has_the_time_if_only_the_search_was_cached(run, run_dsmc):
+    run_dsmc("check", "seats.dsm")
+    assert "cached" not in run("seats.dsm").stdout
+    assert "cached" in run("seats.dsm").stdout

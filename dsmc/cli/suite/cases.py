@@ -174,7 +174,6 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         title=title(report),
         text=report_text(report, traces=bool(report.surprises), detail=settings.detail),
         statistics=report.statistics,
-        cached=report.cached,
         interrupted=report.interrupted,
         vacuous=tuple(vacuous),
         excused=tuple(caveat for caveat in excused if not caveat.warning),
