@@ -1,6 +1,6 @@
 """pytest collects models as tests: `pytest models/`.
 
-A model with an unmet expectation fails and shows its trace. Nothing of dsmc is imported before there
+A model with an unmet expectation fails and shows its trace. The checker is not imported before there
 is a `.dsm` file to collect. Before pytest 7 the plugin does nothing.
 """
 
@@ -10,12 +10,17 @@ import argparse
 import json
 import math
 import os
-from collections.abc import Iterable
+import sys
+from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager, suppress
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 import pytest
+
+from dsmc.base.aliases import resolve
 
 if TYPE_CHECKING:
     from dsmc.checker.options import Options
@@ -32,11 +37,30 @@ _FAILURE = "dsmc failure"
 _IS_SUPPORTED = hasattr(pytest, "StashKey")
 if _IS_SUPPORTED:
     #: The collected files without models, and the real paths of those that some model uses.
-    _UNMODELLED, _USED = pytest.StashKey[list[Path]](), pytest.StashKey[set[str]]()
+    _UNMODELLED, _USED = pytest.StashKey[list["_SpecFile"]](), pytest.StashKey[set[str]]()
     #: All models of the collected files, whether or not they are selected, and the review of the selected.
     _COLLECTED = pytest.StashKey[list["Job"]]()
     _REVIEW = pytest.StashKey["SuiteReview"]()
     _FAILED = pytest.StashKey[list["Case"]]()
+
+
+class _PlainImporter:
+    """Imports dsmc's modules before pytest's own importer sees them.
+
+    pytest would recompile every module of a distribution with a plugin, to rewrite its assertions.
+    That takes longer than checking a small model, and CI would pay it after each installation.
+    """
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        """Find a module as Python does without pytest. Old paths are left to their aliases."""
+        if not name.startswith("dsmc.") or resolve(name):
+            return None
+        return PathFinder.find_spec(name, path, target)
+
+
+sys.meta_path.insert(0, _PlainImporter())
 
 
 def _parse_seconds(text: str) -> float:
@@ -94,13 +118,28 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         item.user_properties += [(_WARNING, line) for line in _list_unchecked(session.config)]
 
 
-def _list_unchecked(config: pytest.Config) -> list[str]:
+@pytest.hookimpl(tryfirst=True)  # so that `-k` can deselect these items like any others
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """In a strict run, add a failing test for each spec whose properties no model checks."""
+    if not config.getoption("dsmc_strict"):
+        return
+    from dsmc.base.diagnostics.render import render
+    from dsmc.checker.strict.unmodelled import diagnose_unmodelled
+
+    for file in _list_unused_files(config):
+        if error := diagnose_unmodelled(_shown(file.path, config)):
+            items.append(_MissingModel.from_parent(file, name="has_a_model", text=render(error)))
+
+
+def _list_unused_files(config: pytest.Config) -> list[_SpecFile]:
     used = config.stash.get(_USED, set())
-    return [
-        f"{_shown(path, config).as_posix()}: not checked: it declares no model, and no model uses it"
-        for path in config.stash.get(_UNMODELLED, [])
-        if os.path.realpath(path) not in used
-    ]
+    files = config.stash.get(_UNMODELLED, [])
+    return [file for file in files if os.path.realpath(file.path) not in used]
+
+
+def _list_unchecked(config: pytest.Config) -> list[str]:
+    paths = (_shown(file.path, config).as_posix() for file in _list_unused_files(config))
+    return [f"{path}: not checked: it declares no model, and no model uses it" for path in paths]
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Collector | None:
@@ -140,8 +179,23 @@ class _SpecFile(pytest.File):
     """A file without models. The summary names it, unless a model uses it."""
 
     def collect(self) -> Iterable[pytest.Item]:
-        self.config.stash.setdefault(_UNMODELLED, []).append(self.path)
+        self.config.stash.setdefault(_UNMODELLED, []).append(self)
         return ()
+
+
+class _MissingModel(pytest.Item):
+    """Fails a strict run in place of the model that a spec lacks."""
+
+    def __init__(self, *, text: str, **rest: Any) -> None:
+        super().__init__(**rest)
+        self._text = text
+        self.funcargs: dict[str, object] = {}  # pytest-lsp fails every item that lacks this
+
+    def runtest(self) -> None:
+        pytest.fail(_escape(self._text), pytrace=False)
+
+    def reportinfo(self) -> tuple[Path, int, str]:
+        return self.path, 0, self.path.name
 
 
 class ModelFile(pytest.File):
@@ -290,3 +344,4 @@ if (
     not _IS_SUPPORTED
 ):  # pytest loads the plugin in every project, and rejects hooks that it cannot call
     del pytest_addoption, pytest_collect_file, pytest_collection_finish, pytest_terminal_summary
+    del pytest_collection_modifyitems

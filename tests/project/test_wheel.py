@@ -114,3 +114,19 @@ def test_it_prints_the_changelog(package, run):
     changelog = run("manual", "changelog")
     assert "\n### Corrected verdicts\n" in changelog
     assert changelog.endswith("From the wheel.\n")
+
+
+def test_pytest_does_not_recompile_it(package, tmp_path):
+    (tmp_path / "lamp.dsm").write_text("invariant i { true }\nmodel m { expect all hold }")
+    (tmp_path / "conftest.py").write_text(
+        "import sys\n"
+        "def pytest_unconfigure():\n"
+        "    for name, module in list(sys.modules.items()):\n"
+        "        if name.startswith('dsmc.checker'):\n"
+        "            print('loaded by', type(module.__loader__).__name__, module.__file__)\n"
+    )
+    environment = {**os.environ, "PYTHONPATH": str(package.parent), "DSMC_CACHE": "cache"}
+    command = [sys.executable, "-m", "pytest"]
+    output = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
+    assert f"loaded by SourceFileLoader {package}" in output
+    assert "AssertionRewritingHook" not in output

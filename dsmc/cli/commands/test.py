@@ -126,7 +126,7 @@ def test(
     from dsmc.base.diagnostics import Mistakes
     from dsmc.checker.api import Options
     from dsmc.cli.suite.cases import Settings
-    from dsmc.cli.suite.collect import collect, select
+    from dsmc.cli.suite.collect import collect, fail_unmodelled, select
     from dsmc.cli.suite.run import Outputs, run_suite
     from dsmc.engine.outcome import Limits
     from dsmc.frontend.project import Job
@@ -137,6 +137,8 @@ def test(
     except Mistakes as mistakes:
         complain(mistakes)
         sys.exit(MISTAKE)
+    if strict and not left_out:
+        items, skipped = fail_unmodelled(items, skipped)
     cluster = stay_connected(cluster, workers, (one for one in items if isinstance(one, Job)))
     limits = Limits(max_states, max_time, max_memory)
     options = Options(

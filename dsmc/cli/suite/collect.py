@@ -11,6 +11,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.files import find_specs
 from dsmc.base.limits import LimitReached
 from dsmc.base.source import NOWHERE
+from dsmc.checker.strict.unmodelled import diagnose_unmodelled
 from dsmc.cli.guesses import suggest_model
 from dsmc.cli.options import enforce_limits
 from dsmc.cli.suite.cases import make_error_case, make_stopped_case
@@ -54,6 +55,24 @@ def collect(
     selected, _ = select(items, patterns, models)
     unused = sorted(path for path in skipped if os.path.realpath(path) not in used)
     return selected, [Skipped(path, skipped[path]) for path in unused]
+
+
+def fail_unmodelled(
+    items: Sequence[Job | Case], skipped: Sequence[Skipped]
+) -> tuple[list[Job | Case], list[Skipped]]:
+    """Turn each skipped spec with properties into a failed case, as `--strict` asks."""
+    if not items or any(isinstance(item, Case) for item in items):
+        # The run fails anyway, and a file that did not load may have the missing model.
+        return list(items), list(skipped)
+
+    failed = []
+    still_skipped = []
+    for entry in skipped:
+        if error := diagnose_unmodelled(entry.path):
+            failed.append(make_error_case(entry.path, Mistakes((error,))))
+        else:
+            still_skipped.append(entry)
+    return [*items, *failed], still_skipped
 
 
 def select(

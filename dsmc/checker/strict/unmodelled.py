@@ -1,0 +1,48 @@
+"""Finds the properties that a strict run would leave unchecked because their spec has no model.
+
+`dsmc test` runs models. If a spec's last model is deleted, its invariants can break while CI stays green.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import Source
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.parser import parse
+from dsmc.frontend.typecheck.traffic import inside
+
+_PROPERTIES = (
+    ast.Formula,
+    ast.Law,
+    ast.LeadsTo,
+    ast.Witness,
+    ast.WitnessAction,
+    ast.Scenario,
+    ast.NoDeadlock,
+    ast.NoAnomaly,
+    ast.Guarantee,
+    ast.Refines,
+    ast.AssertStatement,
+)
+_HELP = "add `model default { expect all hold }`, or also name the folder with its models"
+
+
+def diagnose_unmodelled(path: Path) -> Diagnostic | None:
+    """Return an error at the first property of a file that no model uses, or None if it has none."""
+    try:
+        if not path.is_file():
+            return None
+        source = Source.read(path)
+    except (OSError, UnicodeDecodeError):
+        return None  # other programs use the suffix `.dsm` too
+
+    for item in parse(source).file.items:
+        if isinstance(item, ast.Component):
+            continue  # its properties belong to the specs that use it
+        for node in inside(item):
+            if isinstance(node, _PROPERTIES):
+                message = f"no model checks the properties of {path.as_posix()}"
+                return Diagnostic("D726", message, node.span, "never checked", _HELP)
+    return None

@@ -1,0 +1,66 @@
+"""A strict run fails if the properties of a spec are left unchecked because it has no model."""
+
+from pathlib import Path
+
+import pytest
+
+pytest_plugins = ["pytester"]
+
+LAMP = "var lit: bool = true\ninvariant shines { lit }\nmodel m { expect all hold }\n"
+PROPERTIES = [
+    "var x: bool = false\ninvariant safe { x }",
+    "role A { var x: bool = false; quiescent done { x } }",
+    "role A { on start { assert false } }",
+    "history x: register<0..1> = 0\nguarantee linearizable(x)",
+    "var x: bool = false\nno deadlock",
+]
+
+
+@pytest.fixture(autouse=True)
+def _write_another_spec(pytester):
+    Path("lamp.dsm").write_text(LAMP)
+
+
+@pytest.mark.parametrize("text", PROPERTIES)
+def test_only_a_strict_run_fails(run_dsmc, text):
+    Path("orphan.dsm").write_text(text)
+    assert run_dsmc("test").exit_code == 0
+
+    result = run_dsmc("test", "--strict", "--junit", "junit.xml")
+    assert result.exit_code == 2
+    assert "error[D726]: no model checks the properties of orphan.dsm" in result.stderr
+    assert "no model checks" in Path("junit.xml").read_text()
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        b"const N = 3",
+        b"component Part<Host> { role Host { invariant i { true } } }",
+        b"\x89PNG\xff",
+    ],
+)
+def test_a_file_without_properties_of_its_own_passes(run_dsmc, content):
+    Path("other.dsm").write_bytes(content)
+    assert run_dsmc("test", "--strict").exit_code == 0
+
+
+def test_an_imported_spec_is_checked(run_dsmc):
+    Path("part.dsm").write_text("var x: bool = true\ninvariant safe { x }")
+    Path("lamp.dsm").write_text('import "part.dsm"\n' + LAMP)
+    assert run_dsmc("test", "--strict").exit_code == 0
+
+
+def test_a_selection_of_models_does_not_concern_other_specs(run_dsmc):
+    Path("orphan.dsm").write_text(PROPERTIES[0])
+    Path("lamp.dsm").write_text(LAMP + "model other { expect all hold }")
+    assert run_dsmc("test", "--strict", "--model", "other").exit_code == 0
+
+
+def test_pytest_fails_as_well(pytester):
+    Path("orphan.dsm").write_text(PROPERTIES[0])
+    pytester.runpytest().assert_outcomes(passed=1)
+
+    result = pytester.runpytest("--dsmc-strict")
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(["*no model checks the properties of orphan.dsm"])
