@@ -151,3 +151,32 @@ def test_a_throw_without_a_revoked_handler_keeps_its_released_counts(checked):
     with open_text(UNHANDLED) as sample:
         outcome = compare(sample)
     assert outcome.agrees, outcome
+
+
+#: Item 0 is parked by a handler that then throws. The producer's code decides where item 1 is by then.
+PARKER = """
+var seen: set<bool> = {}
+role Api { %s }
+role Reader { on events.deliver(_, _, item) { seen += item; if not item { throw } } }
+quiescent none_lost { seen == {false, true} }
+"""
+TOGETHER = "on start { atomic { events.publish(0, false); events.publish(%d, true) } }"
+AFTER_THE_FETCH = (
+    "process { events.publish(0, false); await false in seen; events.publish(0, true) }"
+)
+
+
+@pytest.mark.required
+@pytest.mark.parametrize(
+    ("constants", "producer", "verdict"),
+    [
+        ("const COMMIT_ON_THROW = true", TOGETHER % 0, "violated"),
+        ("const COMMIT_ON_THROW = true; const PARTITIONS = 2", TOGETHER % 1, "violated"),
+        ("const COMMIT_ON_THROW = true", AFTER_THE_FETCH, "holds"),
+    ],
+)
+def test_a_closing_consumer_commits_the_items_that_its_batch_can_hold(
+    constants, producer, verdict, checked
+):
+    report = checked(TOPIC % f"const REBALANCES = 0; {constants}" + PARKER % producer)
+    assert words(report)["none_lost"] == verdict

@@ -671,6 +671,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         lambda _, system: may_count_beyond_32_bits(system),
         is_in_system=False,
     ),
+    Correction(
+        "unskipped-batch",
+        "with `COMMIT_ON_THROW`, a consumer of a `Topic` did not commit the rest of its batch",
+        lambda job, _: _enables(job, "topic", "COMMIT_ON_THROW"),
+    ),
 )
 
 
