@@ -57,8 +57,8 @@ $(RUN): $(MADE) pyproject.toml $(GRAMMAR)
 	$(COMPILE)
 	@touch $@
 
-$(DEV): $(MADE) pyproject.toml $(GRAMMAR)
-	$(INSTALL) --editable '.[dev]'
+$(DEV): $(MADE) pyproject.toml $(GRAMMAR) .ci/linters.txt
+	$(INSTALL) --constraint .ci/linters.txt --editable '.[dev]'
 	$(COMPILE)
 	@touch $@ $(RUN)
 
