@@ -14,7 +14,8 @@ import pytest
 
 from tests.support.common import ROOT
 
-pytestmark = pytest.mark.required
+#: CI runs the commands of this release for every commit, and those of the earlier ones in turn.
+NEWEST = "release_33818787"
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
@@ -28,11 +29,12 @@ PREPARATIONS = {
 
 def list_cases():
     for release in sorted(ROOT.glob("tests/data/release_*")):
+        marks = [pytest.mark.required] if release.name == NEWEST else []
         for line in (release / "cases.tsv").read_text().splitlines()[1:]:
             name, command, *row = line.split("\t")
             if preparation := PREPARATIONS.get((release.name, name)):
                 command = f"{preparation} && {command}"
-            yield pytest.param(release, command, *row, id=f"{release.name}-{name}")
+            yield pytest.param(release, command, *row, id=f"{release.name}-{name}", marks=marks)
 
 
 @pytest.mark.parametrize(("release", "command", "code", "pattern"), list(list_cases()))
