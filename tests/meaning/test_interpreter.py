@@ -123,6 +123,7 @@ def test_every_model_in_the_manual(text):
 
 
 @pytest.mark.slow
+@pytest.mark.required
 @pytest.mark.parametrize("name", NAMES)
 def test_shipped_specs(name):
     with open_shipped(name) as sample:

@@ -42,7 +42,7 @@ SIZES = {
     "op_based_set_reliable": "const OPERATIONS = 1",
     "order_service": "const FAILURES = 0; const api.RETRIES = 0; const bank.RETRIES = 0; faults {}",
     "ordered_messaging": "const PEERS = 2; const MESSAGES = 1",
-    "outbox_sequence_gap": "",
+    "outbox_sequence_gap": "faults {}; explore while last_id <= 1 or Relay.1.sent != {}",
     "paxos_refinement": "const PROPOSERS = 1",
     "pbft": "faults {}; explore while network.len <= 7",
     "pbft_view_change": "faults {}; explore while network.len <= 9",
@@ -54,10 +54,12 @@ SIZES = {
     "redlock": "const NODES = 1; const TTL = 1",
     "refund_rounding": "const MAX_CENTS = 1; const RATE = 1; const SCALE = 2",
     "retry_behind_queue": "",
-    "saga_barrier": _NONE,
+    "saga_barrier": "faults {}; const rpc.SLOW_TIMEOUTS = 1; "
+    "explore while run(credit) not in barriers.rows",
     "saga_late_compensation": "",
     "saga_publish_before_save": "",
-    "semaphore_lost_wakeup": "",
+    "semaphore_lost_wakeup": "explore while not Job.2.at(running) and blocked(Job.2) not in db.rows "
+    "and (db.rows[semaphore] == 0 or blocked(Job.1) in db.rows)",
     "stuck_commit": "const SHARDS = 1; explore while network.len <= 2",
     "stuck_consumer": "",
     "stuck_refund": "explore while network.len <= 2",
@@ -71,7 +73,7 @@ SIZES = {
     "std_reliable_broadcast": "const N = 2",
     "std_retry": "",
     "std_rpc": "",
-    "tcc_fence_deadlock": "",
+    "tcc_fence_deadlock": "explore while fence not in db.rows",
     "tendermint": "faults {}; explore while network.len <= 4 "
     "and forall v in Validator: v.index < 3 or v.step == propose",
     "transaction_manager": "const TRANSACTIONS = 1; const SHARDS = 1",
