@@ -6,7 +6,8 @@ import sys
 
 import pytest
 
-from bench.planted.edits import Skip, StaleFault
+from bench.planted import verified
+from bench.planted.edits import Fault, Skip, StaleFault
 from bench.planted.faults import FAULTS, SAMPLE
 from bench.planted.planting import edit_source
 from tests.support.common import ROOT
@@ -25,10 +26,12 @@ FAULTS[missing].test = FAULTS[right].test + "_that_is_gone"
 assert list_caught([right, unrelated, missing]) == [right]
 """
 
-OF_RELEASES = """
+RELEASED_OR_CHANGED = """
 from bench.planted.faults import RELEASED
 from bench.planted.named import list_caught
-missed = RELEASED.keys() - list_caught(list(RELEASED))
+from bench.planted.verified import list_unverified
+names = {*RELEASED, *list_unverified()}
+missed = names.difference(list_caught(sorted(names)))
 assert not missed, missed
 """
 
@@ -40,7 +43,7 @@ def run_python(*arguments):
 
 
 @needs_fork
-@pytest.mark.slow
+@pytest.mark.before_release
 @pytest.mark.parametrize("folder", FOLDERS)
 def test_the_named_tests_fail_with_their_faults(folder, tmp_path):
     page = tmp_path / "page.md"
@@ -56,8 +59,28 @@ def test_an_unrelated_or_missing_test_catches_nothing():
 
 @needs_fork
 @pytest.mark.required
-def test_each_fault_of_a_release_fails_its_named_test():
-    run_python("-c", OF_RELEASES)
+def test_each_released_or_changed_fault_fails_its_named_test():
+    run_python("-c", RELEASED_OR_CHANGED)
+
+
+def test_a_fault_is_planted_again_after_it_or_its_test_changes(tmp_path, monkeypatch):
+    (tmp_path / "tests").mkdir()
+    test_file = tmp_path / "tests/test_it.py"
+    test_file.write_text("def test_it(): ...")
+    faults = {name: Fault("test_it.py::test_it", Skip("module", name)) for name in ("a", "b")}
+    monkeypatch.setattr(verified, "FAULTS", faults)
+    monkeypatch.setattr(verified, "_ROOT", tmp_path)
+    monkeypatch.setattr(verified, "PATH", tmp_path / "verified.txt")
+    verified.PATH.touch()
+
+    verified.record(caught=["a"], missed=["b"])
+    assert verified.list_unverified() == ["b"]
+    verified.record(caught=["b"], missed=[])
+    assert verified.list_unverified() == []
+    faults["a"].edits = (Skip("module", "a", "False"),)
+    assert verified.list_unverified() == ["a"]
+    test_file.write_text("def test_it(): pass")
+    assert verified.list_unverified() == ["a", "b"]
 
 
 @pytest.mark.required

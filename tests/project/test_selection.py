@@ -46,6 +46,8 @@ def test_cheap(): pass
 @pytest.mark.slow
 def test_new(): pass
 def test_skipped(): pytest.skip()
+@pytest.mark.before_release
+def test_release(): pass
 """
 ROTATING = {f"other[{n}]" for n in range(30)}
 ALWAYS_RUN = {"required", "planted[0]", "other[30]", "cheap", "new"}
@@ -55,6 +57,7 @@ SECONDS = {
     "quick": 1,
     "cheap": 0.05,
     "skipped": 0.07,
+    "release": 500,
     "deleted": 1,
 }
 
@@ -103,8 +106,8 @@ def run_pytest(root, *options):
     [
         ([], {"quick"}),
         (["-n", "1"], {"quick"}),
-        (["--tier", "slow"], ROTATING | ALWAYS_RUN),
-        ([FILE], {"quick", *ROTATING, *ALWAYS_RUN}),
+        (["--tier", "slow"], {"release", *ROTATING, *ALWAYS_RUN}),
+        ([FILE], {"quick", "release", *ROTATING, *ALWAYS_RUN}),
         ([f"{FILE}::test_new"], {"new"}),
         (["-k", "cheap"], {"cheap"}),
     ],
@@ -124,7 +127,7 @@ def test_consecutive_commits_run_each_share_and_name_the_rest(project):
 
         listing = (project / "out/tests-left-out.txt").read_text()
         left_out = set(re.findall(r"::test_(\S+)", listing))
-        assert left_out == ROTATING - run.passed
+        assert left_out == {"release", *ROTATING} - run.passed
         assert f"{len(left_out)} tests left out" in run.output
         assert f"share {share} of 3" in run.output
         seen += ROTATING & run.passed
@@ -185,7 +188,7 @@ def test_a_change_runs_quick_and_new_tests_and_its_package_within_the_budget(pro
     run = run_pytest(project, "--tier", "changed")
     assert run.passed - ROTATING == {"quick", "new", "cheap"}
     assert len(run.passed & ROTATING) == 5
-    assert "28 tests left out" in run.output
+    assert "29 tests left out" in run.output
 
 
 @pytest.mark.slow

@@ -50,6 +50,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "quick: runs in `make test`")
     config.addinivalue_line("markers", "slow: never runs in `make test`, even in a quick file")
     config.addinivalue_line("markers", "required: CI runs it for every commit")
+    config.addinivalue_line("markers", "before_release: CI never runs it, but `make test-all` does")
     config.addinivalue_line("markers", "verdicts: `checked` omits warnings and fault analysis")
     config.stash[_LEFT_OUT] = LeftOut(config, ROOT / "out/tests-left-out.txt")
     config.pluginmanager.register(config.stash[_LEFT_OUT])
@@ -117,8 +118,11 @@ def _choose_share(items, number, left_out):
     times = read_times()
     required_seconds = 0.0
     others = {}
+    for_releases = {}
     for item in items:
-        if is_always_run(item, times):
+        if item.get_closest_marker("before_release"):
+            for_releases[item.nodeid] = times.get(item.nodeid, 0.0)
+        elif is_always_run(item, times):
             required_seconds += times.get(item.nodeid, 0.0)
         else:
             others[item] = times[item.nodeid]
@@ -131,6 +135,7 @@ def _choose_share(items, number, left_out):
         for item, seconds in others.items()
         if find_share(_name_swept_spec(item) or item.nodeid, count) != share
     }
+    omitted |= for_releases
     left_out.record(omitted, f"This run had share {share} of {count}.")
     return [item for item in items if item.nodeid not in omitted]
 
