@@ -22,6 +22,10 @@ CORRECTED_CONDITIONS = (
 )
 
 CORRECTED = {
+    "0.11.0: all nodes meet a goal at once": Fault(
+        "checker/test_never_stuck.py::test_the_definition[nodes in turn]",
+        Skip("ir.goals", "_find_body", "None"),
+    ),
     "0.10.0: the values of a pick are counted in 32 bits": Fault(
         "backends/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
         Skip("backends.choices", "may_exceed_32_bits", "False"),

@@ -88,6 +88,26 @@ def test_verdicts_and_sentences_agree_with_the_interpreter(law, name):
     assert any(outcome.agrees for outcome in outcomes)
 
 
+def test_the_trace_names_the_node_that_is_stuck(decide):
+    trace = decide(LIMITS["only the last node"][0]).trace
+    assert trace.steps[trace.decisive].title == "quit"
+    assert "no work can make `p` true for Worker.3" in trace.render("text")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("law", ["stuck", "causes"])
+@pytest.mark.parametrize("name", ["nodes in turn", "any one node", "only the last node"])
+def test_each_node_agrees_with_the_interpreter(law, name):
+    outcomes = run_trial(Spec(name, LIMITS[name][0]), [LAWS[law]], 0).outcomes[law]
+    assert not [outcome for outcome in outcomes if outcome.differences]
+    assert law == "causes" or any(outcome.agrees for outcome in outcomes)
+
+
+def test_a_quiescent_property_is_not_stuck_if_the_nodes_take_turns(decide):
+    result = decide(LIMITS["nodes in turn"][0].replace("never stuck", "quiescent"))
+    assert [excuse.name for excuse in result.excuses] == ["D830"]  # it keeps turning false
+
+
 def test_the_picture_marks_the_point_of_no_return_and_draws_the_loop_once(decide):
     trace = decide(DESIGNS["stale_epoch"]).trace
     assert trace.steps[trace.decisive].title == "crash"

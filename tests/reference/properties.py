@@ -1,6 +1,7 @@
 """Safety and reachability, and what only properties can read (properties.md)."""
 
 from collections import defaultdict
+from functools import partial
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
@@ -137,10 +138,16 @@ def check_invariant(graph, code):
 
 @FORMULAS("quiescent", "never stuck")
 def check_quiescent(graph, code):
-    def judge(state):
-        return check_all(graph, code, [(state, None)]) == HOLDS
+    def judge(context, state):
+        try:
+            return bool(evaluate(code.node.value, context._replace(state=state)))
+        except RangeError:
+            return False
 
-    answers = graph.judge_at_rest(judge, is_never_stuck=code.node.kind == "never stuck")
+    answers = set()
+    is_never_stuck = code.node.kind == "never stuck"
+    for context in list_contexts(code):
+        answers |= graph.judge_at_rest(partial(judge, context), is_never_stuck=is_never_stuck)
     return VIOLATED if False in answers else HOLDS
 
 

@@ -18,6 +18,10 @@ FAULTS = {
         f"{_DEFINITION}[failed call]",
         Skip("frontend.lower.work_steps", "_has_inner_fault", "False"),
     ),
+    "stuck: every node has a way out": Fault(
+        f"{_DEFINITION}[only the last node]",
+        Edit("ir.goals", "range(role.size)", "range(1)"),
+    ),
     "stuck: a proof needs a way out without copies": Fault(
         f"{_DEFINITION}[only a copy helps]",
         Edit(

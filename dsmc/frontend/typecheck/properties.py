@@ -59,6 +59,8 @@ def _for_each_node(scope: Scope, node: ast.Formula, role: t.Role, doc: str) -> y
     if isinstance(made, y.Temporal):
         return replace(made, formula=temporal.unroll_forall(scope, binder, made.formula))
     assert isinstance(made, y.Invariant | y.Transition | y.Quiescent)
+    if isinstance(made, y.Quiescent):
+        made = replace(made, declared_in=role)
     every = x.Fold(x.Quantifier.FORALL, (binder,), made.expr, t.BOOL)
     return replace(made, expr=every.at(node.value.span))
 

@@ -6,7 +6,6 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Run
 from dsmc.ir import system as y
-from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import AnyTrace
 from dsmc.traces.record.phrases import Phrase, quote
@@ -19,11 +18,13 @@ from dsmc.traces.wording.forever import ReplayedLasso, describe_undelivered
 from dsmc.traces.wording.waiting import waiting
 
 
-def explain_false_goal(system: y.System, prop: y.Quiescent, state: dict[str, Value]) -> list[str]:
-    """Say why the condition is false in a state of the loop. A guarantee has a diagnosis instead."""
+def explain_false_goal(machine: PythonMachine, prop: y.Quiescent, run: Run) -> list[str]:
+    """Say why the lost goal is false in the last state of a run. A guarantee has a diagnosis instead."""
+    system = machine.system
     if any(prop.name in observer.properties for observer in system.observers):
         return []
-    return explain(make_world(system, state), prop.shown or prop.expr, {})
+    goal = get_work_explorer(machine, prop).find_lost_goal(run)
+    return explain(make_world(system, machine.decode(run.states[-1])), goal.shown, {})
 
 
 def explain_stuck_run(
@@ -36,8 +37,11 @@ def explain_stuck_run(
     if diagnosis := trace.diagnosis:  # its details are shown in place of the reasons
         trace = replace(trace, diagnosis=replace(diagnosis, details=(*diagnosis.details, *waits)))
 
-    point = get_work_explorer(machine, prop).find_point_of_no_return(run)
+    explorer = get_work_explorer(machine, prop)
     claim = Phrase("no work can make ", quote(prop.name), " true")
+    if node := explorer.find_lost_goal(run).node:
+        claim = Phrase(claim, " for ", node)
+    point = explorer.find_point_of_no_return(run)
     if not point.is_exact:
         claim = Phrase(claim, " (perhaps already earlier)")
     steps = list(trace.steps)

@@ -271,6 +271,11 @@ class Properties:
         goals = [text for text, states in literals.items() if states & resting == resting]
         for _ in range(3):
             yield f"never stuck {draft.name('p')} {{ {draft.choose(goals or list(literals))} }}"
+        for role in draft.roles:
+            matches = (re.fullmatch(rf"\(\w+ p in {role.name}: (.*)\)", text) for text in goals)
+            tests = [re.sub(r"\bp\b", "self", match[1]) for match in matches if match]
+            if tests:
+                draft.add(role, f"never stuck {draft.name('p')} {{ {draft.choose(tests)} }}")
 
     def _write_each(self):
         """Properties of a single condition, which one node alone can often decide."""

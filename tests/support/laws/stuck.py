@@ -11,6 +11,7 @@ import re
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check_program, compile_job, program_of
 from dsmc.ir import system as y
+from dsmc.ir.goals import list_goals
 from dsmc.reduce.plan import Reductions
 from tests import reference
 from tests.reference import properties, roles
@@ -62,13 +63,20 @@ def decide_by_backlogs(system):
         for edge in work
         if not any(message in upper.states[edge.target][bag] for bag, message in edge.falls)
     ]
+
+    def may_get_stuck(goal):
+        return len(_find_ancestors(goal, without_copies)) < len(upper.states)
+
+    def gets_stuck(goal):
+        hopeful = {forget_counts(upper.states[n]) for n in _find_ancestors(goal, work)}
+        return not hopeful.issuperset(map(forget_counts, lower.states))
+
     verdicts = {}
     for prop in filter(y.is_never_stuck, system.properties):
-        goals = upper.select(prop.expr)
-        hopeful = {forget_counts(upper.states[n]) for n in _find_ancestors(goals, work)}
-        if not hopeful.issuperset(map(forget_counts, lower.states)):
+        goals = [upper.select(goal.condition) for goal in list_goals(prop)]
+        if any(map(gets_stuck, goals)):
             verdicts[prop.name] = "violated"
-        elif len(_find_ancestors(goals, without_copies)) == len(upper.states):
+        elif not any(map(may_get_stuck, goals)):
             verdicts[prop.name] = "holds"
     return verdicts
 

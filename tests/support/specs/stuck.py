@@ -35,6 +35,15 @@ role A { var n: 0..2
 role B { var did: bool; on Ask { if not did { did := true; reply Greeting; reply Answer(true) } } }
 never stuck p { A.n == 1 }
 """
+#: The workers are never inside together. One of those that `TIRED` names may give up for good.
+TURNS = """var holder: option<Worker> = none
+var quitter: option<Worker> = none
+role Worker[3] { var inside: bool
+  action quit when holder == none and quitter == none and TIRED { quitter := some(self) }
+  timeout enter when holder == none and quitter != some(self) { holder := some(self); inside := true }
+  timeout leave when inside { holder := none; inside := false }
+  never stuck p { inside } }
+"""
 #: Specs at the limits of the definition, each with the verdicts that would be true of it.
 LIMITS = {
     "unfair way out": (SPIN + "timeout leave when lit { done := true } }" + GOAL, "holds"),
@@ -51,6 +60,9 @@ LIMITS = {
     "at rest": ("role A { var done: bool }" + GOAL, "violated"),
     "undefined": ("var x: option<bool>\n" + SPIN + "}\nnever stuck p { x? }", "violated"),
     "in a role": (SPIN + "never stuck p { done } }", "violated"),
+    "nodes in turn": (TURNS.replace("TIRED", "false"), "holds"),
+    "any one node": (TURNS.replace("TIRED", "true"), "violated"),
+    "only the last node": (TURNS.replace("TIRED", "self == Worker.3"), "violated"),
     "restart": (RESEND + "role B { on Put { reply Ack } }\nfaults { restart B }" + GOAL, "holds"),
     "lossy queue": (
         "network fifo\n" + RESEND + "role B { on Put { reply Ack } }\nfaults { lose }" + GOAL,

@@ -36,6 +36,7 @@ DESCRIPTIVE = frozenset(
     | {"purpose", "subject", "construct", "receives", "labels", "starts_at", "starts", "variants"}
     | {"interrupted_by", "whole", "pace", "hosts", "private_calls", "copy_of", "joint_roles"}
     | {"description", "process_title", "point_titles", "shown_at", "live_at", "is_false_edge"}
+    | {"declared_in"}
 )
 #: The fields whose strings have a meaning. Any other string is a name, whose spelling does not matter.
 _KEYWORD_FIELDS = frozenset({"kind", "form", "fault", "promise", "history", "occasions"})

@@ -270,14 +270,14 @@ def is_decisive(scene, number, claim):
     return any(one.step == number for one in list_findings(scene, f.TurningPoint)) and claim(scene)
 
 
-@CAUSE("after step {n}, no work can make {code} true[ (perhaps already earlier)]")
-def is_point_of_no_return(scene, number, name):
-    return name == scene.run.prop.name and not can_recover(scene.run, number)
+@CAUSE("after step {n}, no work can make {code} true[ for {node}][ (perhaps already earlier)]")
+def is_point_of_no_return(scene, number, name, node):
+    return name == scene.run.prop.name and not can_recover(scene.run, number, node)
 
 
-@CAUSE("from the start, no work can make {code} true")
-def is_stuck_at_first(scene, name):
-    return is_point_of_no_return(scene, 0, name)
+@CAUSE("from the start, no work can make {code} true[ for {node}]")
+def is_stuck_at_first(scene, name, node):
+    return is_point_of_no_return(scene, 0, name, node)
 
 
 @TURNING_POINT("the <violation|deadlock> is inevitable[ if no further fault occurs]")

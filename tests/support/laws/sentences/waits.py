@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from itertools import pairwise
 
+from dsmc.engine.liveness.ltl import may_be
 from dsmc.frontend.syntax import ast
 from dsmc.ir.faults import THROWING
+from dsmc.ir.goals import list_goals
 from tests.reference import processes, roles
 from tests.reference.dispatch import walk
 from tests.reference.expressions import Context
@@ -36,15 +38,16 @@ def is_quiescent(scene):
     return not any(one.action.origin.kind.is_work for one in scene.run.list_moves(scene.number))
 
 
-def can_recover(run, number):
-    """Return whether work without faults can make the property true after a step."""
+def can_recover(run, number, node=None):
+    """Return whether work without faults can make the property true after a step, perhaps for one node."""
     machine = run.machine
-    is_false = machine.rest_deciders[run.system.properties.index(run.prop)]
+    conditions = {goal.node: goal.condition for goal in list_goals(run.prop)}
+    evaluate = machine.facts([conditions[node] if node else run.prop.expr])
     work = [action for action in run.system.actions if action.origin.kind.is_work]
     seen = {run.path[number]}
     queue = list(seen)
     for state in queue:
-        if not is_false(state):
+        if not evaluate(state) & may_be(0, False):
             return True
         for step in machine.steps_from(state, work):
             if step.target not in seen and not any(event.kind in THROWING for event in step.events):
