@@ -33,6 +33,10 @@ FAULTS = {
     "stuck: further copies can stay in flight": Fault(
         f"{_DEFINITION}[merged in a queue]", Skip(_ABSTRACTION, "Abstraction.can_ignore_copies")
     ),
+    "stuck: no copy blocks a queue": Fault(
+        f"{_DEFINITION}[merged in a queue]",
+        Skip(_ABSTRACTION, "Abstraction._has_copies_in_queue", "False"),
+    ),
     "stuck: a proof needs the whole graph": Fault(
         f"{_TESTS}test_a_partial_graph_proves_nothing",
         Edit(_SEARCH, "if found.statistics.stopped:", "if False:"),

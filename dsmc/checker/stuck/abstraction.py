@@ -22,9 +22,9 @@ from dsmc.checker.plan.variants.approximations import (
 )
 from dsmc.frontend.lower import lower
 from dsmc.ir import system as y
-from dsmc.ir import types as t
 from dsmc.ir.access import find_counted_channels
 from dsmc.ir.protocol import Fault, Program
+from dsmc.traces.runs.alike import find_queued_kinds
 from dsmc.traces.runs.validate import Artefact
 
 #: The most identical messages that are distinguished.
@@ -57,7 +57,12 @@ class Abstraction(Frozen):
         """Also merge some kinds of message and their replies, if that is possible and new."""
         if not may_merge(self.program, self.system, growing):
             return None
-        return replace(self, merged=self.merged | add_replies(self.system, growing))
+        merged = self.merged | add_replies(self.system, growing)
+        queued = find_queued_kinds(self.system)
+        if queued.isdisjoint(self.merged | growing):
+            # Merging a kind in a queue rules out a proof, so wait until such a reply is seen to grow.
+            merged -= queued
+        return replace(self, merged=merged)
 
     def refine(self) -> Abstraction | None:
         """Restore the budgets, or else distinguish more copies. Return None if neither is possible."""
@@ -76,11 +81,15 @@ class Abstraction(Frozen):
         system = self.system
         if not system.enough:
             return True
-        channels = map(system.variable, system.channels)
-        has_queues = not all(isinstance(channel.type, t.Bag) for channel in channels)
         # The guards of remote calls see no merged message, unless the spec itself duplicates them.
         is_watched = bool(system.watched and list_duplicable(self.original))
-        return not (has_queues or is_watched or find_counted_channels(system))
+        return not (self._has_copies_in_queue() or is_watched or find_counted_channels(system))
+
+    def _has_copies_in_queue(self) -> bool:
+        queued = find_queued_kinds(self.system)
+        copied = list_duplicable(self.program)
+        are_all_copied = "" in copied or self.program.most_copies
+        return bool(queued if are_all_copied else queued & copied)
 
     def is_real(self, steps: Sequence[TracedStep], artefacts: frozenset[Artefact]) -> bool:
         """Return whether the original program has a run, given what the validator says about it."""

@@ -52,7 +52,7 @@ def arrive_as_one(story: Iterable[tuple[Event, ...]], mark: str = "merge") -> bo
 
 def overtakes_merged(system: System, story: Iterable[tuple[Event, ...]], mark: str) -> bool:
     """Does a message arrive while an earlier one in its FIFO queue, merged by a `mark`, has not?"""
-    ordered = _find_queued_kinds(system)
+    ordered = find_queued_kinds(system)
     # For each link, its messages in the order of sending, and whether each was merged.
     queues = defaultdict[tuple[Any, ...], list[tuple[Any, bool]]](list)
     is_merged = False
@@ -83,7 +83,8 @@ def overtakes_merged(system: System, story: Iterable[tuple[Event, ...]], mark: s
     return False
 
 
-def _find_queued_kinds(system: System) -> frozenset[str]:
+def find_queued_kinds(system: System) -> frozenset[str]:
+    """Return the kinds of message that travel in FIFO queues."""
     channels = (system.variable(name).type for name in system.channels)
     contents = (of for one in channels if isinstance(one, t.Map) for of in t.inside(one))
     return frozenset(k.name for of in contents if isinstance(of, t.Message) for k in of.kinds)

@@ -23,6 +23,11 @@ from tests.support.laws.law import Law, confirm, skip
 from tests.support.laws.subject import ORDINARY, strip_model
 
 _GOAL = re.compile(r"(?m)^( *)(?:quiescent|(?:always )?eventually(?: always)?)(?= \w+ \{)")
+#: A FIFO message that concerns no other node, and so changes no verdict.
+_BYSTANDER = """
+message Aside fifo
+role Bystander { on start { send Aside to self }; on Aside { skip } }
+"""
 _MOST_STATES = 600
 _QUICK = replace(ORDINARY, minimise=False, hunt=False)
 WAYS = {
@@ -112,6 +117,8 @@ def check_stuck_states(subject, _rng):
         yield skip("too large for brute force")
     else:
         yield from compare_verdicts(job, expected)
+        if system.name == "endless_retries" and "network" not in text:
+            yield from compare_verdicts(subject.load(text + _BYSTANDER), expected)
 
 
 LAWS = (Law("stuck", check_stuck_states, max_skipped=0.5, reads_traces=False),)

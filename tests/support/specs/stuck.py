@@ -44,6 +44,23 @@ role Worker[3] { var inside: bool
   timeout leave when inside { holder := none; inside := false }
   never stuck p { inside } }
 """
+#: The call is retried without end. `Audit` travels in a queue, and is sent wherever a test adds that.
+AUDITED = """import "std/rpc.dsm"
+use api: RemoteCall<A, B, bool, bool>
+message Audit fifo
+role A { var done: bool
+  on start { AT_START }
+  timeout retry when not done { let answer = api.call(B, true); if answer != none { done := true } } }
+role B { var seen: bool; on api.serve(_, _) { IN_SERVE; seen := true; return true } }
+role Log { on Audit { skip } }
+never stuck p { A.done }
+"""
+
+
+def _audit(at_start="skip", in_serve="skip"):
+    return AUDITED.replace("AT_START", at_start).replace("IN_SERVE", in_serve)
+
+
 #: Specs at the limits of the definition, each with the verdicts that would be true of it.
 LIMITS = {
     "unfair way out": (SPIN + "timeout leave when lit { done := true } }" + GOAL, "holds"),
@@ -90,6 +107,9 @@ LIMITS = {
         "holds",
     ),
     "merged in a queue": (DESIGNS["bug_fifo_pair"], "violated unknown"),
+    "beside a queue": (_audit(at_start="send Audit to Log"), "holds"),
+    "one queued reply": (_audit(in_serve="if not seen { send Audit to Log }"), "holds"),
+    "growing queued reply": (_audit(in_serve="send Audit to Log"), "holds unknown"),
     "fixed order": (DESIGNS["bug_fixed_order"], "violated"),
     "late copy": (DESIGNS["bug_late_copy"], "violated"),
     "loop at the bound": (DESIGNS["bug_network_bound"], "unknown"),
