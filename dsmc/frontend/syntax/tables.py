@@ -35,7 +35,12 @@ _FORMAT = 4
 #: Fixed, because the Python that builds a wheel may be newer than the one that runs it.
 _PICKLE_PROTOCOL = 5
 _HASH = "[0-9a-f]" * 16
-_NAMES = ("grammar.tables", f"grammar-{_HASH}.tables", f"library-{_HASH}.tree")
+_NAMES = (
+    "grammar.tables",
+    f"grammar-{_HASH}.tables",
+    f"library-{_HASH}.tree",
+    f"package-{_HASH}.hash",
+)
 
 
 def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
