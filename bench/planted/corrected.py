@@ -26,6 +26,14 @@ CORRECTED = {
         "checker/test_never_stuck.py::test_the_definition[nodes in turn]",
         Skip("ir.goals", "_find_body", "None"),
     ),
+    "0.11.0: only fair steps contest the last copy": Fault(
+        "checker/test_last_copies.py::test_a_duplicate_keeps_a_violation[restart]",
+        Edit("frontend.lower.contested", "len(fair) < len(takers) or ", ""),
+    ),
+    "0.11.0: two processes do not contest the last copy": Fault(
+        "checker/test_last_copies.py::test_a_duplicate_keeps_a_violation[two processes]",
+        Edit("frontend.lower.contested", "len(alternatives) > 1", "False"),
+    ),
     "0.10.0: the values of a pick are counted in 32 bits": Fault(
         "backends/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
         Skip("backends.choices", "may_exceed_32_bits", "False"),

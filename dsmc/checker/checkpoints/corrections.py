@@ -21,6 +21,7 @@ from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, norma
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
+from dsmc.frontend.lower.backlogs import may_miss_receipts
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual, list_punctual_threads
 from dsmc.frontend.lower.flow.waits import is_timed
@@ -400,6 +401,10 @@ def _matches_responses(_: Job, system: System) -> bool:
     return any(variable.name == f"{variable.subject}.pending" for variable in system.variables)
 
 
+def _may_miss_last_copy(job: Job, system: System) -> bool:
+    return _has(system, Temporal) and may_miss_receipts(unchosen(job), system)
+
+
 def _may_hide_failed_observer(_: Job, system: System) -> bool:
     """Loading finds a placeholder in a stored state, but not in one that `explore while` excludes."""
     return bool(system.observers) and system.within != TRUE
@@ -675,6 +680,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "unskipped-batch",
         "with `COMMIT_ON_THROW`, a consumer of a `Topic` did not commit the rest of its batch",
         lambda job, _: _enables(job, "topic", "COMMIT_ON_THROW"),
+    ),
+    Correction(
+        "last-copy",
+        "an unlimited `duplicate` could hide a fair run in which another step takes the last copy",
+        _may_miss_last_copy,
     ),
 )
 

@@ -11,13 +11,12 @@ and such a delivery for each fair one that takes it. The reachable states stay t
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
+from dsmc.frontend.lower.contested import find_contested
 from dsmc.frontend.lower.faults.copies import BACKLOG, JOINED, leave_in_flight
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Action, Construct, Fairness, Supply, System, Temporal
+from dsmc.ir.system import Action, Fairness, Supply, System, Temporal
 from dsmc.ir.temporal import has_next
 
 
@@ -32,11 +31,14 @@ def has_backlogs(program: Program) -> bool:
     return program.drains_backlogs and bool(_list_backlogs(program))
 
 
-def may_miss_receipts(system: System) -> bool:
-    """Might a fair run be missed, because a handler takes merged copies without satisfying its fairness?"""
+def may_miss_receipts(program: Program, system: System) -> bool:
+    """Might a fair run be missed, because a step takes merged copies without satisfying its fairness?"""
     copied = {a.origin.receives for a in system.actions if a.origin.fault == "duplicate"}
     drained = {action.origin.receives for action in system.actions if action.drains}
-    return not _find_contested(system.actions).isdisjoint(copied - drained)
+    undrained = copied - drained
+    if not undrained:
+        return False
+    return not undrained.isdisjoint(find_contested(system.actions, program.faults))
 
 
 def _list_backlogs(program: Program) -> list[Fault]:
@@ -48,26 +50,11 @@ def _list_backlogs(program: Program) -> list[Fault]:
 
     # This is the refinement for `may_miss_receipts`: declared duplicates merge with real copies too.
     declared = [fault for fault in unlimited if fault.flags.isdisjoint({BACKLOG, JOINED})]
-    for kind in sorted(_find_contested(program.actions)):
+    for kind in sorted(find_contested(program.actions, program.faults)):
         for fault in declared:
             if fault.message in ("", kind):
                 backlogs.append(replace(fault, message=kind, flags=fault.flags | {BACKLOG}))
     return backlogs
-
-
-def _find_contested(actions: Iterable[Action]) -> set[str]:
-    """Return the kinds of message that one role takes both in a handler and in a `receive`.
-
-    These have different fairness constraints, and the last copy may always go to the `receive`.
-    """
-    in_handlers: set[tuple[str, str]] = set()
-    in_threads: set[tuple[str, str]] = set()
-    for action in actions:
-        origin = action.origin
-        if origin.receives and action.fairness is not Fairness.NONE:
-            receipts = in_threads if origin.construct is Construct.RECEIVE else in_handlers
-            receipts.add((origin.role, origin.receives))
-    return {kind for _role, kind in in_handlers & in_threads}
 
 
 def drain_backlogs(program: Program) -> Program:
