@@ -125,6 +125,7 @@ MOVED = {
     "checker.explicit.variants": "checker.plan.variants",
     "checker.explicit.verdicts": "checker.verdicts",
     "checker.explosion": "checker.review.explosion",
+    "checker.failed_reviews": "checker.review.loop",
     "checker.hazards": "checker.review.hazards",
     "checker.lineage": "checker.strategies.lineage",
     "checker.lineage.mentions": "ir.access",

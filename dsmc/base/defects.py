@@ -6,7 +6,7 @@
 
 If the block raises an exception, the check goes on with the plain trace, and warns. Never put code that
 decides a verdict into such a block. Code that qualifies one must also report that it is incomplete: see
-`checker/failed_reviews.py`. The tests set `STRICT`, so that no defect is hidden there.
+`checker/review/loop.py`. The tests set `STRICT`, so that no defect is hidden there.
 """
 
 from __future__ import annotations

@@ -17,9 +17,9 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.source import Span
 from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
-from dsmc.checker.failed_reviews import INTERNAL_ERROR, describe_missing_review
 from dsmc.checker.options import Report
 from dsmc.checker.results import SKIPPED_REVIEWS, Result
+from dsmc.checker.review.loop import INTERNAL_ERROR, describe_missing_review
 from dsmc.checker.review.punctuality import list_unexamined_waits
 from dsmc.checker.review.unseen_rows import list_unseen_rows
 from dsmc.checker.review.warnings import find_warnings

@@ -35,7 +35,7 @@ def fail(*_, **__):
         "traces.wording.causes.state_causes",
         "checker.hints.find_hint",
         "checker.strategies.counterexamples.explain",
-        "checker.api._add_advice",
+        "checker.explanations.stage._add_advice",
     ],
 )
 def test_the_verdicts_survive_a_bug_unless_the_check_is_strict(stage, spec, monkeypatch):

@@ -4,7 +4,11 @@ from functools import partial
 
 import pytest
 
+import dsmc
 from dsmc.base.defects import STRICT
+from dsmc.base.limits import LimitReached
+from dsmc.checker import api
+from dsmc.checker.review import table
 
 pytestmark = pytest.mark.required
 
@@ -18,7 +22,7 @@ MODEL = "model m { expect all hold }"
 WARNINGS = "dsmc.checker.review.warnings._generate"
 EXCUSES = "dsmc.checker.excuses.review._Review.adopt_warnings"
 DEAD_CODE = "dsmc.checker.strict.suite.SuiteReview._search"
-HANDLERS = "dsmc.checker.api.find_unused_handlers"
+HANDLERS = "dsmc.checker.review.covering.find_unused_handlers"
 
 
 @pytest.fixture
@@ -72,3 +76,47 @@ def test_an_accepted_excuse_is_not_called_needless(run, spec, break_review):
     break_review(EXCUSES)
     result = run("test", spec(TILL + "model m { expect all hold; expect paid excuses stuck }"))
     assert result.exit_code == 0, result.output
+
+
+#: Every review applies to this spec, with one of the `SWITCHES`.
+REGISTER = """
+history r: register<0..1> = 0
+message Unsent
+role Client {
+  process { begin r.write(1); end r.write; begin r.read(); end r.read -> 1 }
+  on Unsent { }
+}
+guarantee linearizable(r)
+model m { expect all hold; expect Client.Unsent unused }
+"""
+SWITCHES = ({"coverage": True}, {"strict": True})
+ROWS = (table.VACUOUS_GUARANTEES, *table.REVIEWS)
+
+
+@pytest.mark.parametrize("error", [KeyError(), LimitReached("time", 1)], ids=["bug", "limit"])
+@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.run.__name__)
+def test_a_failed_row_keeps_the_verdicts_and_makes_a_strict_check_unknown(
+    row, error, spec, monkeypatch
+):
+    calls = []
+
+    def fail(*_):
+        calls.append(row)
+        raise error
+
+    monkeypatch.delenv(STRICT)
+    broken = row._replace(run=fail)
+    if row is table.VACUOUS_GUARANTEES:
+        monkeypatch.setattr(table, "VACUOUS_GUARANTEES", broken)
+    monkeypatch.setattr(api, "REVIEWS", [broken] if row in table.REVIEWS else [])
+
+    (job,) = dsmc.load(spec(REGISTER))
+    for switches in SWITCHES:
+        report = dsmc.check(job, dsmc.Options(fail_on_caveats=True, **switches))
+        if calls:
+            break
+    assert calls
+    assert {result.word for result in report.results} == {"holds"}
+    assert report.surprises
+    assert all(unmet.unknown for unmet in report.surprises)
+    assert ("D847" in [warning.code for warning in report.warnings]) == isinstance(error, KeyError)

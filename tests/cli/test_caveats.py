@@ -8,7 +8,7 @@ import pytest
 
 import dsmc
 from dsmc import Caveat, CaveatKind
-from dsmc.checker import api
+from dsmc.checker.explanations import stage
 from dsmc.traces.page import document
 from tests.support.common import ROOT
 
@@ -68,9 +68,9 @@ def render(run_dsmc, spec, tmp_path, monkeypatch):
     def add_rare_caveats(report, _):
         kinds = (CaveatKind.INCOMPLETE_REVIEW, CaveatKind.SKIPPED_REVIEW, CaveatKind.UNSAVED_WORK)
         rare = (Caveat(kind, f"{WORDS[kind]}!") for kind in kinds)
-        return api.replace(report, notes=(*report.notes, *rare))
+        return stage.replace(report, notes=(*report.notes, *rare))
 
-    monkeypatch.setattr(api, "_add_advice", add_rare_caveats)
+    monkeypatch.setattr(stage, "_add_advice", add_rare_caveats)
     # The page packs its data, so its sections stand in for it.
     monkeypatch.setattr(document, "pack_sections", repr)
 

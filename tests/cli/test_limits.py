@@ -17,6 +17,7 @@ from dsmc.base import limits
 from dsmc.checker import api, recording, trace_building
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.ledger import Ledger
+from dsmc.checker.review import covering
 from dsmc.checker.run import runner
 from dsmc.search.native.binding import Search
 from dsmc.search.python import PythonSpace
@@ -142,8 +143,8 @@ def test_violation_survives_a_limit_that_expires_between_phases(write, monkeypat
     ],
 )
 def test_coverage_gets_no_overtime(run_dsmc, phase, option, code, write, monkeypatch, expire_in):
-    monkeypatch.setattr(api, phase, wait_for_interrupt)
-    expire_in(api, phase)
+    monkeypatch.setattr(covering, phase, wait_for_interrupt)
+    expire_in(covering, phase)
     model = "model m { expect ok holds; expect covered }" if code else ""
     path = write(COUNTER + "invariant ok { x != 3 or x > 1 }\n" + model)
     result = run_dsmc("check", path, option, "--json")

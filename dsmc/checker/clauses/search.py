@@ -5,7 +5,6 @@ from __future__ import annotations
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
-from dsmc.checker.cache.store import Cache
 from dsmc.checker.clauses.inference import find_observer, judge_clauses, may_hide_worse
 from dsmc.checker.clauses.timeouts import suggest_atomicity
 from dsmc.checker.expectations import drop_derived
@@ -17,7 +16,6 @@ from dsmc.checker.results import ClauseResult, Result
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.verdicts import add_details, find_result, needs_explanation
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import FIRST_FOUND, Cause, catch_stop, cause_of
 from dsmc.frontend.clauses import state_clause
 from dsmc.frontend.variants import derive
@@ -28,11 +26,9 @@ from dsmc.ir.system import System
 _NO_BUDGET = "the search for further violations has used up its budget"
 
 
-def add_clauses(
-    report: Report, options: Options, watch: Watcher | None, cache: Cache | None
-) -> Report:
+def add_clauses(check: Check, report: Report) -> Report:
     """Return a report in which each guarantee has the results of its clauses."""
-    check = Check.follow_up(report, options, watch, cache)
+    options = check.options
     searched: dict[Promise, Result] = {}
     for wholes in _group_violated(report, options):
         searched |= _search_clauses(check, report.system, wholes)
@@ -41,8 +37,7 @@ def add_clauses(
     )
     results = tuple(_link_to_rows(report, result) for result in results)
     report = add_details(report, results)
-    report = replace(report, surprises=drop_derived(report.job, results, report.surprises))
-    return replace(check.runner.add_log(report), interrupted=check.runner.interrupted)
+    return replace(report, surprises=drop_derived(report.job, results, report.surprises))
 
 
 def _link_to_rows(report: Report, result: Result) -> Result:

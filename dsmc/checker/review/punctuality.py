@@ -11,7 +11,6 @@ from contextlib import suppress
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.ledger import is_witness
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.results import Result
@@ -64,14 +63,6 @@ def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
 def list_unexamined_waits(job: Job, reason: str) -> list[Diagnostic]:
     """Return the warnings that are due if `examine_waits` could not finish."""
     return [_warn_undecided(thread, reason) for thread in _find_inferred(job).values()]
-
-
-def relies_on_all_runs(results: Sequence[Result]) -> bool:
-    """Return whether one of the verdicts could change if there were more runs."""
-    return any(
-        result.verdict is (Verdict.VIOLATED if is_witness(result.prop) else Verdict.HOLDS)
-        for result in results
-    )
 
 
 def _name_witness(role: t.Role, position: int) -> str:

@@ -9,9 +9,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise, Vacuous, name_verdict
-from dsmc.checker.strict.dead_code import CheckedModel, compare_unused
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import Cause, catch_stop, cause_of
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptExcuse, AcceptVacuity, ExpectProperty
 
@@ -23,9 +22,6 @@ def add_strict_failures(report: Report, options: Options) -> Report:
     unmet = list(report.surprises)
     if options.explores_states and not report.interrupted:
         unmet += _compare_acceptances(report)
-        with catch_stop() as caught:
-            unmet += compare_unused(CheckedModel(report.job, options, report.statistics))
-        report = replace(report, interrupted=caught.is_interrupt)
 
     if options.fail_on_caveats:
         failing = {surprise.property for surprise in report.surprises}

@@ -146,7 +146,7 @@ def omit_explanations():
 
     with (
         mock.patch.object(Evidence, "_describe_run", judge),
-        mock.patch("dsmc.checker.api.find_vacuous_guarantees", None),
+        mock.patch("dsmc.checker.api.review_guarantees", lambda _, report: report),
     ):
         yield
 

@@ -1,0 +1,82 @@
+"""Adds the explanations that a report needs, each within the time that is left."""
+
+from __future__ import annotations
+
+from dsmc.base.defects import contain_defect
+from dsmc.base.frozen import replace
+from dsmc.base.limits import enforce, use_allowance
+from dsmc.base.phases import PhaseClock
+from dsmc.checker.nested import Check
+from dsmc.checker.options import Options, Report
+from dsmc.checker.review.time_spent import list_activities
+from dsmc.checker.run.runner import Runner
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, cause_of
+
+#: The time for explaining a state explosion, after the limit of the check.
+_EXPLAIN_SECONDS = 1.0
+_NO_ADVICE = "advice may be missing, because the time or memory for it ran out"
+
+
+def explain(check: Check, report: Report, clock: PhaseClock) -> Report:
+    """Add advice on unknown results, and the details that the options ask for."""
+    options, watch = check.options, check.runner.watch
+    with contain_defect("the search for advice"):
+        report = _add_advice(report, options)
+    if options.counterexamples > 1 and options.explores_states:
+        from dsmc.checker.kinds.collect import add_counterexamples
+
+        with contain_defect("the search for further counterexamples"):
+            report = add_counterexamples(report, check.find_options_left(), watch)
+    if report.pruning:
+        from dsmc.checker.pruning.explain import add_pruned_sides
+
+        with contain_defect("the explanation of pruning"):
+            report = add_pruned_sides(report, check.find_options_left(), watch)
+    return _add_time_spent(report, clock)
+
+
+def add_proved_facts(report: Report, runner: Runner) -> Report:
+    """Add what Z3 has proved for the verdicts, for `--explain-pruning`."""
+    from dsmc.checker.pruning import explain as pruning
+
+    with contain_defect("the explanation of pruning"):
+        return pruning.add_proved_facts(report, runner)
+    return report
+
+
+def _add_advice(report: Report, options: Options) -> Report:
+    """Explain why a result is unknown, or why the search was stopped."""
+    memory = options.limits.memory
+    if report.is_compiled and any(one.verdict is Verdict.UNKNOWN for one in report.results):
+        from dsmc.checker.review.advice.refusals import explain_refusals, explain_ticks
+
+        with catch_stop() as caught, use_allowance(), enforce(_EXPLAIN_SECONDS, memory):
+            report = replace(report, notes=(*report.notes, *explain_ticks(report, options)))
+        report = replace(report, notes=(*report.notes, *explain_refusals(report)))
+        report = _note_stopped_advice(report, caught.reason)
+    if report.is_limited:
+        from dsmc.checker.review.explosion import explain_explosion
+
+        with catch_stop() as caught, use_allowance(), enforce(_EXPLAIN_SECONDS, memory):
+            report = replace(report, explosion=explain_explosion(report, options))
+        report = _note_stopped_advice(report, caught.reason)
+    return report
+
+
+def _note_stopped_advice(report: Report, stop: str) -> Report:
+    if stop == INTERRUPTED:
+        return replace(report, interrupted=True)
+    if stop and report.is_compiled and _NO_ADVICE not in report.notes:
+        return replace(report, notes=(*report.notes, _NO_ADVICE))
+    return report
+
+
+def _add_time_spent(report: Report, clock: PhaseClock) -> Report:
+    """Say where the time went if something is unknown, unless `--first` has asked for that."""
+    stops = [result.note for result in report.results if result.verdict is Verdict.UNKNOWN]
+    if stops and all(cause_of(stop) is Cause.FIRST_FOUND for stop in stops):
+        return report
+    if not (stops or any(unmet.unknown for unmet in report.surprises)):
+        return report
+    return replace(report, time_spent=list_activities(clock))
