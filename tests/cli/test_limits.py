@@ -325,6 +325,13 @@ def test_a_limit_between_phases_keeps_the_table_of_properties(
     """On a busy machine, the moment in which a caught limit is not raised again may pass unused."""
     monkeypatch.setattr(limits, "_REPEAT", 0)
     expire_in(api, phase)
+    expire = limits._Scope.find_excess
+
+    def expire_if_timed(scope, extension):
+        """The report is rendered under a memory limit alone."""
+        return expire(scope, extension) if scope.seconds == 600 else None
+
+    monkeypatch.setattr(limits._Scope, "find_excess", expire_if_timed)
     check = limits._Canceller.check
 
     def check_at_every_poll(self):
