@@ -11,6 +11,7 @@ import pytest
 
 import dsmc
 from dsmc.base.frozen import replace
+from dsmc.checker.verdicts import build_results
 from tests.support.common import ROOT
 
 DATA = ROOT / "tests/data/strict"
@@ -263,7 +264,8 @@ def test_all_kinds_of_code_are_dead_unless_one_model_runs_them(run):
 
 @pytest.mark.parametrize(("stock", "code"), [(0, 0), (1, 1)])
 def test_a_search_settles_the_vacuity_that_a_proof_left_open(run, stock, code, monkeypatch):
-    def leave_open(results, _):
+    def leave_open(*arguments):
+        results = build_results(*arguments)
         return tuple(
             replace(result, vacuity=None, vacuity_doubt="open")
             if result.name == "fair_refusal"
@@ -271,7 +273,7 @@ def test_a_search_settles_the_vacuity_that_a_proof_left_open(run, stock, code, m
             for result in results
         )
 
-    monkeypatch.setattr("dsmc.checker.strategies.explicit.add_vacuity_doubts", leave_open)
+    monkeypatch.setattr("dsmc.checker.strategies.explicit.build_results", leave_open)
     unused = "SoldOut" if stock else "Reserved"
     add_to_last_model("vacuous_2.dsm", [f"const STOCK = {stock}", f"expect Order.{unused} unused"])
     result = run("test vacuous_2.dsm --strict")
