@@ -5,19 +5,22 @@ from __future__ import annotations
 import functools
 import inspect
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, suppress
 from typing import ParamSpec
 
 from dsmc.base.budget import hurry
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import enforce
-from dsmc.checker.expectations import unexpected
+from dsmc.base.limits import enforce, use_allowance
+from dsmc.checker.expectations import PropertyNode, unexpected
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.verdicts import has_counterexample
 from dsmc.engine.outcome import Limits, Statistics, Verdict
-from dsmc.engine.stop import FIRST_FOUND, Cause, catch_stop, cause_of
+from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, catch_stop, cause_of
+from dsmc.frontend.compile import program_of
+from dsmc.frontend.guarantees import list_properties
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
@@ -28,15 +31,8 @@ from dsmc.ir.protocol import Program
 from dsmc.ir.system import Invariant, NoError, System
 
 P = ParamSpec("P")
-_PROPERTIES = (
-    ast.Formula,
-    ast.Law,
-    ast.LeadsTo,
-    ast.Witness,
-    ast.WitnessAction,
-    ast.Scenario,
-    ast.Refines,
-)
+#: The time for checking the types after a limit, which gives the exact names of the guarantees.
+_NAMING_SECONDS = 1.0
 
 
 def enforce_limits(limits: Limits) -> AbstractContextManager[None]:
@@ -73,6 +69,8 @@ def limited(check: Callable[P, Report]) -> Callable[P, Report]:
             if is_enough and not caught.is_interrupt:
                 stop = FIRST_FOUND
             report = _report_known(job, known.system, known.decided, stop, seconds)
+        elif known:
+            report = _report_undecided(job, options, stop, seconds)
         else:
             report = report_unknown(job, options, stop, arguments.get("program"), seconds)
         runner = arguments.get("runner")
@@ -91,17 +89,47 @@ def _add_counts(report: Report, log: Sequence[LogEntry]) -> Report:
     return replace(report, statistics=statistics)
 
 
+def _report_undecided(job: Job, options: Options, stop: str, seconds: float) -> Report:
+    """Report the user's own check, which decided nothing, with the names of a finished check."""
+    program = None
+    with (
+        catch_stop() as caught,
+        suppress(Mistakes),
+        use_allowance(),
+        enforce(_NAMING_SECONDS, options.limits.memory),
+    ):
+        program = program_of(job)  # cached, unless the stop came during the type check
+    if caught.is_interrupt:
+        stop = INTERRUPTED
+    return report_unknown(job, options, stop, program, seconds)
+
+
 @hurry()
 def _list_properties(job: Job, program: Program | None) -> tuple[str, ...]:
-    """Return the property names that are known without compiling. Never empty, because a report
+    """Return the property names that are known without lowering. Never empty, because a report
     without results would look as if everything held.
     """
-    if program is not None:
-        names = [p.name for p in program.properties] + [p.property for p in program.promises]
+    if program is None:
+        names = list(_list_written_names(job))
     else:
-        items = (node for item in list_items(job.files) for node in inside(item))
-        names = [item.name.text for item in items if isinstance(item, _PROPERTIES)]
-    return tuple(names) or ("all properties",)
+        names = [prop.name for prop in program.properties]
+        for promise in program.promises:
+            names += list_properties(program, promise)
+    return tuple(dict.fromkeys(names)) or ("all properties",)
+
+
+def _list_written_names(job: Job) -> Iterator[str]:
+    """Yield the names of the properties as the text has them. A guarantee's parts need the types."""
+    for item in list_items(job.files):
+        for node in inside(item):
+            if isinstance(node, PropertyNode):
+                yield node.name.text
+            elif isinstance(node, ast.Guarantee):
+                yield node.name
+            elif isinstance(node, ast.NoAnomaly):
+                yield f"no_{node.name}"
+            elif isinstance(node, ast.NoDeadlock):
+                yield "no_deadlock"
 
 
 def report_unknown(

@@ -186,8 +186,8 @@ def test_an_undecided_reading_is_unknown(run, monkeypatch):
     assert run("test free_refund.dsm").exit_code == 0
     result = run("test free_refund.dsm --strict")
     assert result.exit_code == 3
-    add_to_last_model("free_refund.dsm", list_advice(result.output))
-    assert run("test free_refund.dsm --strict").exit_code == 0
+    assert list_advice(result.output) == []
+    assert "help: to decide this, raise the limit" in result.output
 
 
 @pytest.mark.slow
@@ -329,7 +329,9 @@ def test_a_limit_does_not_let_a_bug_model_keep_code_alive(run):
     """)
     result = run("test spec.dsm --strict --max-states 50 --no-reductions")
     assert result.exit_code == 3, result.output
-    assert list_advice(result.output) == ["expect repair unused"]
+    assert "expected: repair (spec.dsm:7) runs; found: that is unknown" in result.output
+    assert list_advice(result.output) == []
+    assert "help: to decide this, raise the limit" in result.output
 
 
 def test_code_beyond_the_random_walks_is_found_by_a_search(run):
@@ -343,7 +345,8 @@ def test_code_beyond_the_random_walks_is_found_by_a_search(run):
     assert run("test spec.dsm --strict").exit_code == 0
     limited = run("test spec.dsm --strict --max-states 50")
     assert limited.exit_code == 3
-    assert list_advice(limited.output) == ["expect reset unused"]
+    assert "expected: reset (spec.dsm:4) runs; found: that is unknown" in limited.output
+    assert list_advice(limited.output) == []
 
 
 @pytest.mark.parametrize("command", ["check", "test"])

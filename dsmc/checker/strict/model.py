@@ -10,7 +10,7 @@ from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise, Vacuous, name_verdict
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import Cause, cause_of
+from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptExcuse, AcceptVacuity, ExpectProperty
 
@@ -55,8 +55,8 @@ def _judge_excuses(report: Report, result: Result) -> Iterator[Surprise]:
                 doubt,
                 result.name,
                 unknown=True,
-                accepted_by=f"expect {result.name} excuses {name}",
                 kind=CaveatKind.INCOMPLETE_REVIEW,
+                is_cut_short=True,
             )
     for caveat in report.missing_reviews:
         yield Surprise(expected, str(caveat), result.name, unknown=True, kind=caveat.kind)
@@ -71,11 +71,15 @@ def _has_other_cause(job: Job, result: Result) -> bool:
 
 
 def _demand_holding(result: Result) -> Surprise:
+    expected = f"{result.name} {name_verdict(result.prop, Verdict.HOLDS)}"
+    is_unknown = result.verdict is Verdict.UNKNOWN
+    if is_unknown and cause_of(result.note) in RESUMABLE:
+        return Surprise(expected, result.word, result.name, unknown=True, is_cut_short=True)
     return Surprise(
-        f"{result.name} {name_verdict(result.prop, Verdict.HOLDS)}",
+        expected,
         result.word,
         result.name,
-        unknown=result.verdict is Verdict.UNKNOWN,
+        unknown=is_unknown,
         accepted_by=f"expect {result.name} {name_verdict(result.prop, result.verdict)}",
     )
 

@@ -79,8 +79,8 @@ def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
     lines = [click.style(caveat, fg="yellow") for caveat in remarks]
     for unmet in found.failures:
         lines.append(click.style(unmet.describe(), fg="red"))
-        if unmet.accepted_by:
-            lines.append(f"help: {unmet.describe_acceptance()}")
+        if advice := unmet.describe_acceptance():
+            lines.append(f"help: {advice}")
     section = case.section
     if section:
         section = replace(section, notes=[*section.notes, *map(click.unstyle, lines)])

@@ -466,7 +466,7 @@ def _build_verdicts(
             return ""  # the model lacks the faults of this run, and perhaps its guarantee
         return export_scenario(job, trace, PurePath(report.system.file).name)
 
-    is_judged = job.expectations or any(unmet.accepted_by for unmet in report.surprises)
+    is_judged = job.expectations or any(unmet.describe_acceptance() for unmet in report.surprises)
     summary = _summarise(report.surprises) if is_judged else Cell("")
     return Document(
         title(report),
@@ -493,10 +493,11 @@ def _list_failures(report: Report | Simulation | Proof) -> list[Cell]:
 def _describe_unmet(report: Report | Simulation | Proof) -> Iterator[Alert]:
     """Without `expect` lines, a violated property needs no further line."""
     for unmet in report.surprises:
-        if report.job.expectations or not unmet.property or unmet.accepted_by:
+        advice = unmet.describe_acceptance()
+        if report.job.expectations or not unmet.property or advice:
             yield Alert(unmet.describe(), "red")
-        if unmet.accepted_by and report.job.name:
-            yield Alert(f"help: {unmet.describe_acceptance()}", "yellow")
+        if unmet.is_cut_short or (advice and report.job.name):
+            yield Alert(f"help: {advice}", "yellow")
 
     lines = "; ".join(unmet.accepted_by for unmet in report.surprises if unmet.accepted_by)
     if lines and not report.job.name:
