@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from dsmc.base.caveats import Caveat, CaveatKind
     from dsmc.base.diagnostics import Diagnostic, Mistakes, SpecError
     from dsmc.checker.api import Options, Report, check, check_strictly, load
-    from dsmc.checker.configuration import Configuration
+    from dsmc.checker.details.configuration import Configuration
     from dsmc.checker.options import UnknownPropertyError
     from dsmc.checker.results import Result
     from dsmc.engine.outcome import Limits, Statistics, Verdict
@@ -50,7 +50,7 @@ _WHERE = {
     "Reductions": "reduce.plan",
     "SpecError": "base.diagnostics",
     "UnknownPropertyError": "checker.options",
-    "Configuration": "checker.configuration",
+    "Configuration": "checker.details.configuration",
     "check_logs": "analyses.conformance.api",
     "LogReport": "analyses.conformance.report",
     "LogVerdict": "analyses.conformance.report",

@@ -23,8 +23,8 @@ import pytest
 from dsmc.base.aliases import resolve
 
 if TYPE_CHECKING:
+    from dsmc.checker.comparison.strict.suite import SuiteReview
     from dsmc.checker.options import Options
-    from dsmc.checker.strict.suite import SuiteReview
     from dsmc.frontend.project import Job
     from dsmc.reports.cases import Case
 
@@ -124,7 +124,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if not config.getoption("dsmc_strict"):
         return
     from dsmc.base.diagnostics.render import render
-    from dsmc.checker.strict.unmodelled import diagnose_unmodelled
+    from dsmc.checker.comparison.strict.unmodelled import diagnose_unmodelled
 
     for file in _list_unused_files(config):
         if error := diagnose_unmodelled(_shown(file.path, config)):
@@ -262,7 +262,7 @@ def _run_model(config: pytest.Config, job: Job) -> Case:
 
 
 def _start_review(session: pytest.Session) -> SuiteReview:
-    from dsmc.checker.strict.suite import SuiteReview
+    from dsmc.checker.comparison.strict.suite import SuiteReview
     from dsmc.cli.options import known_answers
 
     config = session.config

@@ -262,7 +262,7 @@ CHOSEN_BLIND = {
     "smaller instances: their verdicts carry over": Fault(
         "project/test_generator.py::test_checks_beside_the_search_keep_the_verdicts[smaller]",
         Edit(
-            "checker.smaller.trials",
+            "checker.explanations.smaller.trials",
             "self.confirmed.add(instance)",
             "list(map(self._known.add, instance.results))",
         ),

@@ -138,7 +138,7 @@ MECHANISMS = (
     Mechanism("three nodes", _unschedule(Kind.THREE_NODES), _RAFT, states=3_000_000),
     Mechanism(
         "scaling a run up",
-        {"dsmc.checker.smaller.confirming.scale_up": lambda *_: None},
+        {"dsmc.checker.explanations.smaller.confirming.scale_up": lambda *_: None},
         _RAFT,
         states=150_000,
     ),

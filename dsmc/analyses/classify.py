@@ -13,7 +13,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import Options, Report, program_of
 from dsmc.checker.limited import report_unknown
-from dsmc.checker.parallel import run_checks
+from dsmc.checker.nested.parallel import run_checks
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher

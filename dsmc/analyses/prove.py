@@ -10,14 +10,14 @@ from dsmc.analyses.vacuous_proofs import review_vacuity
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import compile_job
-from dsmc.checker.earlier_counts import accept_earlier_counts
-from dsmc.checker.endless_calls import infer_endless_calls
+from dsmc.checker.comparison.earlier_counts import accept_earlier_counts
+from dsmc.checker.comparison.tolerance.pins import add_pins
 from dsmc.checker.expectations import compare_verdicts, list_pins, refuse_unknown, unexpected
+from dsmc.checker.inputs.endless_calls import infer_endless_calls
+from dsmc.checker.inputs.unused import TIME_AND_MEMORY, list_unused
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise
 from dsmc.checker.run.incidents import warn_of_proof
-from dsmc.checker.tolerance.pins import add_pins
-from dsmc.checker.unused import TIME_AND_MEMORY, list_unused
 from dsmc.checker.verdicts import add_vacuity, add_vacuity_doubts
 from dsmc.engine.outcome import Limits, Statistics, Verdict
 from dsmc.engine.stop import INTERRUPTED, Cause, cause_of

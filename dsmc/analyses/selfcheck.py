@@ -12,7 +12,7 @@ from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
-from dsmc.checker.endless_calls import infer_endless_calls
+from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.checker.results import Result
 from dsmc.checker.run.incidents import DEFECTS
 from dsmc.engine.doubts import ReductionError

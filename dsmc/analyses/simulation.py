@@ -15,15 +15,15 @@ from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import LimitReached, enforce, no_overtime, overtime
 from dsmc.checker.api import MOST_ALIKE, compile_job, judge_run
-from dsmc.checker.earlier_counts import accept_earlier_counts
-from dsmc.checker.endless_calls import infer_endless_calls
+from dsmc.checker.comparison.earlier_counts import accept_earlier_counts
+from dsmc.checker.comparison.tolerance.pins import compare_pins_with
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
+from dsmc.checker.inputs.endless_calls import infer_endless_calls
+from dsmc.checker.inputs.unused import TIME_AND_MEMORY, list_unused
 from dsmc.checker.limited import report_unknown
+from dsmc.checker.nested.parallel import is_parallel, share_machine
 from dsmc.checker.options import Options, apply_settings
-from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.checker.results import Result, Surprise, refuse_no_start
-from dsmc.checker.tolerance.pins import compare_pins_with
-from dsmc.checker.unused import TIME_AND_MEMORY, list_unused
 from dsmc.engine.outcome import Limits, Run, Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.simulate import Plan, Simulated

@@ -56,7 +56,7 @@ class Questions(Frozen):
             names = (asked.name for asked in job.asked)
             options = replace(options, properties=(*options.properties, *names))
         if self.shown:
-            from dsmc.checker.shown_values import request_values
+            from dsmc.checker.tracing.shown_values import request_values
 
             job = request_values(job, self.shown, options.properties)
         return job, options

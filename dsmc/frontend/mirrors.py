@@ -3,7 +3,7 @@
 A *mirror* is one of several stores. Its `tx.recover` lists every key, from variables that a handler or a
 process assigns, so a copy that is in flight can still change them. Its recovery may therefore lack an
 uncommitted transaction (`histories/observing/mirrors.py`), if it then catches up
-(`checker/stuck/mirrors.py`).
+(`checker/strategies/stuck/mirrors.py`).
 """
 
 from __future__ import annotations

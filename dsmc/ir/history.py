@@ -45,13 +45,14 @@ RECOVER = "recover"
 #: The events that say that a transaction has issued all its writes, and that its client does not know the
 #: outcome. They too are among the methods only if the spec records them.
 READY, UNKNOWN = "ready", "unknown"
-#: The words of `atomicity` for the two searches of `checker/excuses/half_transactions.py`. The further
+#: The words of `atomicity` for the two searches of `checker/review/excuses/half_transactions.py`. The further
 #: words are the shapes of transactions, and each `begin` has its place in the spec as an argument.
 WHOLE, KNOWN_SHAPES = "whole", "known shapes"
 #: The word with which atomicity and durability judge each recovery alone, as release 0.8.0 did. No spec
 #: can write it: it serves only to compare the counts in `expect` lines.
 ALONE = "alone"
-#: The word with which a guarantee requires that lagging mirrors catch up (`checker/stuck/mirrors.py`).
+#: The word with which a guarantee requires that lagging mirrors catch up
+#: (`checker/strategies/stuck/mirrors.py`).
 CAUGHT_UP = "caught up"
 #: The words that select a monitor of atomicity or durability. The last only rejects misplaced events.
 PROMPT, LATEST, SINGLE_STORE, UNCHECKED = "prompt", "latest", "single store", "unchecked"

@@ -16,7 +16,11 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
 from dsmc.base.source import Span
-from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
+from dsmc.checker.details.configuration import (
+    Configuration,
+    evaluate_configuration,
+    read_configuration,
+)
 from dsmc.checker.options import Report
 from dsmc.checker.results import SKIPPED_REVIEWS, Result
 from dsmc.checker.review.loop import INTERNAL_ERROR, describe_missing_review

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Report, within
-from dsmc.checker.clauses.inference import judge_clauses
 from dsmc.checker.coverage.annotate import as_data as coverage_data
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Explosion, Growth, SmallerInstance
 from dsmc.checker.results import LogEntry, Result, Surprise
+from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Engine, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir.names import shown

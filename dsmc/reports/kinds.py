@@ -14,7 +14,7 @@ from dsmc.reports.document import Cell, build_cell
 from dsmc.traces.model import Trace
 
 if TYPE_CHECKING:
-    from dsmc.checker.kinds.model import Code, Kind
+    from dsmc.checker.details.kinds import Code, Kind
 
 
 def list_further_traces(result: Result) -> Iterator[Trace | str]:

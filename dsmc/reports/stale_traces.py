@@ -108,7 +108,9 @@ def find_settled_class(report: Report) -> Settled | None:
     expected = find_expected_class(report.job)
     if expected is None:
         return None
-    from dsmc.checker.cap.pins import is_class_decided  # other checks need not load the analysis
+    from dsmc.checker.comparison.cap.pins import (
+        is_class_decided,  # other checks need not load the analysis
+    )
 
     if not is_class_decided(report, expected):
         return None

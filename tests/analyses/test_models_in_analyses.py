@@ -9,7 +9,8 @@ import pytest
 
 from dsmc.base import limits
 from dsmc.base.executor import open_executor
-from dsmc.checker import api, parallel
+from dsmc.checker import api
+from dsmc.checker.nested import parallel
 
 STORE = """role Store[2] { }
 invariant alive { exists s in Store: s.up }

@@ -158,7 +158,7 @@ def exceed_time(*_, **__):
 
 
 def test_unknown_gives_advice_even_without_time_to_sample(spec, monkeypatch):
-    monkeypatch.setattr("dsmc.checker.review.explosion._Sampler", exceed_time)
+    monkeypatch.setattr("dsmc.checker.explanations.explosion._Sampler", exceed_time)
     (job,) = load(spec(COUNTERS + "eventually done { A.1.n == 9 }\n"))
     options = Options(engine="c", limits=Limits(10_000), reductions=NO_REDUCTIONS)
     text = report_text(check(job, options))

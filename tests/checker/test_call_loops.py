@@ -8,7 +8,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker import api
 from dsmc.checker.api import Options, check, compile_job, load, program_of
-from dsmc.checker.endless_calls import infer_endless_calls
+from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.checker.plan.variants import Variant
 from dsmc.checker.plan.variants.approximations import Approximations, Rung
 from dsmc.engine.outcome import Limits

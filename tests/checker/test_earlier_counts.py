@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Limits, Options, check, load
 from dsmc.analyses.prove import prove
-from dsmc.checker.earlier_counts import accept_earlier_counts
+from dsmc.checker.comparison.earlier_counts import accept_earlier_counts
 from dsmc.checker.results import Surprise
 from dsmc.cli.suite.update import find_updates
 

@@ -7,7 +7,7 @@ import pytest
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import check, load
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.excuses.search import Answer, ReadingSearch
+from dsmc.checker.review.excuses.search import Answer, ReadingSearch
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import write_guarantee
 from dsmc.frontend.readings import find_readings

@@ -8,9 +8,9 @@ from dsmc.base.frozen import replace
 from dsmc.checker import nested
 from dsmc.checker.api import Options, check, check_variant, load
 from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.comparison.tolerance.search import find_tolerance
 from dsmc.checker.nested.purposes import CheckPurpose, choose_options
 from dsmc.checker.results import Vacuous
-from dsmc.checker.tolerance.search import find_tolerance
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text

@@ -33,7 +33,7 @@ def fail(*_, **__):
         "traces.replay._explain_steps",
         "traces.explanation.causes.find_decisions",
         "traces.wording.causes.state_causes",
-        "checker.hints.find_hint",
+        "checker.tracing.hints.find_hint",
         "checker.strategies.counterexamples.explain",
         "checker.explanations.stage._add_advice",
     ],

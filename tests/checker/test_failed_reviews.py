@@ -20,8 +20,8 @@ quiescent paid { Till.cash == 1 }
 """
 MODEL = "model m { expect all hold }"
 WARNINGS = "dsmc.checker.review.warnings._generate"
-EXCUSES = "dsmc.checker.excuses.review._Review.adopt_warnings"
-DEAD_CODE = "dsmc.checker.strict.suite.SuiteReview._search"
+EXCUSES = "dsmc.checker.review.excuses.review._Review.adopt_warnings"
+DEAD_CODE = "dsmc.checker.comparison.strict.suite.SuiteReview._search"
 HANDLERS = "dsmc.checker.review.covering.find_unused_handlers"
 
 

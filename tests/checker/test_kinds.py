@@ -6,7 +6,7 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.kinds import collect, faults
+from dsmc.checker.explanations.kinds import collect, faults
 from dsmc.reduce.plan import at_once
 from dsmc.reports.basis import get_basis
 from dsmc.reports.commands.check import build_check_document, report_text

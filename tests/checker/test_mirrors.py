@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Options, check, load
 from dsmc.analyses.simulation import simulate
-from dsmc.checker.stuck import mirrors
+from dsmc.checker.strategies.stuck import mirrors
 from dsmc.engine.simulate import Plan
 from tests.support.common import ROOT, words
 from tests.support.meaning.compare import compare

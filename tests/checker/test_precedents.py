@@ -4,9 +4,9 @@ import pytest
 
 from dsmc import Options, Reductions
 from dsmc.checker.api import program_of
+from dsmc.checker.explanations.smaller.trial import Precedent, Trial
 from dsmc.checker.options import Shortcut
 from dsmc.checker.plan import variants
-from dsmc.checker.smaller.trial import Precedent, Trial
 from dsmc.checker.verdicts import Evidence
 from dsmc.engine.stop import GROWS, states_limit
 from dsmc.frontend.project import Overrides

@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc import Mistakes, Options, check, load
-from dsmc.checker.excuses import half_transactions
+from dsmc.checker.review.excuses import half_transactions
 from tests.support.common import ROOT
 
 pytestmark = pytest.mark.slow

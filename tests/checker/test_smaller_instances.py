@@ -10,15 +10,15 @@ import pytest
 from dsmc.base import limits
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
+from dsmc.checker.explanations import explosion
+from dsmc.checker.explanations.explosion import explain_explosion
+from dsmc.checker.explanations.smaller import schedule, trial
+from dsmc.checker.explanations.smaller.dimensions import list_dimensions
+from dsmc.checker.explanations.smaller.order import FIRST_WORK, plan_trials
+from dsmc.checker.explanations.smaller.sizes import Size
 from dsmc.checker.options import Growth, SmallerInstance
 from dsmc.checker.plan.schedule import Funding, Kind, Start
 from dsmc.checker.results import LogEntry
-from dsmc.checker.review import explosion
-from dsmc.checker.review.explosion import explain_explosion
-from dsmc.checker.smaller import schedule, trial
-from dsmc.checker.smaller.dimensions import list_dimensions
-from dsmc.checker.smaller.order import FIRST_WORK, plan_trials
-from dsmc.checker.smaller.sizes import Size
 from dsmc.checker.strategies import searching
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.stop import time_limit
@@ -287,7 +287,7 @@ def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypa
         raise limits.LimitReached("time", 1)
 
     monkeypatch.setattr(trial.Trial, "run", run_out_of_time)
-    monkeypatch.setattr("dsmc.checker.review.explosion.LEAST_STATES", 0)
+    monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
     report = check(*load(spec(QUEUES)), LIMITED)
     assert not report.smaller
     assert report.explosion.advice[1] == (

@@ -69,7 +69,9 @@ def test_a_stuck_state_is_still_found(run, name):
 
 def test_a_partial_graph_proves_nothing(run, monkeypatch):
     small = Limits(states=100)
-    monkeypatch.setattr("dsmc.checker.stuck.graphs.GraphSearch._limit_states", lambda *_: small)
+    monkeypatch.setattr(
+        "dsmc.checker.strategies.stuck.graphs.GraphSearch._limit_states", lambda *_: small
+    )
     report = run(DEEP, **AT_ONCE)
     assert report.result("low").word == "unknown"
     assert "state graph of one subsystem" in list_methods(report)

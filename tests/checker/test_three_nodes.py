@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 
 from dsmc import Limits, Options, Overrides, Reductions, SpecError, check, load
+from dsmc.checker.explanations.smaller.confirming import ConfirmedRuns
+from dsmc.checker.explanations.smaller.dimensions import list_dimensions, lower_values
+from dsmc.checker.explanations.smaller.trials import Trials
 from dsmc.checker.known import KnownResults
 from dsmc.checker.plan.schedule import Kind
-from dsmc.checker.smaller.confirming import ConfirmedRuns
-from dsmc.checker.smaller.dimensions import list_dimensions, lower_values
-from dsmc.checker.smaller.trials import Trials
 from dsmc.frontend.variants import derive
 from dsmc.reports.smaller import describe_instance
 from tests.support.hunts import run_at_once

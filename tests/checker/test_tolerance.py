@@ -7,8 +7,8 @@ import pytest
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_variant, load
+from dsmc.checker.comparison.tolerance.search import find_tolerance
 from dsmc.checker.results import Result
-from dsmc.checker.tolerance.search import find_tolerance
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides

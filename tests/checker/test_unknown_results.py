@@ -9,9 +9,9 @@ import pytest
 from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase, time_phases
+from dsmc.checker.explanations.explosion import explain_explosion
+from dsmc.checker.explanations.time_spent import list_activities
 from dsmc.checker.results import LogEntry
-from dsmc.checker.review.explosion import explain_explosion
-from dsmc.checker.review.time_spent import list_activities
 from dsmc.engine.stop import Cause, Stop, time_limit
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data

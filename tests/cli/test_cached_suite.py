@@ -10,7 +10,7 @@ import pytest
 from dsmc.checker import api
 from dsmc.checker.cache.records import load_record, store_record
 from dsmc.checker.cache.store import Store
-from dsmc.checker.strict import dead_code
+from dsmc.checker.review import dead_code
 from dsmc.traces.explanation import causes
 from tests.support.common import ROOT
 

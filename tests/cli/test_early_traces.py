@@ -8,10 +8,10 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
-from dsmc.checker import trace_building
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.results import UNEXPLAINED
 from dsmc.checker.strategies import searching
+from dsmc.checker.tracing import trace_building
 from dsmc.cli.process import progress
 from dsmc.cli.process.progress import Display
 from dsmc.reports.commands.check import report_text

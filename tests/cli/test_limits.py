@@ -14,11 +14,12 @@ import pytest
 
 import dsmc
 from dsmc.base import limits
-from dsmc.checker import api, recording, trace_building
+from dsmc.checker import api
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.review import covering
 from dsmc.checker.run import runner
+from dsmc.checker.tracing import recording, trace_building
 from dsmc.search.native.binding import Search
 from dsmc.search.python import PythonSpace
 from dsmc.smt.translation import check as solve

@@ -175,12 +175,12 @@ def test_a_strict_reading_has_no_budget(run, monkeypatch):
     def refuse_budget(_):
         raise AssertionError
 
-    monkeypatch.setattr("dsmc.checker.excuses.search.Deadline", refuse_budget)
+    monkeypatch.setattr("dsmc.checker.review.excuses.search.Deadline", refuse_budget)
     assert run("test free_refund.dsm --strict").exit_code == 1
 
 
 def test_an_undecided_reading_is_unknown(run, monkeypatch):
-    from dsmc.checker.excuses.search import Answer, ReadingSearch
+    from dsmc.checker.review.excuses.search import Answer, ReadingSearch
 
     monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="a limit"))
     assert run("test free_refund.dsm").exit_code == 0

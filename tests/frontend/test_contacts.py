@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc import Options, check, load
-from dsmc.checker.configuration import evaluate_configuration
+from dsmc.checker.details.configuration import evaluate_configuration
 
 STORE = """message Put
 message Stored

@@ -9,7 +9,7 @@ import pytest
 from dsmc import check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job, program_of, warnings
-from dsmc.checker.configuration import read_configuration
+from dsmc.checker.details.configuration import read_configuration
 from dsmc.frontend.project import Overrides, load_draft
 from dsmc.ir.print import print_system
 from tests.support.common import ROOT, SPECS

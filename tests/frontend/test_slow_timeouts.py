@@ -4,8 +4,8 @@ import pytest
 
 from dsmc import Mistakes
 from dsmc.checker.api import load
-from dsmc.checker.configuration import evaluate_configuration
-from dsmc.checker.smaller.dimensions import list_dimensions
+from dsmc.checker.details.configuration import evaluate_configuration
+from dsmc.checker.explanations.smaller.dimensions import list_dimensions
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 from tests.support.specs.remote_calls import FAULTS, write_bounded

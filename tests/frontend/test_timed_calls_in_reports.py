@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc import Limits, Options, check, load
-from dsmc.checker.configuration import evaluate_configuration
+from dsmc.checker.details.configuration import evaluate_configuration
 from tests.support.common import words
 
 CALLS = """import "std/rpc.dsm"

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from dsmc.checker.configuration import evaluate_configuration
+from dsmc.checker.details.configuration import evaluate_configuration
 from dsmc.frontend.syntax import ast
 from tests.support.common import ROOT
 from tests.support.laws.assumptions import (

@@ -10,7 +10,7 @@ import re
 import pytest
 
 import dsmc
-from dsmc.checker import earlier_counts
+from dsmc.checker.comparison import earlier_counts
 from dsmc.cli import shipped_manual
 from tests.support.common import ROOT
 

@@ -9,7 +9,7 @@ from dsmc import Limits, Options, Reductions, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints.request_keys import hash_reductions
-from dsmc.checker.review.explosion import explain_explosion
+from dsmc.checker.explanations.explosion import explain_explosion
 from dsmc.frontend.compile import compile_job
 from dsmc.ir import expr as x
 from dsmc.ir.build import apply, read
@@ -289,7 +289,7 @@ def test_generated_specs_keep_their_states():
 @pytest.mark.slow
 @pytest.mark.parametrize(("call", "is_named"), [("call", True), ("call_and_wait", False)])
 def test_an_unknown_result_names_the_timeouts(spec, monkeypatch, call, is_named):
-    monkeypatch.setattr("dsmc.checker.review.explosion.LEAST_STATES", 0)
+    monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
     text = write_calls(calls=9, rest="const STEP = 2").replace("served + 1", "served + STEP")
     text = text.replace(
         "got := api.call(Server.1, true)", f"let answer = api.{call}(Server.1, true)"

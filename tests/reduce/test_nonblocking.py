@@ -118,7 +118,7 @@ def test_an_undefined_test_is_no_proof(spec):
 
 
 def test_remedies_that_keep_the_instance_come_first(spec, monkeypatch):
-    monkeypatch.setattr("dsmc.checker.review.explosion.LEAST_STATES", 0)
+    monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
     text = clients(f"{TIMED}; {TIMED}; await done").replace("lose at most 1", "lose")
     options = Options(limits=Limits(3), reductions=Reductions(after=0), hunt=False)
     report = check(*load(spec(text)), options)

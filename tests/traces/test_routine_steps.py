@@ -4,9 +4,9 @@ import signal
 
 import pytest
 
-from dsmc.checker import trace_building
 from dsmc.checker.api import Options, check
 from dsmc.checker.results import UNEXPLAINED
+from dsmc.checker.tracing import trace_building
 from dsmc.traces.record import routine
 from dsmc.traces.render.json import as_data
 from dsmc.traces.render.text import render_for_terminal
@@ -61,6 +61,6 @@ def test_ctrl_c_ends_the_recording_of_a_long_run_and_keeps_the_verdict(monkeypat
         return record(*args, **named)
 
     monkeypatch.setattr(trace_building, "record", interrupt)
-    monkeypatch.setattr("dsmc.checker.recording._AFTER_INTERRUPT", -60)
+    monkeypatch.setattr("dsmc.checker.tracing.recording._AFTER_INTERRUPT", -60)
     result = find_result(WRAPS.replace("300", "600"))
     assert (result.word, result.note) == ("violated", UNEXPLAINED)

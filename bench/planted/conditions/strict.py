@@ -10,15 +10,23 @@ _CACHED = "cli/test_cached_suite.py::test_"
 FAULTS = {
     "strict: one accepted excuse accepts all": Fault(
         f"{_STRICT}an_accepted_excuse_hides_no_other",
-        Edit("checker.strict.model", "if excuse.name not in accepted:", "if not accepted:"),
+        Edit(
+            "checker.comparison.strict.model", "if excuse.name not in accepted:", "if not accepted:"
+        ),
     ),
     "strict: giving up progress accepts the excuses of safety": Fault(
         f"{_STRICT}an_expected_violation_at_rest_hides_no_excuse",
-        Edit("checker.excuses.review", "elif self._relies_only_on_safety(parts):", "elif False:"),
+        Edit(
+            "checker.review.excuses.review",
+            "elif self._relies_only_on_safety(parts):",
+            "elif False:",
+        ),
     ),
     "strict: an undecided reading passes": Fault(
         f"{_STRICT}an_undecided_reading_is_unknown",
-        Edit("checker.strict.model", "doubt in result.undecided_readings:", "doubt in ():"),
+        Edit(
+            "checker.comparison.strict.model", "doubt in result.undecided_readings:", "doubt in ():"
+        ),
     ),
     "strict: a guarantee does not cover its parts": Fault(
         f"{_STRICT}a_part_of_a_guarantee_must_hold_beside_an_expected_violation",
@@ -26,7 +34,7 @@ FAULTS = {
     ),
     "strict: a stopped search for dead code is conclusive": Fault(
         f"{_STRICT}code_beyond_the_random_walks_is_found_by_a_search",
-        Edit("checker.strict.dead_code", "if not found.certain:", "if False:"),
+        Edit("checker.review.dead_code", "if not found.certain:", "if False:"),
     ),
     "strict: a cached pass survives an edit": Fault(
         f"{_CACHED}an_edit_to_any_file_is_noticed",

@@ -6,8 +6,8 @@ _TESTS = "checker/test_never_stuck.py::"
 _DEFINITION = f"{_TESTS}test_the_definition"
 _REDUCED = f"{_TESTS}test_with_reductions"
 _SUBSYSTEMS = "checker/test_stuck_subsystems.py::"
-_ABSTRACTION = "checker.stuck.abstraction"
-_SEARCH = "checker.stuck.search"
+_ABSTRACTION = "checker.strategies.stuck.abstraction"
+_SEARCH = "checker.strategies.stuck.search"
 
 FAULTS = {
     "stuck: a plain action is no way out": Fault(
@@ -25,7 +25,7 @@ FAULTS = {
     "stuck: a proof needs a way out without copies": Fault(
         f"{_DEFINITION}[only a copy helps]",
         Edit(
-            "checker.stuck.graphs",
+            "checker.strategies.stuck.graphs",
             "work=select(StepClass.WORK)",
             "work=select(StepClass.WORK) | select(StepClass.COPY)",
         ),
@@ -46,11 +46,11 @@ FAULTS = {
     ),
     "stuck: a subsystem keeps its part true": Fault(
         f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[in turn]",
-        Edit("checker.stuck.subsystems", " and not answer.unsettled_loop", ""),
+        Edit("checker.strategies.stuck.subsystems", " and not answer.unsettled_loop", ""),
     ),
     "stuck: a subsystem has a way out": Fault(
         f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[one idle]",
-        Edit("checker.stuck.subsystems", "answer.can_always_escape and ", ""),
+        Edit("checker.strategies.stuck.subsystems", "answer.can_always_escape and ", ""),
     ),
     "stuck: a subsystem needs its whole graph": Fault(
         f"{_SUBSYSTEMS}test_a_partial_graph_proves_nothing",
@@ -59,7 +59,7 @@ FAULTS = {
     "stuck: loops keep their order": Fault(
         f"{_REDUCED}[fixed order]",
         Edit(
-            "checker.stuck.proofs",
+            "checker.strategies.stuck.proofs",
             "if name not in PRESERVING",
             "if name not in (*PRESERVING, 'any_order')",
         ),

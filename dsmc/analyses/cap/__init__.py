@@ -1,7 +1,7 @@
 """Classifies a design by whether it stays consistent or available under a partition.
 
-`checker/cap/` decides the class. This adds what explains it: the class for clients that do not give up,
-and the guarantees that an inconsistent design keeps.
+`checker/comparison/cap/` decides the class. This adds what explains it: the class for clients that
+do not give up, and the guarantees that an inconsistent design keeps.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ from dsmc.analyses.cap.remainder import find_remainder
 from dsmc.analyses.cap.table import Table
 from dsmc.analyses.cap.waiting import classify_waiting_clients
 from dsmc.checker.api import Options, check_variant, program_of
-from dsmc.checker.cap.classes import Class, Row
-from dsmc.checker.cap.search import ClassSearch
+from dsmc.checker.comparison.cap.classes import Class, Row
+from dsmc.checker.comparison.cap.search import ClassSearch
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.frontend.lower.requests import list_inferences

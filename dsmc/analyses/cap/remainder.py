@@ -12,8 +12,8 @@ from dsmc.analyses.families import (
     list_families,
 )
 from dsmc.base.frozen import replace
-from dsmc.checker.cap.partitions import Faults, Partitions
-from dsmc.checker.cap.search import ClassSearch
+from dsmc.checker.comparison.cap.search import ClassSearch
+from dsmc.checker.inputs.partitions import Faults, Partitions
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED

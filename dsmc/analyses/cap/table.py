@@ -10,10 +10,10 @@ from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
 from dsmc.checker.api import Report, program_of
-from dsmc.checker.cap.classes import Class, Classification, Row, combine_verdicts
-from dsmc.checker.cap.partitions import Faults, Partitions, Scope
-from dsmc.checker.cap.pins import compare_class
+from dsmc.checker.comparison.cap.classes import Class, Classification, Row, combine_verdicts
+from dsmc.checker.comparison.cap.pins import compare_class
 from dsmc.checker.expectations import find_expected_class
+from dsmc.checker.inputs.partitions import Faults, Partitions, Scope
 from dsmc.checker.results import Result, Surprise, Vacuous
 from dsmc.checker.review.availability import find_failed_request
 from dsmc.engine.outcome import Verdict
@@ -22,7 +22,7 @@ from dsmc.frontend.pitfalls import warn_of_guarantees
 from dsmc.frontend.project import Job
 from dsmc.ir.history import Promise
 
-__getattr__ = forward(__name__, "dsmc.checker.cap.classes", "Finding", "find_class")
+__getattr__ = forward(__name__, "dsmc.checker.comparison.cap.classes", "Finding", "find_class")
 
 _HOLDS = Verdict.HOLDS
 _VIOLATED = Verdict.VIOLATED

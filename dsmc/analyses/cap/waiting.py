@@ -15,8 +15,8 @@ from functools import partial
 
 from dsmc.analyses.cap.timeouts import Timeout, disable_timeouts
 from dsmc.base.frozen import Frozen
-from dsmc.checker.cap.classes import Class, Classification
-from dsmc.checker.cap.search import ClassSearch
+from dsmc.checker.comparison.cap.classes import Class, Classification
+from dsmc.checker.comparison.cap.search import ClassSearch
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.review.availability import find_failed_request
 from dsmc.engine.outcome import Verdict

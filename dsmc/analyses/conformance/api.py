@@ -22,8 +22,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE
-from dsmc.checker.configuration import Configuration, evaluate_configuration
-from dsmc.checker.endless_calls import lift_call_limits
+from dsmc.checker.details.configuration import Configuration, evaluate_configuration
+from dsmc.checker.inputs.endless_calls import lift_call_limits
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import Cause, Stop, catch_stop, cause_of, stop_of
 from dsmc.frontend.compile import load

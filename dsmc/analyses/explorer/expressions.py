@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.checker.expressions import StateExpression
+from dsmc.checker.tracing.expressions import StateExpression
 from dsmc.frontend.project import Job
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import evaluate

@@ -15,10 +15,10 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check, check_variant
 from dsmc.checker.cache.key import key_of
 from dsmc.checker.expectations import list_pins, unexpected
+from dsmc.checker.inputs.unused import TIME_AND_MEMORY, list_unused
+from dsmc.checker.nested.parallel import find_memory_limit, run_checks
 from dsmc.checker.options import apply_settings
-from dsmc.checker.parallel import find_memory_limit, run_checks
 from dsmc.checker.results import Result, Surprise
-from dsmc.checker.unused import TIME_AND_MEMORY, list_unused
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher

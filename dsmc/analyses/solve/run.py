@@ -16,11 +16,11 @@ from dsmc.base.executor import WorkerLost
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check, compile_job, is_valid
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.inputs.unused import list_unused
 from dsmc.checker.ledger import match_properties
 from dsmc.checker.limited import report_unknown
-from dsmc.checker.parallel import find_memory_limit, run_checks
+from dsmc.checker.nested.parallel import find_memory_limit, run_checks
 from dsmc.checker.results import Result
-from dsmc.checker.unused import list_unused
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher

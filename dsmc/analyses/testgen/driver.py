@@ -17,7 +17,7 @@ from dsmc.analyses.testgen.tester import PERFORMABLE, Effort, Tester, list_fault
 from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import raised_limits
 from dsmc.checker.api import load
-from dsmc.checker.fault_lines import FaultLine
+from dsmc.checker.inputs.fault_lines import FaultLine
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.project import Job
 from dsmc.traces.model import Trace

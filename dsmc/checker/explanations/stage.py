@@ -6,9 +6,9 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, use_allowance
 from dsmc.base.phases import PhaseClock
+from dsmc.checker.explanations.time_spent import list_activities
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
-from dsmc.checker.review.time_spent import list_activities
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, cause_of
@@ -24,12 +24,12 @@ def explain(check: Check, report: Report, clock: PhaseClock) -> Report:
     with contain_defect("the search for advice"):
         report = _add_advice(report, options)
     if options.counterexamples > 1 and options.explores_states:
-        from dsmc.checker.kinds.collect import add_counterexamples
+        from dsmc.checker.explanations.kinds.collect import add_counterexamples
 
         with contain_defect("the search for further counterexamples"):
             report = add_counterexamples(report, check.find_options_left(), watch)
     if report.pruning:
-        from dsmc.checker.pruning.explain import add_pruned_sides
+        from dsmc.checker.explanations.pruning.explain import add_pruned_sides
 
         with contain_defect("the explanation of pruning"):
             report = add_pruned_sides(report, check.find_options_left(), watch)
@@ -38,7 +38,7 @@ def explain(check: Check, report: Report, clock: PhaseClock) -> Report:
 
 def add_proved_facts(report: Report, runner: Runner) -> Report:
     """Add what Z3 has proved for the verdicts, for `--explain-pruning`."""
-    from dsmc.checker.pruning import explain as pruning
+    from dsmc.checker.explanations.pruning import explain as pruning
 
     with contain_defect("the explanation of pruning"):
         return pruning.add_proved_facts(report, runner)
@@ -49,14 +49,14 @@ def _add_advice(report: Report, options: Options) -> Report:
     """Explain why a result is unknown, or why the search was stopped."""
     memory = options.limits.memory
     if report.is_compiled and any(one.verdict is Verdict.UNKNOWN for one in report.results):
-        from dsmc.checker.review.advice.refusals import explain_refusals, explain_ticks
+        from dsmc.checker.explanations.advice.refusals import explain_refusals, explain_ticks
 
         with catch_stop() as caught, use_allowance(), enforce(_EXPLAIN_SECONDS, memory):
             report = replace(report, notes=(*report.notes, *explain_ticks(report, options)))
         report = replace(report, notes=(*report.notes, *explain_refusals(report)))
         report = _note_stopped_advice(report, caught.reason)
     if report.is_limited:
-        from dsmc.checker.review.explosion import explain_explosion
+        from dsmc.checker.explanations.explosion import explain_explosion
 
         with catch_stop() as caught, use_allowance(), enforce(_EXPLAIN_SECONDS, memory):
             report = replace(report, explosion=explain_explosion(report, options))

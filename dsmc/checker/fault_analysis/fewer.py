@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen
-from dsmc.checker.fault_lines import FaultLine
+from dsmc.checker.inputs.fault_lines import FaultLine
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import set_budget
 from dsmc.ir.faults import BYZANTINE, DRIFT, OMISSIONS, OMIT_SEND, TOGETHER

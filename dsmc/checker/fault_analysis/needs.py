@@ -20,7 +20,7 @@ from dsmc.checker.fault_analysis.words import (
     need_of,
     need_of_any,
 )
-from dsmc.checker.fault_lines import list_fault_lines, list_loss_lines
+from dsmc.checker.inputs.fault_lines import list_fault_lines, list_loss_lines
 from dsmc.checker.results import KindResult, Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job

@@ -1,1 +1,4 @@
-"""Qualifies a report after its verdicts are decided: warnings, unused code and state explosion."""
+"""Qualifies the verdicts once they are known: vacuity, dead code, warnings and excused runs.
+
+`table` lists the reviews, and `loop` runs them.
+"""

@@ -9,11 +9,11 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.expectations import refuse_unknown, surprises_in
+from dsmc.checker.inputs.unused import TIME_AND_MEMORY, describe_unused, list_unused
 from dsmc.checker.ledger import is_witness, match_properties
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise, refuse_no_start
 from dsmc.checker.run.announcing import Listener
-from dsmc.checker.unused import TIME_AND_MEMORY, describe_unused, list_unused
 from dsmc.checker.verdicts import judge_run, judge_unexplained
 from dsmc.engine.outcome import Engine, Run, Statistics, Verdict
 from dsmc.engine.stop import CUT_OFF, Cause, catch_stop

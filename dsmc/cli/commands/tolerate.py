@@ -32,8 +32,8 @@ from dsmc.cli.viewing import page_options
 from dsmc.cli.workers import parallel_options
 
 if TYPE_CHECKING:
+    from dsmc.checker.comparison.tolerance.results import Tolerance
     from dsmc.checker.options import Options
-    from dsmc.checker.tolerance.results import Tolerance
     from dsmc.engine.progress import Watcher
     from dsmc.frontend.project import Job
 
@@ -117,10 +117,10 @@ def tolerate(
 
 def _analyse(options: Options, is_overridden: bool, job: Job, watch: Watcher) -> Tolerance:
     from dsmc.checker.api import check_variant
+    from dsmc.checker.comparison.tolerance.lattice import add_default_faults
+    from dsmc.checker.comparison.tolerance.pins import compare_pins
+    from dsmc.checker.comparison.tolerance.search import find_tolerance
     from dsmc.checker.options import apply_settings
-    from dsmc.checker.tolerance.lattice import add_default_faults
-    from dsmc.checker.tolerance.pins import compare_pins
-    from dsmc.checker.tolerance.search import find_tolerance
     from dsmc.frontend.quoting import list_fault_clauses
 
     options = apply_settings(job, options)

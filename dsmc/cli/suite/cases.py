@@ -18,11 +18,11 @@ from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.checker import api
 from dsmc.checker.cache.key import key_of
 from dsmc.checker.cache.records import identify_check, load_record, store_record
+from dsmc.checker.comparison.strict.suite import summarise_model
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Result, Surprise
 from dsmc.checker.review.warnings import find_early_warnings
-from dsmc.checker.strict.suite import summarise_model
 from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
 from dsmc.cli.running import check_with_progress, code_of
 from dsmc.cli.suite.caveats import describe_failure, list_caveat_findings

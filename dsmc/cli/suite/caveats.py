@@ -9,10 +9,10 @@ import click
 from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
+from dsmc.checker.comparison.strict.suite import SuiteFindings
 from dsmc.checker.expectations import list_accepted_excuses
 from dsmc.checker.options import Report
 from dsmc.checker.results import Surprise
-from dsmc.checker.strict.suite import SuiteFindings
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity

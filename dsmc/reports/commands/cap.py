@@ -9,9 +9,9 @@ from dsmc.analyses.cap import table as cap
 from dsmc.analyses.cap.waiting import WaitingClients
 from dsmc.analyses.families import is_vacuous
 from dsmc.base.frozen import replace
-from dsmc.checker.cap.classes import Class, Finding, Row
-from dsmc.checker.cap.partitions import Scope
-from dsmc.checker.unused import describe_unused, list_unused_settings
+from dsmc.checker.comparison.cap.classes import Class, Finding, Row
+from dsmc.checker.inputs.partitions import Scope
+from dsmc.checker.inputs.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import write_guarantee

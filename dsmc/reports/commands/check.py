@@ -16,12 +16,12 @@ from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.base.source import Span
 from dsmc.checker.api import Report
-from dsmc.checker.clauses.inference import judge_clauses
-from dsmc.checker.configuration import Configuration, read_configuration
 from dsmc.checker.coverage.annotate import Row, never_received, pages
+from dsmc.checker.details.configuration import Configuration, read_configuration
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
+from dsmc.checker.inputs.unused import describe_unused
 from dsmc.checker.results import LogEntry, Result, Surprise
-from dsmc.checker.unused import describe_unused
+from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
 from dsmc.engine.stop import Cause
 from dsmc.frontend.prelude.assertions import limits_calls
@@ -589,7 +589,7 @@ def _row(row: Row, never: str, *, is_counted: bool) -> str:
 
 def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
-    from dsmc.checker.review.advice.refusals import list_declined, list_declined_delays
+    from dsmc.checker.explanations.advice.refusals import list_declined, list_declined_delays
     from dsmc.reduce.symmetry.detect import explain_asymmetry
 
     declined = list_declined(report)

@@ -10,7 +10,7 @@ import click
 
 from dsmc.analyses import families
 from dsmc.analyses.classify import Matrix, Row
-from dsmc.checker.unused import describe_unused, list_unused_settings
+from dsmc.checker.inputs.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Cell, Document, Table, build_cell, title

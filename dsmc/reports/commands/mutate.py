@@ -9,7 +9,7 @@ import click
 
 from dsmc.analyses.mutation import report
 from dsmc.analyses.mutation.run import Fate, Mutated, Scope
-from dsmc.checker.unused import describe_unused
+from dsmc.checker.inputs.unused import describe_unused
 from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis, diagnostic_data
 from dsmc.reports.document import Document, Table

@@ -7,9 +7,9 @@ from typing import Any
 
 from dsmc.analyses.solve import report, run
 from dsmc.base.frozen import replace
-from dsmc.checker.configuration import read_configuration
+from dsmc.checker.details.configuration import read_configuration
+from dsmc.checker.inputs.unused import describe_unused
 from dsmc.checker.results import Result
-from dsmc.checker.unused import describe_unused
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Document, Table, brief, is_listed
 from dsmc.reports.json import of_job

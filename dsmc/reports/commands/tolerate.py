@@ -9,11 +9,11 @@ import click
 
 from dsmc.base.escaping import escape_dot
 from dsmc.base.plurals import many
+from dsmc.checker.comparison.tolerance.lattice import Point, is_within
+from dsmc.checker.comparison.tolerance.pins import describe_pin
+from dsmc.checker.comparison.tolerance.results import Profile, Tolerance
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.options import within
-from dsmc.checker.tolerance.lattice import Point, is_within
-from dsmc.checker.tolerance.pins import describe_pin
-from dsmc.checker.tolerance.results import Profile, Tolerance
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.document import Document, Table, build_cell, is_listed, name_property, title
 from dsmc.reports.json import of_job

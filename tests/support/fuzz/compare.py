@@ -21,8 +21,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, program_of
+from dsmc.checker.explanations.smaller import schedule
 from dsmc.checker.plan.schedule import Kind
-from dsmc.checker.smaller import schedule
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors

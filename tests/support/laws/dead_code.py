@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from dsmc.checker.comparison.strict.other_models import list_own_files
 from dsmc.checker.coverage.count import coverage
 from dsmc.checker.coverage.entries import mark_entries
 from dsmc.checker.coverage.points import Sort
 from dsmc.checker.options import Options
-from dsmc.checker.strict.dead_code import CheckedModel, find_dead_code
-from dsmc.checker.strict.other_models import list_own_files
+from dsmc.checker.review.dead_code import CheckedModel, find_dead_code
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.variants import derive
 from dsmc.smt.workspace import new_workspace

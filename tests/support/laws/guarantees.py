@@ -7,7 +7,7 @@ import re
 from dsmc import Mistakes
 from dsmc.analyses.families import find_named_result
 from dsmc.checker.api import check_variant, program_of
-from dsmc.checker.clauses.inference import find_observer
+from dsmc.checker.review.clauses.inference import find_observer
 from dsmc.frontend.clauses import state_clause
 from dsmc.frontend.guarantees import find_subject, write_guarantee
 from dsmc.frontend.readings import find_readings

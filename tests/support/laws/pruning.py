@@ -6,8 +6,8 @@ from unittest import mock
 
 from dsmc import Limits
 from dsmc.checker.api import compile_job, program_of
-from dsmc.checker.pruning.conditions import ConditionLog
-from dsmc.checker.pruning.explain import record_conditions, record_folded_copies
+from dsmc.checker.explanations.pruning.conditions import ConditionLog
+from dsmc.checker.explanations.pruning.explain import record_conditions, record_folded_copies
 from dsmc.frontend.syntax import ast
 from dsmc.smt.workspace import new_workspace
 from tests import reference

@@ -8,7 +8,7 @@ from dsmc.analyses.testgen.probes import UNNAMED_PROCESS
 from dsmc.analyses.testgen.tester import PERFORMABLE
 from dsmc.analyses.testgen.vocabulary import Vocabulary, find_role
 from dsmc.base.diagnostics import Mistakes, Problems
-from dsmc.checker.fault_lines import FaultLine
+from dsmc.checker.inputs.fault_lines import FaultLine
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -1,1 +1,1 @@
-"""Advice for results that may come from how a spec is written, and not from its protocol."""
+"""Warnings that say how to repair a deadlock or a range error."""

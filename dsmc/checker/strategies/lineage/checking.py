@@ -12,6 +12,7 @@ from dsmc.base.limits import LimitReached, no_overtime, overtime
 from dsmc.base.source import NOWHERE
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
 from dsmc.checker.fault_analysis.needs import Answer, needs
+from dsmc.checker.inputs.unused import TIME_AND_MEMORY, describe_unused, list_unused
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.variants import MOST_ALIKE
@@ -22,7 +23,6 @@ from dsmc.checker.strategies.explicit import decide_with_fewer_faults
 from dsmc.checker.strategies.lineage.judging import is_judged
 from dsmc.checker.strategies.lineage.schedule import Schedule
 from dsmc.checker.strategies.lineage.search import Found, Search
-from dsmc.checker.unused import TIME_AND_MEMORY, describe_unused, list_unused
 from dsmc.checker.verdicts import judge_run, judge_unexplained
 from dsmc.engine.outcome import Engine, Rounds, Run, Statistics, Verdict
 from dsmc.engine.stop import Cause, catch_stop

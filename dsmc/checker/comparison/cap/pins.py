@@ -1,0 +1,126 @@
+"""`expect cap AP`: compares the class of a design with the one that its model states.
+
+A class makes two claims: whether a partition costs consistency, and whether it costs availability. If
+the model is wrong that one is kept, a run shows it. If it is wrong that one is lost, there is no run to
+show, so the report names the property that was not violated.
+"""
+
+from __future__ import annotations
+
+import time
+
+from dsmc.base.frozen import replace
+from dsmc.checker.comparison.cap.classes import Class, Classification, Row
+from dsmc.checker.comparison.cap.search import ClassSearch, VariantChecker
+from dsmc.checker.expectations import find_expected_class
+from dsmc.checker.inputs.partitions import Scope
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.options import Options, Report
+from dsmc.checker.results import LogEntry, Surprise
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import catch_stop
+from dsmc.frontend.compile import program_of
+from dsmc.frontend.pitfalls import warn_of_guarantees
+from dsmc.frontend.typecheck.models import ExpectClass
+
+_LOG_LABEL = "cap"
+
+
+def check_expected_class(report: Report, options: Options, check: VariantChecker) -> Report:
+    """Add the outcome of its model's `expect cap` to the report of a check. Raises `Mistakes`."""
+    expected = find_expected_class(report.job)
+    assert expected is not None
+    if options.properties:
+        note = f"not used: `expect {expected.text}`, because only some properties were selected"
+        return replace(report, notes=(*report.notes, note))
+
+    began = time.perf_counter()
+    search = ClassSearch(report.job, options, check)
+    with catch_stop() as caught:
+        if report.interrupted:
+            raise KeyboardInterrupt
+        with enforce_limits(options.limits):
+            found = search.classify()
+    if caught.reason:
+        undecided = Surprise(expected.text, f"unknown ({caught.reason})", unknown=True)
+        surprises = (*report.surprises, undecided)
+        return replace(report, surprises=surprises, interrupted=caught.is_interrupt)
+
+    seconds = time.perf_counter() - began
+    entry = LogEntry(
+        _LOG_LABEL, "the CAP class", _LOG_LABEL, seconds, prepared=f"{len(search.reports)} checks"
+    )
+    # These warnings, such as that of a failed audit, qualify the class.
+    warnings = [warning for nested in search.reports.values() for warning in nested.warnings]
+    warnings += warn_of_guarantees(
+        program_of(report.job), found.list_holding(), is_partitioned=True
+    )
+    report = replace(
+        report,
+        attempts=(*report.attempts, entry),
+        warnings=(*report.warnings, *warnings),
+        interrupted=search.is_interrupted,
+    )
+    if unmet := compare_class(expected, found):
+        return replace(report, surprises=(*report.surprises, unmet))
+    return replace(report, notes=(*report.notes, f"the CAP class is {expected.name}, as expected"))
+
+
+def is_class_decided(report: Report, expected: ExpectClass) -> bool:
+    """Return whether a check has found out if its model's `expect cap` is met."""
+    if not any(entry.reason == _LOG_LABEL for entry in report.attempts):
+        return False
+    return not any(unmet.unknown and unmet.expected == expected.text for unmet in report.surprises)
+
+
+def compare_class(expected: ExpectClass, found: Classification) -> Surprise | None:
+    """Return how a design differs from its expected class, or None if it has that class."""
+    wanted = Class(expected.name)
+    actual = found.cap_class
+    if actual is wanted:
+        return None
+    if actual is None:
+        if doubts := found.list_doubts():
+            return Surprise(expected.text, f"unknown ({doubts[0]})", unknown=True)
+        return Surprise(expected.text, f"no class, because {_explain_missing_class(found)}")
+
+    evidence: list[Row] = []
+    if wanted.is_consistent != actual.is_consistent:
+        consistency = [row for row in found.rows if not row.availability]
+        evidence += _select_evidence(consistency, is_kept=actual.is_consistent)
+    if wanted.is_available != actual.is_available:
+        availability = [row for row in found.rows if row.availability]
+        evidence += _select_evidence(availability, is_kept=actual.is_available)
+
+    # Only available replicas lose consistency without violating a property.
+    reasons = ", and ".join(map(_describe, evidence)) or "the replicas differ during a partition"
+    runs = tuple(row.deciding.result for row in evidence if row.evidence is Verdict.VIOLATED)
+    return Surprise(expected.text, f"{actual.value}, because {reasons}", counterexamples=runs)
+
+
+def _select_evidence(rows: list[Row], *, is_kept: bool) -> list[Row]:
+    """Return those rows of consistency, or of availability, that show that it is kept or lost."""
+    verdict = Verdict.HOLDS if is_kept else Verdict.VIOLATED
+    matching = [row for row in rows if row.evidence is verdict]
+    decisive = [row for row in matching if row.requirement.is_decisive]
+    return decisive or matching
+
+
+def _describe(row: Row) -> str:
+    option = f'--faults "{row.deciding.faults[0].text}"'
+    if row.evidence is Verdict.VIOLATED:
+        return f"{row.name} is violated with {option}"
+    return f"no run violates {row.name} with {option}"
+
+
+def _explain_missing_class(found: Classification) -> str:
+    """Say why a design has no class, although every check has finished."""
+    decisive = [row for row in found.rows if row.requirement.is_decisive]
+    for row in decisive:
+        vacuity = row.deciding.result.vacuity
+        if vacuity and vacuity.whole:
+            return f"{row.name} holds, {vacuity.text}"
+    if found.partitions.scope is Scope.NONE:
+        return "there are no nodes that a partition could separate"
+    missing = "consistency" if any(row.availability for row in decisive) else "availability"
+    return f"the spec has no property of {missing}"

@@ -1,0 +1,185 @@
+"""Checks the properties of a design without and during a partition.
+
+Consistency is checked under partitions that heal, because a stale value may need the link to return
+before anyone sees it. Availability is checked under partitions that last, because waiting for one to heal
+is no response.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TypeAlias
+
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import NOWHERE
+from dsmc.checker.comparison.cap.classes import Class, Classification, Finding, Row, find_class
+from dsmc.checker.inputs.partitions import NO_FAULTS, Faults, Partitions, Scope, find_partitions
+from dsmc.checker.limited import report_unknown
+from dsmc.checker.options import Options, Report
+from dsmc.checker.results import Vacuous
+from dsmc.checker.verdicts import find_named_result
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import INTERRUPTED
+from dsmc.engine.time_left import TimeLeft
+from dsmc.frontend.cap_requirements import Requirement, list_requirements
+from dsmc.frontend.compile import program_of
+from dsmc.frontend.lower.servers import find_cap_topology
+from dsmc.frontend.project import Job
+from dsmc.frontend.syntax.ast import FaultClause
+from dsmc.frontend.variants import JobVariant, Rewrite, derive
+from dsmc.histories.declarations import Subject
+
+VariantChecker: TypeAlias = Callable[[JobVariant, Options], Report]
+#: Properties that share a search.
+_Group: TypeAlias = tuple[Requirement, ...]
+
+_NO_PROPERTY = Diagnostic(
+    "D715",
+    "the spec has no property to check under a partition",
+    NOWHERE,
+    "",
+    "declare a `history` with `begin` and `end`, or properties: an `invariant` and a `leads to`",
+)
+
+
+class _OneWay(Frozen):
+    """The broadcasts whose senders do not deliver their own messages, and those of which that is unknown."""
+
+    certain: tuple[str, ...]
+    possible: tuple[str, ...]
+
+
+class ClassSearch:
+    """Runs the checks of one model. Each gets half of the remaining time, as their number is not known."""
+
+    def __init__(
+        self, job: Job, options: Options, check: VariantChecker, rewrite: Rewrite | None = None
+    ) -> None:
+        self._job = job
+        self._options = options
+        self._check_variant = check
+        self._rewrite = rewrite
+        self._seconds_left = TimeLeft(options.limits.seconds)
+        self._jobs: dict[str, Job] = {}
+        self.reports: dict[tuple[_Group, str], Report] = {}
+        self.is_interrupted = False
+
+    def classify(self) -> Classification:
+        """Check every property on which the class may depend.
+
+        Raises `Mistakes`, and `KeyboardInterrupt` if no check with a partition has begun.
+        """
+        program = program_of(self._job)
+        one_way = self._find_one_way(list_requirements(program))
+        requirements = list_requirements(program, one_way.certain)
+        if not requirements:
+            raise Mistakes((_NO_PROPERTY,))
+
+        topology = find_cap_topology(program, one_way.certain)
+        partitions = find_partitions(self._job, program, topology)
+        groups = _group(requirements)
+        for group in groups:
+            self._check(group, Faults(partitions.others))
+        if self.is_interrupted:
+            raise KeyboardInterrupt(INTERRUPTED)
+
+        rows = self._build_rows(groups, partitions)
+        if partitions.scope is Scope.SERVERS and find_class(rows) is Class.BOTH:
+            partitions = replace(partitions, scope=Scope.CLIENTS)
+            rows = self._build_rows(groups, partitions)
+        rows.sort(key=lambda row: requirements.index(row.requirement))
+        return Classification(tuple(rows), partitions, one_way.certain, one_way.possible)
+
+    def check_without_faults(self, required: Requirement) -> Finding:
+        """Check one property without a partition, and without the spec's other faults."""
+        return self._find(required, (required,), NO_FAULTS)
+
+    def derive_job(self, faults: Faults) -> Job:
+        """Return the job with other faults. It is cached, so that its type check is too."""
+        if faults.text not in self._jobs:
+            lines: list[FaultClause | str] = [*faults.others, *faults.partitions]
+            self._jobs[faults.text] = derive(self._job, faults=lines).job
+        return self._jobs[faults.text]
+
+    def derive_search(self, rewrite: Rewrite) -> ClassSearch:
+        """Return a search of a changed spec, which gets the time that is left."""
+        limits = self._options.limits.with_left(self._seconds_left())
+        options = replace(self._options, limits=limits)
+        return ClassSearch(self._job, options, self._check_variant, rewrite)
+
+    def share_time(self) -> Options:
+        """Return the options of the next check."""
+        return replace(self._options, limits=self._options.limits.with_left(self._seconds_left(2)))
+
+    def _find_one_way(self, requirements: Sequence[Requirement]) -> _OneWay:
+        certain = []
+        possible = []
+        for required in requirements:
+            is_added = required.is_availability and not required.is_declared
+            if is_added and required.promise and required.subject is Subject.BROADCAST:
+                result = self.check_without_faults(required).result
+                if result.verdict is Verdict.VIOLATED or result.vacuous is Vacuous.YES:
+                    certain.append(required.promise.history)
+                elif result.verdict is Verdict.UNKNOWN or result.vacuous is Vacuous.UNKNOWN:
+                    possible.append(required.promise.history)
+        return _OneWay(tuple(certain), tuple(possible))
+
+    def _build_rows(self, groups: Sequence[_Group], partitions: Partitions) -> list[Row]:
+        rows = []
+        for group in groups:
+            for required in group:
+                baseline = self._find(required, group, Faults(partitions.others))
+                may_be_lost = baseline.result.verdict is not Verdict.HOLDS
+                decides_availability = required.is_availability and required.is_decisive
+                alone = None
+                if may_be_lost and decides_availability and partitions.others:
+                    alone = self._find_partitioned(required, group, replace(partitions, others=()))
+                partitioned = self._find_partitioned(required, group, partitions)
+                rows.append(Row(required, baseline, partitioned, alone))
+        return rows
+
+    def _find_partitioned(
+        self, required: Requirement, group: _Group, partitions: Partitions
+    ) -> Finding:
+        if required.is_availability:
+            return self._find(required, group, partitions.build_faults(heals=False))
+
+        # Consistency should survive any partition, so the report says if cutting off clients costs it.
+        widest = self._find(required, group, partitions.build_widest(heals=True))
+        baseline = self._find(required, group, Faults(partitions.others))
+        if widest.result.verdict in (Verdict.HOLDS, baseline.result.verdict):
+            return widest
+        return self._find(required, group, partitions.build_faults(heals=True))
+
+    def _find(self, required: Requirement, group: _Group, faults: Faults) -> Finding:
+        report = self._check(group, faults)
+        return Finding(find_named_result(report, required.name), (faults,))
+
+    def _check(self, group: _Group, faults: Faults) -> Report:
+        """Return the report on some properties under some faults, which is computed once."""
+        key = group, faults.text
+        if key in self.reports:
+            return self.reports[key]
+        if self.is_interrupted:
+            return report_unknown(self._job, self._options, INTERRUPTED)
+
+        undeclared = [required for required in group if not required.is_declared]
+        variant = derive(
+            self.derive_job(faults),
+            properties=[required.name for required in group],
+            guarantees=[required.promise for required in undeclared if required.promise],
+            rewrite=self._rewrite,
+        )
+        report = self.reports[key] = self._check_variant(variant, self.share_time())
+        self.is_interrupted = report.interrupted
+        return report
+
+
+def _group(requirements: Sequence[Requirement]) -> list[_Group]:
+    """Return the properties that can share a search. An added guarantee would add to the others' state."""
+    groups: dict[tuple[bool, str], _Group] = {}
+    for required in requirements:
+        key = required.is_availability, "" if required.is_declared else required.name
+        groups[key] = (*groups.get(key, ()), required)
+    return list(groups.values())

@@ -1,0 +1,124 @@
+"""The verdicts over a lattice of budgets, and the boundary between them."""
+
+from __future__ import annotations
+
+from dsmc.base.caching import cached_property
+from dsmc.base.frozen import Frozen
+from dsmc.checker.comparison.tolerance.inference import list_implied, may_cut_off
+from dsmc.checker.comparison.tolerance.lattice import Lattice, Point, is_within
+from dsmc.checker.ledger import is_witness
+from dsmc.checker.results import Result, Surprise
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import CUT_OFF
+from dsmc.frontend.project import Job
+from dsmc.ir.system import Property, System
+from dsmc.traces.scenarios.enact import CUT_SHORT
+
+
+class Evidence(Frozen):
+    """A result, and the point whose check gave it. Without a check, the result is unknown."""
+
+    result: Result
+    checked_at: Point | None
+
+
+def _is_stopped(result: Result) -> bool:
+    """Return whether a property is undecided for another reason than a range error, such as a limit."""
+    return result.verdict is Verdict.UNKNOWN and result.note not in (CUT_OFF, CUT_SHORT)
+
+
+class Profile:
+    """The verdicts of one property. Its boundary may be read only after the last `record`."""
+
+    def __init__(self, lattice: Lattice, prop: Property) -> None:
+        self.lattice = lattice
+        self.prop = prop
+        self.evidence: dict[Point, Evidence] = {}
+        #: The runs for larger budgets, at which a range error may keep a check from finding them.
+        self._unconfirmed: dict[Point, Evidence] = {}
+        self._is_limited = False
+
+    def record(self, point: Point, result: Result) -> None:
+        """Add the result of a check, and all that follows from it.
+
+        A budget at which a range error may hide the run gets its own check, unless checks reach limits.
+        """
+        evidence = Evidence(result, point)
+        for implied in list_implied(self.lattice, point, result):
+            known = self.evidence.get(implied)
+            if may_cut_off(self.lattice, self.prop, point, implied):
+                self._unconfirmed.setdefault(implied, evidence)
+            elif known is None or known.result.verdict is Verdict.UNKNOWN:
+                self.evidence[implied] = evidence
+        self._is_limited |= _is_stopped(result)
+        if self._is_limited:
+            for implied, unconfirmed in self._unconfirmed.items():
+                known = self.evidence.get(implied)
+                if known is None or _is_stopped(known.result):
+                    self.evidence[implied] = unconfirmed
+            self._unconfirmed.clear()
+
+    @cached_property
+    def largest(self) -> tuple[Point, ...]:
+        """The largest budgets up to which there is no counterexample, or no witness."""
+        return self.lattice.find_largest(self._select(has_run=False))
+
+    @cached_property
+    def smallest(self) -> tuple[Point, ...]:
+        """The smallest budgets with a counterexample, or with a witness."""
+        return self.lattice.find_smallest(self._select(has_run=True))
+
+    @cached_property
+    def exceptions(self) -> tuple[Point, ...]:
+        """The budgets without such a run that `largest` does not cover. Empty if it is monotone."""
+        points = self._select(has_run=False)
+        return tuple(p for p in points if not any(is_within(p, top) for top in self.largest))
+
+    @cached_property
+    def unknown(self) -> tuple[Point, ...]:
+        """The smallest budgets without a verdict."""
+        return self.lattice.find_smallest(self._list_with(Verdict.UNKNOWN))
+
+    def list_boundary(self) -> list[tuple[str, Point, Result]]:
+        """Return the points to report, each with the preposition that says how far its verdict goes."""
+        reasons = {self.evidence[point].result.note: point for point in reversed(self.unknown)}
+        groups = (
+            ("up to", self.largest),
+            ("with", self.smallest),
+            ("with exactly", self.exceptions),
+            ("with", tuple(reasons.values())),
+        )
+        return [
+            (word if any(point) else "with", point, self.evidence[point].result)
+            for word, points in groups
+            for point in points
+        ]
+
+    def count_unknown(self, reason: str) -> int:
+        """Return the number of budgets that are undecided for this reason."""
+        return sum(self.evidence[p].result.note == reason for p in self._list_with(Verdict.UNKNOWN))
+
+    def _select(self, *, has_run: bool) -> list[Point]:
+        holds = has_run == is_witness(self.prop)
+        return self._list_with(Verdict.HOLDS if holds else Verdict.VIOLATED)
+
+    def _list_with(self, verdict: Verdict) -> list[Point]:
+        return [p for p in self.lattice.points if self.evidence[p].result.verdict is verdict]
+
+
+class Tolerance(Frozen):
+    """The profile of each property of a model, and the checks and states that it took."""
+
+    job: Job
+    system: System
+    lattice: Lattice
+    profiles: tuple[Profile, ...]
+    checks: int
+    states: int
+    interrupted: bool
+    surprises: tuple[Surprise, ...] = ()
+
+    @property
+    def results(self) -> tuple[Result, ...]:
+        """The results at the boundary of each property."""
+        return tuple(result for p in self.profiles for _, _, result in p.list_boundary())

@@ -1,0 +1,206 @@
+"""Decides every point of the lattice with few checks.
+
+It starts at the top, where a property that holds is settled at once and a counterexample settles every
+budget that covers its faults. Once a check hits a limit, it continues from the bottom instead.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
+from itertools import groupby
+from typing import TypeAlias
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.executor import Executor, WorkerLost, open_executor
+from dsmc.base.frozen import Frozen, replace
+from dsmc.base.limits import no_overtime, overtime
+from dsmc.checker.comparison.tolerance.lattice import Point, build_lattice
+from dsmc.checker.comparison.tolerance.results import Evidence, Profile, Tolerance
+from dsmc.checker.nested.parallel import is_parallel, share_machine
+from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.options import Options, Report
+from dsmc.checker.results import Result
+from dsmc.checker.verdicts import find_result
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.progress import Watcher
+from dsmc.engine.stop import Cause, catch_stop, cause_of, time_limit
+from dsmc.engine.time_left import TimeLeft
+from dsmc.frontend.compile import refuse_unknown_names
+from dsmc.frontend.prelude.assertions import is_selected
+from dsmc.frontend.project import Job
+from dsmc.frontend.variants import JobVariant, derive
+from dsmc.ir import system as y
+
+#: `checker.api.check_variant`, which is above this module.
+Checker: TypeAlias = Callable[[JobVariant, Options, Watcher | None, CheckPurpose], Report]
+#: A shorter share of the time limit would be spent on compilation.
+_LEAST_SECONDS = 2.0
+
+
+class _Task(Frozen):
+    """The check of one budget. The properties are those of the largest budget."""
+
+    variant: JobVariant
+    options: Options
+    properties: tuple[y.Property, ...]
+    is_largest: bool
+
+
+class _Answer(Frozen):
+    """A result for each property of a task."""
+
+    results: tuple[Result, ...]
+    states: int = 0
+    stopped: str = ""
+    interrupted: bool = False
+
+
+def find_tolerance(
+    job: Job,
+    options: Options,
+    check: Checker,
+    watch: Watcher | None = None,
+    purpose: CheckPurpose = CheckPurpose.TOLERANCE,
+) -> Tolerance:
+    """Decide the properties at every budget up to the job's faults. Raises `Mistakes`.
+
+    The time limit is for all checks together.
+    """
+    with overtime(), open_executor(options.workers, options.cluster) as executor:
+        if is_parallel(options):
+            options, memory = share_machine(options, executor.workers)
+            limits = replace(options.limits, memory=options.limits.memory or memory)
+            options = replace(options, limits=limits)
+            watch = None
+        search = _Search(job, options, partial(_check_point, check, watch, purpose), executor)
+        with catch_stop() as caught, no_overtime():
+            search.run()
+        return search.finish(caught.reason or time_limit(options.limits.all_seconds))
+
+
+def _check_point(
+    check: Checker, watch: Watcher | None, purpose: CheckPurpose, task: _Task
+) -> _Answer:
+    try:
+        report = check(task.variant, task.options, watch, purpose)
+    except Mistakes as mistakes:
+        if task.is_largest:
+            raise
+        return _give_up(task.properties, mistakes.diagnostics[0].message)
+    results = tuple(find_result(report, prop) for prop in task.properties)
+    return _Answer(results, report.statistics.states, report.statistics.stopped, report.interrupted)
+
+
+def _give_up(properties: Iterable[y.Property], reason: str) -> _Answer:
+    results = tuple(Result(prop, Verdict.UNKNOWN, note=reason) for prop in properties)
+    return _Answer(results, stopped=reason)
+
+
+class _Search:
+    def __init__(
+        self, job: Job, options: Options, check: Callable[[_Task], _Answer], executor: Executor
+    ) -> None:
+        self._seconds_left = TimeLeft(options.limits.seconds)
+        self._job = job
+        self._options = options
+        self._check = check
+        self._executor = executor
+
+        largest = derive(job, properties=options.properties or None)
+        self._system = largest.system
+        refuse_unknown_names(largest.program, self._system, options.properties)
+        self._lattice = build_lattice(largest)
+
+        implicit = (y.NoError, y.Assertion) if options.properties else (y.NoError,)
+        wanted = [
+            prop
+            for prop in self._system.properties
+            if is_selected(prop, options.properties)
+            or not isinstance(prop, implicit)
+            or y.is_time_passes(prop)
+        ]
+        self._profiles = {
+            prop.name: Profile(self._lattice, prop) for prop in wanted or self._system.properties
+        }
+        self._retry: set[Point] = set()
+        self._is_limited = False
+        self._checks = self._states = 0
+
+    def run(self) -> None:
+        """Check the points from the top until one reaches a limit, and then the rest from the bottom."""
+        # Points with the same number of faults are incomparable, so they can run in parallel.
+        ranks = [list(points) for _, points in groupby(self._lattice.points, sum)]
+        for rank in reversed(ranks):
+            self._check_all((point for point in rank if not self._is_limited), share=0.5)
+        for share in (0.5, 1.0):
+            for rank in ranks:
+                self._check_all(rank, share)
+
+    def finish(self, reason: str) -> Tolerance:
+        """Return the result, in which the points that were not reached are unknown."""
+        profiles = tuple(self._profiles.values())
+        for profile in profiles:
+            unknown = Evidence(Result(profile.prop, Verdict.UNKNOWN, note=reason), None)
+            profile.evidence = dict.fromkeys(self._lattice.points, unknown) | profile.evidence
+        stopped = cause_of(reason) is Cause.INTERRUPTED
+        return Tolerance(
+            self._job, self._system, self._lattice, profiles, self._checks, self._states, stopped
+        )
+
+    def _check_all(self, points: Iterable[Point], share: float) -> None:
+        """Check each point that is open when a worker is free, in this share of the remaining time."""
+        started: deque[tuple[Point, tuple[str, ...]]] = deque()
+
+        def list_tasks() -> Iterator[_Task]:
+            for point in points:
+                names = self._list_open(point, retries=share == 1)
+                if names and (options := self._allot_time(share)):
+                    started.append((point, names))
+                    is_largest = point == self._lattice.top
+                    faults = self._lattice.list_clauses(point)
+                    variant = derive(self._job, faults=faults, properties=names)
+                    yield _Task(variant, options, self._system.properties, is_largest)
+
+        for answer in self._executor.map(self._check, list_tasks()):
+            self._record(*started.popleft(), answer)
+
+    def _list_open(self, point: Point, *, retries: bool) -> tuple[str, ...]:
+        """Return the properties that a check of a point has to decide."""
+        is_retried = retries and point in self._retry
+        names = []
+        for name, profile in self._profiles.items():
+            known = profile.evidence.get(point)
+            if known is None or (is_retried and known.result.verdict is Verdict.UNKNOWN):
+                names.append(name)
+        return tuple(names)
+
+    def _allot_time(self, share: float) -> Options | None:
+        """Return the options with a share of the remaining time, or None if no time remains."""
+        seconds = self._seconds_left()
+        if seconds == 0:
+            return None
+        if seconds is not None:
+            seconds = min(seconds, max(seconds * share, _LEAST_SECONDS))
+        return replace(self._options, limits=self._options.limits.with_left(seconds))
+
+    def _record(self, point: Point, names: tuple[str, ...], answer: _Answer | WorkerLost) -> None:
+        if isinstance(answer, WorkerLost):
+            answer = _give_up(self._system.properties, answer.reason)
+        self._checks += 1
+        self._states += answer.states
+        for result in answer.results:
+            name = result.name
+            if isinstance(result.prop, y.NoError) and result.verdict is Verdict.VIOLATED:
+                self._profiles.setdefault(name, Profile(self._lattice, result.prop))
+            elif name not in names:
+                continue
+            if result.verdict is Verdict.UNKNOWN:
+                self._is_limited = self._is_limited or bool(answer.stopped)
+                if Cause.TIME_LIMIT in (cause_of(answer.stopped), cause_of(result.note)):
+                    self._retry.add(point)
+                    result = replace(result, note=time_limit(self._options.limits.all_seconds))
+            self._profiles[name].record(point, result)
+        if answer.interrupted:
+            raise KeyboardInterrupt

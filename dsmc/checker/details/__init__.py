@@ -1,0 +1,1 @@
+"""The types of the parts of a report other than its results."""

@@ -1,0 +1,1 @@
+"""What to try if a result is unknown."""

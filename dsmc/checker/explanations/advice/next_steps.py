@@ -1,0 +1,215 @@
+"""Chooses the few things to try next after a limit has left a property unknown."""
+
+from __future__ import annotations
+
+import math
+import re
+import shlex
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+
+from dsmc.base.limits import LimitReached
+from dsmc.base.source import Span
+from dsmc.checker.details.configuration import format_flags, write_overrides
+from dsmc.checker.explanations.advice.durations import advise_on_durations
+from dsmc.checker.explanations.advice.refusals import advise_on_refusals
+from dsmc.checker.explanations.advice.timeouts import advise_on_timeouts, find_bounds
+from dsmc.checker.options import Options, Report
+from dsmc.checker.results import LogEntry
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import Cause
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.project import Job
+from dsmc.ir import system as y
+from dsmc.ir.width import NARROW, list_wide_choices
+from dsmc.reduce.delays.step import measure_longest_wait
+from dsmc.reduce.symmetry.detect import explain_asymmetry
+
+_MOST_HINTS = 3
+#: Work that took this share of the time is worth avoiding.
+_LARGE_SHARE = 1 / 3
+#: A smaller factor is not worth advice.
+_LEAST_GAIN = 1.2
+#: The gain of a symmetry of more names is not worth stating.
+_MOST_NAMES = 8
+
+
+def list_next_steps(report: Report, options: Options) -> tuple[str, ...]:
+    """Return the best hints. Those that keep the instance come first, as a smaller one may lack the bug."""
+    timeouts: list[str] = []
+    durations: list[str] = []
+    constants = report.unmeasured
+    with suppress(LimitReached, MemoryError):
+        durations += advise_on_durations(report.job)
+        timeouts += advise_on_timeouts(report.job, report.system)
+        if timeouts:  # the requests pile up with the number of calls, whatever their contents
+            bounds = find_bounds(report.job)
+            constants = tuple(name for name in constants if name in bounds)
+
+    same_instance = [
+        *_advise_on_options(report, options),
+        *timeouts,
+        *_advise_on_properties(report),
+        *advise_on_refusals(report),
+        *advise_on_symmetry(report.job, report.system),
+    ]
+    lowering = _advise_lowering(report, constants)
+    # Only an explicit search takes a step for each tick.
+    smaller = [*lowering, *durations] if is_symbolic(report) else [*durations, *lowering]
+    if not lowering:
+        smaller.append(_advise_starting_small(report))
+    return _choose_hints([same_instance, smaller, list(_advise_on_commands(report))])
+
+
+def _advise_starting_small(report: Report) -> str:
+    """Return how to get a smaller instance if no single value is known to help."""
+    if decided := next((instance for instance in report.smaller if instance.is_decided), None):
+        return f"start from a decided instance, and raise one value at a time: {decided.flags}"
+    remedy = "fewer operations" if is_symbolic(report) else "smaller ranges"
+    return f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
+
+
+def _choose_hints(kinds: list[list[str]]) -> tuple[str, ...]:
+    """Take the best hint of each kind, then the second best, and so on. They keep their order."""
+    ranks = {hint: rank for hints in kinds for rank, hint in enumerate(hints)}
+    chosen = sorted(ranks, key=lambda hint: ranks[hint])[:_MOST_HINTS]
+    return tuple(hint for hint in ranks if hint in chosen)
+
+
+def _advise_on_options(report: Report, options: Options) -> Iterator[str]:
+    """Yield the options that would save the resource that ran out."""
+    if report.statistics.cause in (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY):
+        stores_whole_states = report.statistics.engine.name == "c" and options.store == "exact"
+        if stores_whole_states and not options.checkpoint:
+            yield "save memory with --store fingerprint"
+    if report.statistics.cause is not Cause.TIME_LIMIT:
+        return
+
+    if _took_long(report, _is_failed_proof):
+        yield "an unfinished proof took much of the time: raise --max-time, or skip it with --no-hunt"
+    if is_symbolic(report) and _took_long(report, _is_explicit_search):
+        yield "give all the time to the engine that got further: --engine symbolic"
+
+
+def _took_long(report: Report, is_selected: Callable[[LogEntry], bool]) -> bool:
+    """Return whether some of the attempts took a large share of the time of all."""
+    selected = sum(entry.seconds for entry in report.attempts if is_selected(entry))
+    return selected > _LARGE_SHARE * sum(entry.seconds for entry in report.attempts)
+
+
+def _is_failed_proof(entry: LogEntry) -> bool:
+    return entry.reason == "invariant" and not entry.decided
+
+
+def _is_explicit_search(entry: LogEntry) -> bool:
+    """Return whether an attempt enumerated the states of the spec itself, and not those of a variant."""
+    if entry.variant or entry.statistics is None:
+        return False
+    return entry.statistics.engine.name != "symbolic"
+
+
+def _advise_on_properties(report: Report) -> Iterator[str]:
+    """Yield the unknown properties that are easier to check alone."""
+    unknown = _list_unknown(report)
+    if single := _find_less_restricted(report.system, unknown):
+        yield f"check {single} alone, which allows more reductions: -p {single}"
+    temporal = next((p for p in unknown if isinstance(p, y.Temporal)), None)
+    if temporal and any(isinstance(p, y.Invariant) for p in unknown):
+        yield f"check liveness alone, so that it does not wait for safety: -p {temporal.name}"
+
+
+def _advise_on_commands(report: Report) -> Iterator[str]:
+    """Yield a command that needs no exhaustive search: a proof if a bug seems unlikely, or random runs."""
+    system = report.system
+    unknown = _list_unknown(report)
+    declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
+    if all(isinstance(p, y.APART) for p in declared):
+        return
+    if measure_longest_wait(system) > NARROW:
+        return  # proofs and random runs take single ticks
+
+    tried = {entry.reason for entry in report.attempts}
+    seems_correct = "random" in tried and not report.list_smaller_violations()
+    may_be_proved = not ("invariant" in tried or system.observers or list_wide_choices(system))
+    if seems_correct and may_be_proved:
+        yield f"try a proof without a search: dsmc prove {_format_job(report.job)}"
+    else:
+        yield f"look for bugs only: dsmc simulate {_format_job(report.job)} --scheduler swarm"
+
+
+def _list_unknown(report: Report) -> list[y.Property]:
+    return [result.prop for result in report.results if result.verdict is Verdict.UNKNOWN]
+
+
+def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
+    """Yield what to change for each asymmetric type, unless the library's code keeps it asymmetric."""
+    standard = {instance.name for instance in unchosen(job).instances if instance.is_standard}
+
+    def is_in_library(span: Span) -> bool:
+        """A standard component's code has the place of its call, or of the instance's name."""
+        return is_prelude(span.source) or re.sub(r"(?s)\.\w+\(.*\)$", "", span.text) in standard
+
+    reasons = explain_asymmetry(system)
+    # A value that the library names may be an argument from the spec.
+    fixed = {
+        reason.type
+        for reason in reasons
+        if is_in_library(reason.span) and not reason.text.endswith("is named")
+    }
+    own = [
+        reason for reason in reasons if reason.type not in fixed and not is_in_library(reason.span)
+    ]
+    for name, reason in {reason.type.name: reason for reason in reversed(own)}.items():
+        line = f" (line {reason.span.line})" if reason.span.source.name else ""
+        size = reason.type.size
+        gain = (
+            f"; gains a factor of at most {math.factorial(size):,}" if size <= _MOST_NAMES else ""
+        )
+        yield f"make {name} symmetric: {reason.text}{line}{gain}"
+
+
+def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | None:
+    """Return an open property of all states that `-p` would check without those that limit reductions.
+
+    A guarantee does not count if selecting it also selects its part about quiescent states.
+    """
+    kinds = y.Quiescent | y.NoDeadlock | y.Transition
+    limiting = {p.name for p in system.properties if isinstance(p, kinds)}
+    parts = (observer.properties for observer in system.observers)
+    tied = {always for always, at_rest in parts if at_rest in limiting}
+    names = (p.name for p in unknown if isinstance(p, y.Invariant) and p.name not in tied)
+    return next(names, None) if limiting else None
+
+
+def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
+    """Rank the values by their factors. The unmeasured `constants` tend to matter more than faults."""
+    wide = _list_wide_constants(report) if is_symbolic(report) else []
+    growth = [
+        value for value in report.growth if value.factor >= _LEAST_GAIN and value.name not in wide
+    ]
+    lines = [
+        f"lower {value.label}: {value.step} it multiplies the states by {value.text}"
+        for value in growth
+    ]
+    if unmeasured := [name for name in constants if name not in wide]:
+        place = next((n for n, value in enumerate(growth) if value.fault), len(growth))
+        lines.insert(place, f"lower {' or '.join(unmeasured)}: the gain was not measured")
+    return lines
+
+
+def _list_wide_constants(report: Report) -> list[str]:
+    """Return the constants that are too large to count nodes or operations."""
+    constants = report.configuration.constants
+    return [name for name, value in constants if value.isdecimal() and int(value) > NARROW]
+
+
+def _format_job(job: Job) -> str:
+    """Return the arguments that select the same instance in another command."""
+    words = [str(job.path), "--model", job.name] if job.name else [str(job.path)]
+    return f"{shlex.join(words)} {format_flags(write_overrides(job, {}, {}))}".rstrip()
+
+
+def is_symbolic(report: Report) -> bool:
+    """Did the symbolic engine reach the limit? The width of a range is then not the cause."""
+    return report.statistics.engine.name == "symbolic"

@@ -1,0 +1,105 @@
+"""Says which reductions a check lacked when it left a property unknown, and how to get them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.checker.explanations.advice.remedies import fit_to_source
+from dsmc.checker.nested.purposes import LABELS
+from dsmc.checker.options import Options, Report
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
+from dsmc.ir import system as y
+from dsmc.reduce.declined import Declined, Refusal, Remedy
+from dsmc.reduce.delays.step import add_long_delays, list_refusals
+from dsmc.reduce.plan import SWITCHES
+
+_DELAY_STEP = "delay step"
+#: These remedies check a smaller model, or fewer properties.
+_OTHER_CHECKS = (Remedy.SHORT_DURATIONS, Remedy.FEWER_NODES, Remedy.OWN_MODEL, Remedy.APART)
+
+
+def list_declined(report: Report) -> list[Declined]:
+    """Return the refusals in the searches for the report's own verdicts."""
+    deciding = (entry for entry in report.attempts if not entry.variant.startswith(LABELS))
+    recorded = (declined for entry in deciding for declined in entry.declined)
+    return list(dict.fromkeys(fit_to_source(declined, report.job) for declined in recorded))
+
+
+def explain_refusals(report: Report) -> list[str]:
+    """Return a note for each remedy that could help, with the first line that needs it."""
+    partial = {SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES}
+    notes = []
+    for declined in _rank_refusals(report):
+        extent = "not reduced fully" if declined.switch in partial else "not reduced"
+        notes.append(f"{extent} by {SWITCHES[declined.switch].title}: {declined.describe()}")
+    return notes
+
+
+def advise_on_refusals(report: Report) -> Iterator[str]:
+    """Yield the edits that would allow a reduction, and keep the nodes and constants as they are."""
+    for declined in _rank_refusals(report):
+        if declined.remedy not in (*_OTHER_CHECKS, Remedy.NONE):
+            place = f", see {declined.file}:{declined.line}" if declined.file else ""
+            yield f"to reduce by {SWITCHES[declined.switch].title}{place}: {declined.remedy.value}"
+
+
+def _rank_refusals(report: Report) -> list[Declined]:
+    """Return the first refusal for each remedy that could help."""
+    declined = list_declined(report)
+    if not report.is_limited:  # the symbolic engine has no other way to decide liveness
+        is_refused = any(cause_of(result.note) is Cause.UNSUPPORTED for result in report.results)
+        declined = [
+            refusal for refusal in declined if is_refused and refusal.switch == "quiescence"
+        ]
+    first = {
+        refusal.remedy: refusal for refusal in reversed(declined) if _could_matter(refusal, report)
+    }
+    return [first[remedy] for remedy in Remedy if remedy in first]
+
+
+def _could_matter(declined: Declined, report: Report) -> bool:
+    unknown = {type(result.prop) for result in report.results if result.verdict is Verdict.UNKNOWN}
+    if declined.switch == "quiescence":
+        return y.Temporal in unknown
+    if declined.remedy is Remedy.NO_WAIT:
+        # Most waits are intended. One is worth a note only if a property has ruled out a reduction.
+        remedies = {other.remedy for other in list_declined(report)}
+        return y.NoDeadlock in unknown and Remedy.APART in remedies
+    if declined.remedy is Remedy.APART:
+        return y.Invariant in unknown
+    return declined.remedy is not Remedy.NONE
+
+
+def list_declined_delays(report: Report) -> list[Declined]:
+    """Return what needs single ticks in a spec with long durations, and in its model."""
+    refusals = list(list_refusals(report.system))
+    if add_long_delays(report.system):
+        for expectation in report.job.expectations:
+            has_length = isinstance(expectation, ExpectProperty) and expectation.steps is not None
+            if has_length or isinstance(expectation, ExpectCount):
+                refusals.append(
+                    Refusal("the model counts single ticks", expectation.span, Remedy.ONLY_VERDICT)
+                )
+    return [
+        Declined(_DELAY_STEP, reason, span.source.name, span.line, remedy)
+        for reason, span, remedy in refusals
+    ]
+
+
+def explain_ticks(report: Report, options: Options) -> list[str]:
+    """Return a note for each reason why a check that reached a limit lacked the delay step."""
+    if not report.is_limited:
+        return []
+    flags = {
+        "--all": options.to_the_end,
+        "--checkpoint": options.checkpoint,
+        f"--engine {options.engine}": options.engine in ("c", "python"),
+    }
+    declined = list_declined_delays(report) + [
+        Declined(_DELAY_STEP, f"{flag} needs an explicit search", "", 0, Remedy.NO_OPTION)
+        for flag, is_set in flags.items()
+        if is_set and add_long_delays(report.system)
+    ]
+    return [f"long waits pass tick by tick: {refusal.describe()}" for refusal in declined]

@@ -1,0 +1,144 @@
+"""Adds further counterexamples to the results of a check.
+
+The verdicts are final by then, and nothing here is cached. A limit costs only the further runs, and the
+claim that there are no more.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.frozen import replace
+from dsmc.base.limits import SHORT_OVERTIME, overtime, require_time
+from dsmc.base.phases import phase
+from dsmc.checker.details.kinds import Kind
+from dsmc.checker.explanations.kinds.blame import Conditional
+from dsmc.checker.explanations.kinds.faults import add_needs
+from dsmc.checker.explanations.kinds.finding import Finder, classify_trace
+from dsmc.checker.ledger import match_properties
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested import Check
+from dsmc.checker.options import Options, Report
+from dsmc.checker.results import Counterexample, Result
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.verdicts import add_details, judge_run
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.progress import Watcher
+from dsmc.engine.stop import INTERRUPTED, catch_stop
+from dsmc.frontend.variants import derive
+from dsmc.ir import system as y
+from dsmc.traces.model import Trace
+
+#: The work of a search (see `base.work`), unless the user limits its states or time.
+_WORK = 20.0
+_SAFETY = Conditional | y.Assertion | y.NoDeadlock | y.NoError
+_NO_CULPRIT = "runs that no statement can be blamed for all count as one"
+
+
+def add_counterexamples(report: Report, options: Options, watch: Watcher | None) -> Report:
+    """Return a report in which each violated safety property has runs of different kinds."""
+    runner = Runner(options.limits, watch)
+    if report.interrupted:
+        runner.notice(INTERRUPTED)
+    check = Check(report.job, options, runner, statistics=report.statistics)
+
+    results = []
+    for result in report.results:
+        if result.verdict is not Verdict.VIOLATED:
+            results.append(result)
+        elif not isinstance(result.prop, _SAFETY):
+            results.append(replace(result, kinds_doubt="it is not a safety property"))
+        elif result.shown is None:
+            results.append(replace(result, kinds_doubt="the first violation has no trace"))
+        else:
+            results.append(_Collector(check, result, result.shown).collect())
+    report = add_details(report, tuple(results))
+    return replace(runner.add_log(report), interrupted=runner.interrupted)
+
+
+class _Collector:
+    """Gathers the counterexamples of one property."""
+
+    def __init__(self, check: Check, result: Result, first: Trace) -> None:
+        self._check = check
+        self._result = result
+        self._first = first
+        self._first_kind = classify_trace(result.prop, first)
+        self._others: dict[Kind, Trace] = {}
+        self._has_more = False
+
+    def collect(self) -> Result:
+        """Return the result with its counterexamples, and with what is known of further ones."""
+        runner = self._check.runner
+        doubt = ""
+        with (
+            catch_stop(runner.notice) as caught,
+            enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
+            phase(f"looking for other violations of {self._result.name}"),
+        ):
+            runner.raise_if_stopped()
+            require_time()
+            try:
+                doubt = self._search()
+            except Mistakes as mistakes:  # the added code may exceed a limit of the language
+                doubt = mistakes.diagnostics[0].message
+        self._add_clauses()
+
+        found = [Counterexample(self._first_kind, self._first)]
+        found += map(Counterexample._make, self._others.items())
+        result = replace(self._result, counterexamples=tuple(found))
+        if self._has_more:
+            return replace(result, has_more_kinds=True)
+        if doubt := caught.reason or doubt:
+            return replace(result, kinds_doubt=doubt)
+        if isinstance(result.prop, y.AT_REST) and any(kind == Kind() for kind, _ in found):
+            # Any number of bugs can keep something from happening.
+            return replace(result, kinds_doubt=_NO_CULPRIT)
+        return replace(result, has_more_kinds=False)
+
+    @property
+    def _is_full(self) -> bool:
+        return 1 + len(self._others) >= self._check.options.counterexamples
+
+    @overtime(SHORT_OVERTIME)  # to explain the runs that a search has found by the time limit
+    def _search(self) -> str:
+        """Add the runs of new kinds. Return why some may be missing."""
+        job = self._check.job
+        prop = self._result.prop
+        # The observers of other properties would only add states, but they can have range errors.
+        selected = self._check.options.properties if isinstance(prop, y.NoError) else (prop.name,)
+        variant = derive(job, properties=selected or None)
+        (number,) = match_properties([prop], variant.system.properties).values()
+
+        finder = Finder(self._check, variant, number, work=_WORK, first=self._first)
+        try:
+            for candidate in finder.list_candidates():
+                if candidate.kind in self._others or finder.may_be_first(candidate.kind):
+                    continue
+                if self._is_full:
+                    self._has_more = True
+                    break
+                machine = finder.prepare_replay(candidate)
+                judged = judge_run(job, machine, number, candidate.run, options=self._check.options)
+                if judged.trace is None:
+                    return judged.note
+                self._others[candidate.kind] = judged.trace
+        finally:
+            self._first_kind = finder.first_kind
+
+        if self._check.options.minimise:
+            for kind, trace in self._others.items():
+                self._others[kind] = add_needs(self._check, finder, kind, trace)
+        return finder.gap
+
+    def _add_clauses(self) -> None:
+        """Add the anomalies that occur only after another, at which the guarantee's observer stops."""
+        for _, clause in self._result.clauses:
+            if clause.shown is None:
+                continue
+            kind = classify_trace(clause.prop, clause.shown)
+            if any(kind.anomaly == known.anomaly for known in (self._first_kind, *self._others)):
+                continue
+            if self._is_full:
+                self._has_more = True
+            else:
+                self._others[kind] = clause.shown

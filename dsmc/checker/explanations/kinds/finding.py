@@ -1,0 +1,322 @@
+"""Finds a run for each kind of violation of one property."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.wide import build_machine
+from dsmc.checker.cache.last import follow_to_end, retrace
+from dsmc.checker.details.kinds import Kind, name_handler
+from dsmc.checker.explanations.kinds.blame import (
+    BLAMED,
+    Conditional,
+    Split,
+    split_assertion,
+    split_condition,
+)
+from dsmc.checker.explanations.kinds.survey import Survey, classify_deadlock, classify_error
+from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import match_properties
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.strategies.instrumented import Instrumentation
+from dsmc.checker.strategies.probes import Probes
+from dsmc.checker.tracing.trace_building import record_run
+from dsmc.engine.judge import judge_states
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.engine.stop import CUT_OFF, Cause, cause_of
+from dsmc.frontend.lower import lower
+from dsmc.frontend.variants import JobVariant
+from dsmc.ir import system as y
+from dsmc.ir.access import variables_in
+from dsmc.ir.protocol import Program
+from dsmc.ir.total import total
+from dsmc.traces.minimal import minimise_in_time
+from dsmc.traces.model import Trace
+from dsmc.traces.runs.steps import prefer_steps, steps_of
+
+#: The most violating runs whose anomaly is diagnosed.
+_DIAGNOSES = 100
+_NO_BUDGET = "the search used up its budget, which --max-time replaces"
+_UNDEFINED = "the property may be undefined within a step, so its last assignment was blamed"
+_SAMPLED = "anomalies are diagnosed only in a sample of the runs"
+_NOT_FOLLOWED = "the first run could not be attributed to a statement"
+_NOT_REPLAYED = "a run that was found with identical messages merged could not be replayed"
+
+
+class Candidate(NamedTuple):
+    """A run of the spec's own system. Where several `steps` join two of its states, it takes these."""
+
+    kind: Kind
+    run: Run
+    steps: dict[State, TracedStep]
+
+
+class _Search(NamedTuple):
+    """A split property, the machine of its system, and what the search of that has found."""
+
+    machine: PythonMachine
+    split: Split
+    found: Outcome
+
+
+def classify_trace(prop: y.Property, trace: Trace) -> Kind:
+    """Return as much of the kind of a counterexample as its trace shows."""
+    assert trace.execution is not None
+    system = trace.execution.system
+    steps = trace.execution.steps
+    if isinstance(prop, y.NoDeadlock):
+        return classify_deadlock(system, trace.states[-1])
+    if isinstance(prop, y.NoError):
+        return classify_error(steps[-1])
+
+    is_guarantee = any(trace.name in observer.properties for observer in system.observers)
+    anomaly = trace.diagnosis.name if trace.diagnosis and is_guarantee else ""
+    if not steps or isinstance(prop, y.Quiescent):
+        return Kind(anomaly=anomaly)
+    return Kind(name_handler(steps[-1].action.origin), anomaly=anomaly)
+
+
+class Finder:
+    """The search for the kinds of one property. It also classifies the `first` counterexample, if given."""
+
+    def __init__(
+        self,
+        check: Check,
+        variant: JobVariant,
+        number: int,
+        *,
+        work: float,
+        first: Trace | None = None,
+    ) -> None:
+        self._work = work
+        self._check = check
+        self._program = variant.program
+        self._machine = build_machine(variant.system)
+        self._number = number
+        self.prop = variant.system.properties[number]
+        self._first = first
+        self.first_kind = classify_trace(self.prop, first) if first else Kind()
+        #: Whether the statement of the first run is unknown.
+        self._is_first_rough = False
+        #: Why kinds may be missing even after the last candidate.
+        self.gap = ""
+        #: The kinds that were found, without their anomalies.
+        self.culprits: set[Kind] = set()
+        self._has_all_culprits = False
+
+    def list_candidates(self) -> Iterator[Candidate]:
+        """Yield runs that violate the property. A kind may repeat, and may be that of the first run."""
+        prop = self.prop
+        if isinstance(prop, y.NoDeadlock | y.NoError):
+            return self._survey_ends()
+        if isinstance(prop, y.Assertion):
+            return self._search_assertion()
+        assert isinstance(prop, Conditional)
+        return self._search_condition(prop)
+
+    def may_be_first(self, kind: Kind) -> bool:
+        """Return whether the first run may have this kind."""
+        first = self.first_kind
+        if self._is_first_rough:
+            return kind.anomaly == first.anomaly and first.handler in (None, kind.handler)
+        return kind == first
+
+    def rules_out(self, culprit: Kind) -> bool:
+        """Return whether the search has shown that some code never breaks the property."""
+        return self._has_all_culprits and culprit not in self.culprits
+
+    def prepare_replay(self, candidate: Candidate) -> PythonMachine:
+        """Return a machine that replays a candidate. Two kinds may pass through the very same states."""
+        machine = self._machine.for_system(self._machine.system)
+        machine.admit(candidate.run.path)
+        prefer_steps(machine, candidate.steps)
+        return machine
+
+    # ------------------------------------------------------------ searches of a split property
+
+    def _search_assertion(self) -> Iterator[Candidate]:
+        yield from self._list_found(*self._search(is_exact=True))
+
+    def _search_condition(self, prop: Conditional) -> Iterator[Candidate]:
+        system = self._machine.system
+        machine, split, found = self._search(is_exact=True)
+        if machine.error in found.ledger.with_run and not total(
+            prop.expr, system.functions_by_name
+        ):
+            machine, split, found = self._search(is_exact=False)
+            self.gap = _UNDEFINED
+            self.culprits.clear()  # this blame is not comparable with that of another search
+            self._has_all_culprits = False
+        if self._first:
+            self._blame_first(machine, split, self._first)
+
+        observers = variables_in([prop.expr]) & {observer.variable for observer in system.observers}
+        holds = self._has_all_culprits and not self.culprits
+        if holds or not observers:
+            yield from self._list_found(machine, split, found)
+            return
+        # An observer merges histories, so even a complete search may not have seen each anomaly.
+        self.gap = _SAMPLED
+        yield from map(self._diagnose, self._list_found(machine, split, found))
+        yield from self._survey_anomalies(machine, split, observers.pop())
+
+    def _blame_first(self, machine: PythonMachine, split: Split, first: Trace) -> None:
+        last = follow_to_end(machine, first)
+        if last is None:
+            self._is_first_rough = True
+            self.gap = self.gap or _NOT_FOLLOWED
+        else:
+            blamed = _read_blame(machine, split, last)
+            self.first_kind = blamed._replace(anomaly=self.first_kind.anomaly)
+
+    def _split(self, system: y.System, *, is_exact: bool) -> Split:
+        """Split the property in the spec's own system, or in a variant of it."""
+        for number in match_properties([self.prop], system.properties).values():
+            prop = system.properties[number]
+            if isinstance(prop, y.Assertion):
+                return split_assertion(system, prop)
+            assert isinstance(prop, Conditional)
+            return split_condition(system, prop, is_exact=is_exact)
+        return Split(system, {})  # an assertion in code that the variant lacks
+
+    def _search(self, *, is_exact: bool) -> _Search:
+        def instrument(program: Program) -> Instrumentation:
+            return _list_probes(self._split(lower(program), is_exact=is_exact))
+
+        split = self._split(self._machine.system, is_exact=is_exact)
+        machine = self._machine.for_system(split.system)
+        numbers = _list_probes(split).probes
+
+        limits = self._check.options.limits
+        is_limited = limits.states or limits.seconds is not None
+        has_budget = not (is_limited or self._check.options.explain_fully)
+        deadline = Deadline(self._work) if has_budget else None
+        probes = Probes(
+            machine, numbers, self._program, instrument, lifts_runs=True, deadline=deadline
+        )
+        found = run_nested(self._check, probes, CheckPurpose.KINDS)
+        self._check.runner.raise_if_stopped()
+
+        runs = found.ledger.with_run
+        self.culprits = {kind for kind, number in split.kinds.items() if number in runs}
+        if machine.error in runs:
+            self.gap = CUT_OFF
+        elif not found.ledger.decided.issuperset(numbers.values()):
+            stop = next(filter(None, found.list_stops()), "the search was incomplete")
+            self.gap = _NO_BUDGET if cause_of(stop) is Cause.ABANDONED else stop
+        else:
+            self._has_all_culprits = True
+        return _Search(machine, split, found)
+
+    def _list_found(
+        self, machine: PythonMachine, split: Split, found: Outcome
+    ) -> Iterator[Candidate]:
+        hit = {}
+        for kind, number in split.kinds.items():
+            run = found.ledger.runs.get(number)
+            if trace := found.ledger.find_transferred_trace(number):
+                run = retrace(machine, number, trace)
+                if run is None:
+                    self.gap = _NOT_REPLAYED
+            if run is not None:
+                hit[kind] = run
+
+        for kind in sorted(hit, key=lambda kind: hit[kind].length):
+            run = self._minimise(machine, split.kinds[kind], hit[kind])
+            yield self._remove_blame(machine, split, kind, run)
+
+    def _minimise(self, machine: PythonMachine, number: int, run: Run) -> Run:
+        return minimise_in_time(machine, number, run)[0] if self._check.options.minimise else run
+
+    def _remove_blame(
+        self, machine: PythonMachine, split: Split, kind: Kind, run: Run
+    ) -> Candidate:
+        """Turn a run of a split system into one of the spec's own."""
+        machine.admit(run.path)
+        steps = steps_of(machine, split.system.properties[split.kinds[kind]], run)
+        path = [self._machine.encode(machine.decode(state)) for state in run.path]
+        return Candidate(kind, run.with_path(path), dict(zip(path, steps, strict=False)))
+
+    # ------------------------------------------------------------ surveys
+
+    def _diagnose(self, candidate: Candidate) -> Candidate:
+        self._machine.admit(candidate.run.path)
+        trace = record_run(self._check.job, self._machine, self._number, candidate.run)
+        anomaly = trace.diagnosis.name if trace and trace.diagnosis else ""
+        return candidate._replace(kind=candidate.kind._replace(anomaly=anomaly))
+
+    def _survey_anomalies(
+        self, machine: PythonMachine, split: Split, observer: str
+    ) -> Iterator[Candidate]:
+        """Diagnose runs whose observers have different states just before the violation."""
+        survey = Survey(machine, self._check.options.limits.states)
+        is_wanted = self._number.__eq__
+        runs: dict[tuple[Kind, int], Run] = {}
+        for steps in survey.expand_all():
+            violating = dict(judge_states(machine, steps.successors, is_wanted))
+            if violating:
+                path = (*survey.find_path(steps.state), violating[self._number])
+            elif self._number in steps.judge_end(is_wanted):
+                path = survey.find_path(steps.state)
+            else:
+                continue
+            kind = _read_blame(machine, split, path[-1])
+            history = machine.decode(steps.state)[observer]
+            runs.setdefault((kind, history), Run(path))
+
+        seen = set()
+        stride = max(1, math.ceil(len(runs) / _DIAGNOSES))
+        for (kind, _), run in list(runs.items())[::stride]:
+            candidate = self._diagnose(self._remove_blame(machine, split, kind, run))
+            if candidate.kind not in seen:
+                seen.add(candidate.kind)
+                minimised = self._minimise(machine, split.kinds[kind], run)
+                smaller = self._diagnose(self._remove_blame(machine, split, kind, minimised))
+                yield smaller if smaller.kind == candidate.kind else candidate
+
+    def _survey_ends(self) -> Iterator[Candidate]:
+        """Yield a run for each kind of deadlock or range error."""
+        survey = Survey(self._machine, self._check.options.limits.states)
+        for steps in survey.expand_all():
+            if self._number not in (*steps.violated, *steps.judge_end(self._number.__eq__)):
+                continue
+            run = Run(survey.find_path(steps.state), in_step=isinstance(self.prop, y.NoError))
+            for kind, candidate in self._classify_end(run).items():
+                if kind not in self.culprits:
+                    self.culprits.add(kind)
+                    smaller = self._minimise(self._machine, self._number, run)
+                    yield self._classify_end(smaller).get(kind, candidate)
+        self.gap = survey.gap
+        self._has_all_culprits = not survey.gap
+
+    def _classify_end(self, run: Run) -> dict[Kind, Candidate]:
+        machine = self._machine
+        last = run.states[-1]
+        if isinstance(self.prop, y.NoDeadlock):
+            kind = classify_deadlock(machine.system, machine.decode(last))
+            return {kind: Candidate(kind, run, {})}
+
+        candidates: dict[Kind, Candidate] = {}
+        for step in machine.steps_from(last):
+            if step.target is None:
+                kind = classify_error(step)
+                candidates.setdefault(kind, Candidate(kind, run, {last: step}))
+        return candidates
+
+
+def _list_probes(split: Split) -> Instrumentation:
+    """Return the properties to search for: each kind, and range errors, which may hide some."""
+    numbered = enumerate(split.system.properties)
+    error = next(number for number, prop in numbered if isinstance(prop, y.NoError))
+    return Instrumentation(split.system, {**split.kinds, y.NoError: error})
+
+
+def _read_blame(machine: PythonMachine, split: Split, state: State) -> Kind:
+    position: int = machine.decode(state)[BLAMED]
+    return list(split.kinds)[position]

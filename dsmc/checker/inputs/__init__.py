@@ -1,0 +1,1 @@
+"""Examines the job and the options that a check is given."""

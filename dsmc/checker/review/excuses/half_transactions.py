@@ -1,0 +1,64 @@
+"""Decides whether the rows at rest can keep an uncommitted transaction that no run commits as it is.
+
+A transaction's *shape* is its session, its number there, the place of its `begin`, and the keys that it has
+written. Random runs give most of the shapes that are committed. If those explain all rows, there is no
+excuse. Otherwise a second search either finds a further committed shape, or shows that there is none.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from itertools import islice
+
+from dsmc.backends.python.machine import PythonMachine, numbered
+from dsmc.base.frozen import replace
+from dsmc.checker.review.excuses.search import Answer, ReadingSearch
+from dsmc.checker.review.walks import walk_by_action
+from dsmc.frontend.project import Job
+from dsmc.frontend.variants import JobVariant, derive
+from dsmc.histories.observing.completeness import HalfTransactions
+from dsmc.histories.observing.endings import unwrap_endings
+from dsmc.ir.history import KNOWN_SHAPES, WHOLE, Promise
+from dsmc.ir.width import list_wide_choices
+
+_SAMPLED_STATES = 2000
+
+
+def find_half_transaction(
+    job: Job, with_rows: Promise, search: ReadingSearch, *, is_full: bool
+) -> Answer:
+    """Check the reading for an `atomicity` that has rows."""
+    without_rows = Promise(with_rows.property, with_rows.guarantee, with_rows.history).at(
+        with_rows.span
+    )
+    shapes = _sample_shapes(job, with_rows)
+    while True:
+        half = search.decide(_derive(job, with_rows, WHOLE, shapes), is_full=is_full)
+        if not half.is_violated:
+            return half
+        further = search.decide(_derive(job, without_rows, KNOWN_SHAPES, shapes), is_full=is_full)
+        if not further.is_violated:
+            return further if further.doubt else half
+        if not further.clause or further.clause in shapes:
+            return Answer(doubt="a run that commits could not be replayed")
+        shapes.add(further.clause)
+
+
+def _derive(job: Job, promise: Promise, word: str, shapes: Collection[str]) -> JobVariant:
+    stated = replace(promise, words=(word, *sorted(shapes)))
+    return derive(job, properties=[promise.property], guarantees=[stated])
+
+
+def _sample_shapes(job: Job, promise: Promise) -> set[str]:
+    system = _derive(job, promise, WHOLE, ()).system
+    if list_wide_choices(system):
+        return set()  # a walk would enumerate them, so the searches find all shapes
+    observer = next(observer for observer in system.observers if WHOLE in observer.promise.words)
+    numbering = numbered(observer)
+    walks = walk_by_action(PythonMachine(system), range(len(system.actions)))
+    for _ in islice(walks, _SAMPLED_STATES):
+        pass  # the observer notes each commit
+
+    checker, _ = unwrap_endings(numbering.remembers, numbering.remembers.initial)
+    assert isinstance(checker, HalfTransactions)
+    return set(checker.seen)

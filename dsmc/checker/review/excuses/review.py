@@ -1,0 +1,453 @@
+"""Adds to each result that holds what it has excused."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Iterable
+from functools import partial
+
+from dsmc.base.caching import cached_property
+from dsmc.base.caveats import Caveat, CaveatKind
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
+from dsmc.base.phases import phase
+from dsmc.checker.expectations import list_accepted_excuses, should_hold
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.options import Report
+from dsmc.checker.plan import schedule
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.results import Excuse, Result, Vacuous
+from dsmc.checker.review.excuses.half_transactions import find_half_transaction
+from dsmc.checker.review.excuses.saga_ends import SagaEndSearch
+from dsmc.checker.review.excuses.saga_steps import require_all_steps, write_requirement
+from dsmc.checker.review.excuses.search import Answer, ReadingSearch
+from dsmc.checker.review.excuses.stuck_readings import (
+    NO_BUDGET,
+    STUCK,
+    StuckReading,
+    check_stuck_readings,
+    needs_reading,
+    warn_of_endless_run,
+    write_never_stuck,
+)
+from dsmc.checker.review.needs import add_vacuous_guarantees
+from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.checker.strategies.stuck.search import LABEL, StuckQuestion
+from dsmc.checker.verdicts import add_details, adopt_vacuity, find_named_result, rename_result
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import catch_stop
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import (
+    find_parts,
+    has_quiescent_part,
+    list_events,
+    list_properties,
+    write_guarantee,
+)
+from dsmc.frontend.lower.topology import find_topology
+from dsmc.frontend.readings import StatedReading, find_readings, list_sagas, require_saga_ends
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.variants import JobVariant, derive, restate_progress
+from dsmc.histories.declarations.model import Premise, Reading
+from dsmc.ir.history import ProgressForm, Promise
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Purpose, Quiescent
+
+#: The warnings that stand at a property and say what it excuses.
+_WARNED_RUNS = {
+    "D807": "a run in which a restarted node falls behind",
+    "D830": "a run that never comes to rest",
+    "D861": "every run with a partition",
+    "D883": "a run in which a role outside the group never delivers",
+    "D884": "a run in which a dependency travels outside the history",
+}
+#: The names of the readings that change the model instead of the guarantee.
+_CHANGED_MODELS = {
+    Premise.HEALING: "lasting_partition",
+    Premise.UNDECLARED_STEPS: "skipped_steps",
+    Premise.UNNAMED_KEYS: "half_transaction",
+}
+
+
+def add_excuses(check: Check, report: Report) -> Report:
+    """Return a report whose results say what they excuse, without the warnings that were refuted."""
+    review = _Review(check, report)
+    system = report.system
+    review.check_stuck_states()
+    if system.observers or Purpose.PROGRESS.select(system.variables):
+        review.check_guarantees()
+    review.adopt_warnings()
+    report = add_details(report, tuple(map(review.complete, review.results)))
+    return replace(
+        report,
+        warnings=tuple(sorted(review.warnings, key=lambda warning: warning.order)),
+        notes=(*report.notes, *review.list_notes()),
+    )
+
+
+class _Review:
+    """Collects the excuses of one report."""
+
+    def __init__(self, check: Check, report: Report) -> None:
+        self._check = check
+        self._job = report.job
+        self.results = report.results
+        self._report = report
+        self.warnings = list(report.warnings)
+
+        work = sum(entry.work for entry in report.attempts)
+        self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, work))
+        self._stuck_work = max(schedule.LEAST_STUCK_WORK, schedule.STUCK_SHARE * work)
+        #: Several guarantees may have the same reading. The key has the line to write, such as other faults.
+        self._answers: dict[tuple[Promise, str, bool], Answer] = {}
+        #: The readings in which every saga must end, by the name of its part at rest.
+        self._saga_ends: dict[str, StuckReading] = {}
+        #: The properties whose work may go on forever, but can always succeed.
+        self._recovering: list[str] = []
+        #: What the searches for endless sagas took on trust, each after the name of its property.
+        self._assumptions: list[str] = []
+        #: By the name of the property.
+        self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
+        #: By the name of the property, and then of the reading.
+        self._doubts: dict[str, dict[str, str]] = {result.name: {} for result in report.results}
+
+    @cached_property
+    def _program(self) -> Program:
+        return unchosen(self._job)
+
+    def check_stuck_states(self) -> None:
+        """Look for stuck states, for all properties that hold at rest together."""
+        holding = list(filter(needs_reading, self.results))
+        if not holding:
+            return
+        is_full = any(self._needs_full_search(result, STUCK) for result in holding)
+        readings = self._read_with_saga_ends([result.name for result in holding], is_full=is_full)
+
+        for result in holding:
+            reading = readings[result.name]
+            statement = write_never_stuck(self._program, result.name)
+            if reading.run:
+                self._excuses[result.name].append(
+                    self._excuse_stuck(result, reading, statement, STUCK)
+                )
+            elif reading.loop:
+                self.warnings.append(warn_of_endless_run(result.prop, reading, statement))
+            elif reading.doubt:
+                doubt = f"the search for stuck states was cut short: {reading.doubt}"
+                self._doubts[result.name][STUCK] = doubt
+            elif reading.is_endless or _never_rests(result):
+                self._recovering.append(result.name)
+            if _never_rests(result) and not reading.doubt:
+                self._run_limited(result, STUCK, partial(self._revise_vacuity, result))
+
+    def list_notes(self) -> list[Caveat]:
+        """Return the assumptions behind the properties whose work may go on forever, but is never stuck."""
+        notes = list(self._assumptions)
+        names = [name for name in self._recovering if not self._has_stuck_run(name)]
+        if names:
+            notes.append(
+                f"{', '.join(names)}: never stuck; retries are assumed to succeed in the end"
+            )
+        return [Caveat(CaveatKind.ASSUMPTION, note) for note in notes]
+
+    def _has_stuck_run(self, name: str) -> bool:
+        return any(excuse.name == STUCK for excuse in self._excuses.get(name, ()))
+
+    def _read_with_saga_ends(self, names: list[str], *, is_full: bool) -> dict[str, StuckReading]:
+        """Return the readings of some properties, and record those in which their sagas must end.
+
+        A saga that can always end is never stuck, so one search usually answers both questions.
+        """
+        stricter = derive(self._job, properties=names, rewrite=require_saga_ends)
+        readings = self._read_stuck(stricter, is_full=is_full)
+
+        unproved = []
+        for saga in list_sagas(self._program):
+            name = saga.name_quiescent_part()
+            if name in readings:
+                reading = self._saga_ends[name] = readings[name]
+                if reading.run or reading.loop or reading.doubt not in ("", NO_BUDGET):
+                    unproved.append(name)
+        if unproved:
+            stated = derive(self._job, properties=unproved)
+            readings |= self._read_stuck(stated, is_full=is_full, has_own_budget=True)
+        return readings
+
+    def _read_stuck(
+        self, variant: JobVariant, *, is_full: bool, has_own_budget: bool = False
+    ) -> dict[str, StuckReading]:
+        """Return the readings of a variant's selected properties, within the time that is left."""
+        report = self._report
+        runner = self._check.runner
+        names = variant.properties or ()
+        spent = 0.0
+        if not has_own_budget:
+            spent = sum(entry.work for entry in runner.log if entry.variant.startswith(LABEL))
+        with (
+            catch_stop(runner.notice) as caught,
+            enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
+        ):
+            runner.raise_if_stopped()
+            # Lowering the variant is worth its cost only if that changes what the states record.
+            system = variant.system if self._program.promises else report.system
+            at_rest = [prop.name for prop in system.properties if isinstance(prop, Quiescent)]
+            judged = tuple(name for name in names if name in at_rest)
+            growing = report.shortcut.unbounded if report.shortcut else frozenset()
+            work = math.inf if is_full else self._stuck_work - spent
+            question = StuckQuestion(
+                variant.program, system, judged, report.statistics, growing=growing, work=work
+            )
+            return check_stuck_readings(self._check, question)
+        return dict.fromkeys(names, StuckReading(doubt=caught.reason))
+
+    def _excuse_stuck(
+        self, result: Result, reading: StuckReading, statement: str, name: str
+    ) -> Excuse:
+        excuse = Excuse(reading.run, statement, name=name, counterexample=reading.counterexample)
+        return self._select_trace(result, excuse)
+
+    def _select_trace(self, result: Result, excuse: Excuse) -> Excuse:
+        """Keep the counterexample, under the name of its excuse, only if that fails the check."""
+        violation = excuse.counterexample
+        if violation and self._needs_full_search(result, excuse.name):
+            return replace(excuse, counterexample=rename_result(violation, excuse.name))
+        return replace(excuse, counterexample=None)
+
+    def _revise_vacuity(self, result: Result) -> None:
+        """Test a property for vacuity as `never stuck`, since it was judged although no run rests."""
+        restate = partial(restate_progress, ProgressForm.NEVER_STUCK)
+        variant = derive(self._job, properties=[result.name], rewrite=restate)
+        compiled = ProgramVariant.compile(variant, add_vacuous_guarantees)
+        compiled = compiled._replace(deadline=Deadline(self._stuck_work))
+        report = run_nested(self._check, compiled, CheckPurpose.READINGS)
+
+        restated = find_named_result(report, result.name)
+        if restated.verdict is not Verdict.UNKNOWN:
+            self.results = adopt_vacuity(self.results, restated)
+
+    def check_guarantees(self) -> None:
+        """Check the stricter readings of each guarantee that holds, and not just vacuously."""
+        for promise in self._program.promises:
+            names = list_properties(self._program, promise)
+            parts = [result for result in self.results if result.name in names]
+            holds = all(part.verdict is Verdict.HOLDS for part in parts)
+            if holds and any(part.vacuous is not Vacuous.YES for part in parts):
+                self._check_guarantee(promise, parts[0], find_readings(self._program, promise))
+                if promise in list_sagas(self._program):
+                    self._check_saga_ends(promise, parts[-1])
+            elif self._relies_only_on_safety(parts):
+                readings = filter(self._is_safety_reading, find_readings(self._program, promise))
+                self._check_guarantee(promise, parts[0], readings)
+
+    def _check_saga_ends(self, promise: Promise, result: Result) -> None:
+        """Excuse a saga that has no step in effect but retries forever. `result` is the part at rest."""
+        is_reported = self._excuses[result.name] or self._doubts[result.name]
+        if is_reported or not isinstance(result.prop, Quiescent):
+            return
+        find_excuse = partial(self._find_endless_saga, promise, result)
+        if excuse := self._run_limited(result, STUCK, find_excuse):
+            self._excuses[result.name].append(excuse)
+
+    def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
+        is_full = self._needs_full_search(result, STUCK)
+        known = self._saga_ends.get(result.name)
+        says_never_stuck = known is None
+        is_unlimited = is_full or says_never_stuck
+        search = SagaEndSearch(
+            self._job,
+            promise,
+            read_stuck=partial(self._read_stuck, is_full=is_unlimited, has_own_budget=True),
+            check_at_rest=partial(self._search.decide, is_full=is_full),
+        )
+
+        finding = search.run(known)
+        if finding.assumption:
+            self._assumptions.append(f"{result.name}: {finding.assumption}")
+        if finding.doubt:
+            doubt = f"the search for a saga that never ends was cut short: {finding.doubt}"
+            self._doubts[result.name][STUCK] = doubt
+        return self._select_trace(result, finding.excuse) if finding.excuse else None
+
+    def _relies_only_on_safety(self, parts: list[Result]) -> bool:
+        """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""
+        match parts:
+            case [safety, progress] if safety.verdict is Verdict.HOLDS:
+                is_given_up = not should_hold(self._job, progress, self.results)
+                return is_given_up and should_hold(self._job, safety, self.results)
+        return False
+
+    def _is_safety_reading(self, stated: StatedReading) -> bool:
+        if stated.reading.premise is Premise.UNDECLARED_STEPS:
+            return True  # only its safety part is checked
+        return not any(part.progress for part in find_parts(self._program, stated.promise))
+
+    def _check_guarantee(
+        self, promise: Promise, result: Result, readings: Iterable[StatedReading]
+    ) -> None:
+        """Check some readings of one guarantee. `result` is that of its first part."""
+        accepted = list_accepted_excuses(self._job, result.name)
+        # One excuse is enough for a warning. But an accepted one must not hide the others.
+        needs_all = self._is_strict(result) or bool(accepted)
+
+        skipped: set[StatedReading] = set()
+        for stated in readings:
+            if stated in skipped:
+                continue
+            skipped.add(stated)
+            name = _name_reading(stated)
+            check_reading = partial(self._check_reading, promise, stated, result)
+            excuse = self._run_limited(result, name, check_reading)
+            if excuse:
+                self._excuses[result.name].append(excuse)
+            if excuse and not needs_all:
+                self._doubts[result.name].clear()
+                return
+            is_given_up = excuse or name in accepted
+            if is_given_up and stated.reading.premise not in _CHANGED_MODELS:
+                skipped.update(find_readings(self._program, stated.promise))  # its stricter forms
+
+    def _check_reading(
+        self, promise: Promise, stated: StatedReading, result: Result
+    ) -> Excuse | None:
+        """Return the excuse that a reading shows. If it is undecided, record the doubt."""
+        name = _name_reading(stated)
+        is_full = self._needs_full_search(result, name)
+        variant, statement = self._derive_variant(stated)
+        key = (stated.promise, statement, is_full)
+        if stated.reading.premise is Premise.UNNAMED_KEYS:
+            self._answers[key] = self._find_half_transaction(stated.promise, is_full=is_full)
+        elif key not in self._answers:
+            self._answers[key] = self._search.decide(variant, is_full=is_full)
+        answer = self._answers[key]
+        warning = self._find_warning(promise, stated.reading)
+
+        if answer.is_violated:
+            violation = answer.counterexample
+            return Excuse(
+                stated.reading.describe_run(answer.clause),
+                statement,
+                warning.code if warning else "",
+                name,
+                changes_model=stated.reading.premise in _CHANGED_MODELS,
+                counterexample=rename_result(violation, name) if violation else None,
+            )
+
+        reason = answer.doubt
+        if not reason and self._may_get_stuck(promise, stated):
+            *_, stuck = self._read_stuck(variant, is_full=is_full).values()
+            if stuck.run:
+                return self._excuse_stuck(result, stuck, f"{statement} never stuck", name)
+            reason = stuck.doubt
+        if reason:
+            doubt = f"the stricter check with `{statement}` was cut short: {reason}"
+            self._doubts[result.name][name] = doubt
+        elif warning:
+            self.warnings.remove(warning)  # the search has refuted it
+        return None
+
+    def _find_half_transaction(self, promise: Promise, *, is_full: bool) -> Answer:
+        """Check that reading. Either answer replaces the warnings that only suspect the same."""
+        answer = find_half_transaction(self._job, promise, self._search, is_full=is_full)
+        if not answer.doubt:
+            refuted = {
+                ("D865", event.span) for event in list_events(self._program, promise.history)
+            }
+            self.warnings = [
+                kept for kept in self.warnings if (kept.code, kept.span) not in refuted
+            ]
+        return answer
+
+    def _is_strict(self, result: Result) -> bool:
+        """Would an excuse of this property fail the check?"""
+        return self._check.options.fail_on_caveats and should_hold(self._job, result, self.results)
+
+    def _needs_full_search(self, result: Result, reading: str) -> bool:
+        """Does the exit code depend on a reading? It then gets the full limits, and keeps its trace."""
+        is_accepted = reading in list_accepted_excuses(self._job, result.name)
+        return self._is_strict(result) and not is_accepted
+
+    def _run_limited(
+        self, result: Result, reading: str, check_reading: Callable[[], Excuse | None]
+    ) -> Excuse | None:
+        """Check a reading in the time that is left. A limit or Ctrl-C only leaves a doubt."""
+        runner = self._check.runner
+        with (
+            catch_stop(runner.notice) as caught,
+            enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
+            phase("checking stricter guarantees"),
+        ):
+            runner.raise_if_stopped()
+            return check_reading()
+        self._doubts[result.name][reading] = f"the stricter checks were cut short: {caught.reason}"
+        return None
+
+    def _may_get_stuck(self, promise: Promise, stated: StatedReading) -> bool:
+        """Is a reading judged at rest, and has no stuck run of the guarantee itself been reported?"""
+        if stated.reading.premise in _CHANGED_MODELS:
+            return False
+        is_reported = self._has_stuck_run(list_properties(self._program, promise)[-1])
+        return has_quiescent_part(self._program, stated.promise) and not is_reported
+
+    def _derive_variant(self, stated: StatedReading) -> tuple[JobVariant, str]:
+        """Return the variant that checks a reading, and the line with which a spec does the same."""
+        promise = stated.promise
+        names = list_properties(self._program, promise)
+        if stated.reading.premise is Premise.UNDECLARED_STEPS:
+            complete = require_all_steps(self._job, self._program, promise)
+            # The steps matter only for the safety part.
+            variant = derive(self._job, properties=[promise.property], guarantees=[complete])
+            return variant, write_requirement(self._program, complete)
+        if stated.reading.premise is not Premise.HEALING:
+            variant = derive(self._job, properties=names, guarantees=[promise])
+            return variant, stated.reading.edit or write_guarantee(promise)
+        from dsmc.checker.inputs.partitions import find_partitions
+
+        # As in `dsmc cap`, each client keeps a server. Otherwise no design would be available.
+        topology = find_topology(self._program, [promise.history])
+        faults = find_partitions(self._job, self._program, topology).build_faults(heals=False)
+        lines: tuple[ast.FaultClause | str, ...] = (*faults.others, *faults.partitions)
+        variant = derive(self._job, faults=lines, properties=names, guarantees=[promise])
+        return variant, f"faults {{ {faults.text} }}"
+
+    def _find_warning(self, promise: Promise, reading: Reading) -> Diagnostic | None:
+        for warning in self.warnings:
+            if warning.code == reading.warning and warning.span == promise.span:
+                return warning
+        return None
+
+    def adopt_warnings(self) -> None:
+        """Record an excuse for each warning that states one, unless a reading has done so."""
+        for warning in self.warnings:
+            parts = [result for result in self.results if result.prop.span == warning.span]
+            if warning.code not in _WARNED_RUNS or not parts:
+                continue
+            known = [excuse.warning for part in parts for excuse in self._excuses[part.name]]
+            progress = parts[-1]  # a guarantee's safety part comes first
+            if warning.code not in known and progress.verdict is Verdict.HOLDS:
+                excuse = Excuse(_WARNED_RUNS[warning.code], warning=warning.code, name=warning.code)
+                self._excuses[progress.name].append(excuse)
+
+    def complete(self, result: Result) -> Result:
+        """Return a result with its excuses."""
+        excuses = tuple(self._excuses[result.name])
+        doubts = self._doubts[result.name]
+        return replace(
+            result,
+            excuses=excuses,
+            excuse_doubt=next(iter(doubts.values()), ""),
+            undecided_readings=tuple(doubts.items()),
+        )
+
+
+def _never_rests(result: Result) -> bool:
+    return result.vacuity is not None and result.vacuity.never_rests
+
+
+def _name_reading(stated: StatedReading) -> str:
+    """Return the word with which a model accepts the violation of a reading."""
+    promise = stated.promise
+    return _CHANGED_MODELS.get(
+        stated.reading.premise, "_".join((promise.guarantee, *promise.words))
+    )

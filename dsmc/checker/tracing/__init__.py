@@ -1,0 +1,1 @@
+"""Gives a validated run its trace, with the values and hints that belong to it."""
