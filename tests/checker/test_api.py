@@ -213,3 +213,18 @@ def test_a_note_says_when_no_allowance_is_left_for_advice(spec, monkeypatch):
     report = check(*load(spec(COUNTERS)), Options(limits=Limits(10)))
     assert sum(note.startswith("advice may be missing") for note in report.notes) == 1
     assert not report.interrupted
+
+
+def test_a_witness_has_a_trace_only_on_request(spec):
+    text = "var n: 0..3 = 0\naction step when n < 3 { n += 1 }\nreachable two { n == 2 }\n"
+    (job,) = load(spec(text))
+    traced = check(job).result("two")
+    untraced = check(job, Options(traces_witnesses=False)).result("two")
+    assert traced.trace is not None
+    assert untraced == replace(traced, trace=None)
+
+
+def test_a_witness_that_fails_its_model_always_has_a_trace(spec):
+    text = "var n: 0..3 = 0\naction step when n < 3 { n += 1 }\nreachable two { n == 2 }\n"
+    (job,) = load(spec(text + "model never { expect two unreachable }"))
+    assert check(job, Options(traces_witnesses=False)).result("two").trace is not None

@@ -53,6 +53,7 @@ scenario s impossible {
 OTHER_OPTIONS = {
     "fail_on_caveats": {"fail_on_caveats": True},
     "explain_expected": {"explain_expected": False},
+    "traces_witnesses": {"traces_witnesses": False},
     "first": {"first": True},
     "checkpoint": {"checkpoint": "saved"},
     "resume": {"checkpoint": "saved", "resume": True},
