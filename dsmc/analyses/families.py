@@ -85,7 +85,8 @@ def is_vacuous(result: Result) -> bool:
 def list_families(history: History, promises: Iterable[Promise] = ()) -> list[Family]:
     """Return the families of a history. A guarantee that is comparable to no other is its own family.
 
-    Atomicity and durability need `recover` events, or rows in one of the spec's `promises`.
+    Atomicity and durability need `recover` events, or rows in one of the spec's `promises`. A guarantee
+    that is opt-in must be among those.
     """
     own = [promise for promise in promises if promise.history == history.name]
     with_rows = {promise.guarantee for promise in own if isinstance(promise, RowsPromise)}
@@ -94,6 +95,8 @@ def list_families(history: History, promises: Iterable[Promise] = ()) -> list[Fa
         family = guarantee.family
         if guarantee.name in (SERIALIZABLE_EFFECTS, NO_LOST_EFFECT):
             continue  # they only refine isolation levels
+        if guarantee.is_opt_in and all(promise.guarantee != guarantee.name for promise in own):
+            continue
         if guarantee.stands_for or guarantee.parts:
             continue  # other guarantees cover it
         if family in (declarations.Family.COMPLETION, declarations.Family.ANOMALY):

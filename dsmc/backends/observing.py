@@ -17,7 +17,7 @@ from dsmc.backends.objects import Typed, declared
 from dsmc.backends.tracking import MachineBuilder, Tracker
 from dsmc.base.aliases import forward
 from dsmc.histories.budget import Budget
-from dsmc.histories.check import GUARANTEES, guarantee
+from dsmc.histories.check import OF_OBJECTS, guarantee
 from dsmc.histories.declarations.clauses import select_saga_clauses
 from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Name, Value
@@ -344,8 +344,10 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             raise UnknownGuaranteeError(other)
         case "transactions", _:
             return _observe_transactions(observer)
-        case _, other if all(known.name != other for known in GUARANTEES):
+        case _, other if all(known.name != other for known in OF_OBJECTS):
             raise UnknownGuaranteeError(other)
+        case _, "strict_linearizable":
+            return Linearizable(specification(observer.history), is_strict=True)
         case _, "linearizable":
             return Linearizable(specification(observer.history))
         case _, other:

@@ -16,6 +16,7 @@ from dsmc.histories.findings import Finding, Weaker, all_of
 from dsmc.histories.fitting import specification
 from dsmc.histories.formats.mistakes import UNKNOWN, refuse_all
 from dsmc.histories.linearization.linearizable import linearizable
+from dsmc.histories.linearization.strict import check_strictly
 from dsmc.histories.model import Operations
 from dsmc.histories.objects import Specification
 from dsmc.histories.verdict import Holds, Undecided, Verdict
@@ -49,6 +50,8 @@ GUARANTEES = (
     Guarantee("writes_follow_reads", session_guarantees.writes_follow_reads),
     Guarantee("convergent", convergence.convergent),
 )
+#: Those of `all`, and the one that is checked only by name.
+OF_OBJECTS = (Guarantee("strict_linearizable", check_strictly), *GUARANTEES)
 WORKLOADS = (
     Workload("counter_bounds", workloads.counter_bounds),
     Workload("no_lost_adds", workloads.no_lost_adds),
@@ -58,7 +61,7 @@ WORKLOADS = (
 )
 _HARD = "sequential"  # to decide
 
-_NAMED: dict[str, Guarantee | Workload] = {g.name: g for g in (*GUARANTEES, *WORKLOADS)}
+_NAMED: dict[str, Guarantee | Workload] = {g.name: g for g in (*OF_OBJECTS, *WORKLOADS)}
 
 
 def named(name: str) -> Guarantee | Workload:
@@ -73,7 +76,7 @@ def guarantee(name: str, words: Collection[str] = ()) -> Guarantee:
     """The guarantee on objects of a name, with the words that a spec adds to it."""
     if "real_time" in words:
         return Guarantee(name, session_guarantees.IN_REAL_TIME[name])
-    return next(one for one in GUARANTEES if one.name == name)
+    return next(one for one in OF_OBJECTS if one.name == name)
 
 
 # ---------------------------------------------------------------- all of them

@@ -15,6 +15,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
 from dsmc.histories import check
 from dsmc.histories.budget import LIMITS, Budget, run_limited
+from dsmc.histories.declarations.operations import REAL_TIME_MODELS
 from dsmc.histories.findings import Finding, Weaker
 from dsmc.histories.fitting import normalise, parse_initial, specification
 from dsmc.histories.formats.log_clocks import LinesDecide
@@ -219,7 +220,7 @@ class Recorded:
 
     def _is_trivially_linearizable(self, word: str) -> bool:
         """As in Knossos, a history whose operations all definitely failed is linearizable."""
-        if normalise(word) != "linearizable":
+        if normalise(word) not in REAL_TIME_MODELS:
             return False
         return {one.status for one in self.operations.operations} == {Status.FAIL}
 

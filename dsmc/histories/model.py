@@ -86,6 +86,7 @@ class Operation(Node):
     `session` is whose order of calls is promised to be seen; it is the process unless recorded
     otherwise. `returned` is None while nothing came back: such an operation has no end. One that `goes_on`
     belongs to the same call as the one before it, at the same times, and comes after that.
+    `abandoned` is when the client of an operation without a response crashed or gave up, if it did.
     """
 
     id: int
@@ -98,6 +99,12 @@ class Operation(Node):
     invoked: int
     returned: int | None
     goes_on: bool = False
+    abandoned: int | None = None
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether it has an end but no known outcome, so that it takes effect before that end or never."""
+        return self.status is Status.INFO and self.returned is not None
 
     @property
     def deadline(self) -> float:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import operator
 from bisect import bisect
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Any, Final
 
@@ -52,6 +52,8 @@ class Choice(Frozen):
 
     answers: tuple[Value, ...]
     after: Callable[[Any, Any, Any], Value]
+    #: If the answers cannot be listed in advance: from a state to those that would change it.
+    list_answers: Callable[[Any], Iterable[Value]] | None = None
 
 
 class Function(Frozen):
@@ -253,7 +255,8 @@ def unordered_queue(initial: Value = ()) -> Specification:
     """A bag: `dequeue` returns any element, or nil if there is none.
 
     A pending dequeue removes the first element. No order is lost by that: it is needed only to empty
-    the queue, so it can wait until all remaining elements must go.
+    the queue, so it can wait until all remaining elements must go. An optional one cannot wait, so it
+    may remove any element.
     """
 
     def enqueue(state: Any, arg: Any) -> tuple[Value, Value]:
@@ -268,7 +271,7 @@ def unordered_queue(initial: Value = ()) -> Specification:
 
     functions = {
         "enqueue": Function(enqueue, takes=NOT_NIL, gives=NOTHING),
-        "dequeue": replace(queue().functions["dequeue"], choice=Choice((), remove)),
+        "dequeue": replace(queue().functions["dequeue"], choice=Choice((), remove, dict.fromkeys)),
     }
     return Specification("unordered_queue", initial, functions, "the queue holds", LIST)
 

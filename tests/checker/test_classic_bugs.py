@@ -91,6 +91,7 @@ SEPARATED = {
     "conv_arrival_order": ["convergent", "strong_convergence"],
     "conv_unreplicated": ["convergent"],
     "fifo_no_numbers": ["fifo_order"],
+    "lin_late_write": ["strict_linearizable"],
     "mr_two_replicas": ["monotonic_reads"],
     "once_heartbeat_as_data": ["exactly_once", "no_creation", "no_duplication"],
     "reliable_no_relay": ["reliable"],

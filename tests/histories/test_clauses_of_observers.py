@@ -54,6 +54,7 @@ OBSERVERS = {
     "saga_effects": lambda: SagaEffects((1, 2), is_ordered=True),
     "saga_once": lambda: SagaOnce(is_delegated=False),
     "linearizable": lambda: Linearizable(REGISTER),
+    "strict": lambda: Linearizable(REGISTER, is_strict=True),
     "sessions": observe_sessions,
     "isolation": observe_isolation,
     "uncommitted": lambda: UncommittedReads(0),
@@ -106,7 +107,7 @@ def parse_events(kind, history):
                 yield HistoryEvent(method, client)
             elif method == "refuse":
                 yield HistoryEvent("refused", client, method="write")
-            elif kind in ("linearizable", "sessions"):
+            elif kind in ("linearizable", "strict", "sessions"):
                 yield from list_register_events(client, method, *args)
             elif kind == "database":
                 yield build_database_event(client, method, args)

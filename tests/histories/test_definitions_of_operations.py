@@ -89,7 +89,8 @@ def test_textbook_histories_violate_the_known_guarantees(text):
     calls, names = list_calls(parse(text)), list_guarantees(OBJECTS["kv"])
     spec = SPECIFICATIONS["register"](0)
     verdicts = {name: read_verdict(check(record(calls), name, spec, Budget())) for name in names}
-    assert verdicts == {name: name not in TEXTBOOK[text].split() for name in names}
+    assert verdicts.pop("strict_linearizable") == verdicts["linearizable"]  # nothing is abandoned
+    assert verdicts == {name: name not in TEXTBOOK[text].split() for name in verdicts}
 
 
 @pytest.mark.slow

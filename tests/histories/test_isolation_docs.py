@@ -8,7 +8,7 @@ import pytest
 
 from dsmc.cli.docgen import replace_generated
 from dsmc.cli.guarantee_tables import list_guarantee_tables
-from dsmc.histories.check import GUARANTEES, WORKLOADS
+from dsmc.histories.check import OF_OBJECTS, WORKLOADS
 from dsmc.histories.declarations import Subject, list_declarations, list_implied
 from dsmc.histories.formats.reading import FORMATS
 from dsmc.histories.guarantees import KNOWN
@@ -37,7 +37,7 @@ def test_the_page_of_histories_has_a_row_for_each_format_and_workload() -> None:
 
 def test_the_page_of_guarantees_has_a_row_for_each_consistency_model() -> None:
     page = (DOCS / "guarantees.md").read_text(encoding="utf-8")
-    assert [one.name for one in GUARANTEES if f"\n| `{one.name}(h)` |" not in page] == []
+    assert [one.name for one in OF_OBJECTS if f"\n| `{one.name}(h)` |" not in page] == []
 
 
 @pytest.mark.parametrize(("name", "tables"), list_guarantee_tables().items())
@@ -48,7 +48,7 @@ def test_the_generated_tables_are_current(name, tables) -> None:
 
 
 def test_each_declared_guarantee_of_recordings_has_a_checker() -> None:
-    checkers = (*(one.name for one in (*GUARANTEES, *WORKLOADS)), *ALL_LEVELS)
+    checkers = (*(one.name for one in (*OF_OBJECTS, *WORKLOADS)), *ALL_LEVELS)
     assert [one.name for one in KNOWN] == [*checkers, *(f"no_{name}" for name in ANOMALIES)]
 
 

@@ -202,8 +202,14 @@ def read_verdict(verdict):
 
 
 @ALWAYS(("object", "linearizable"))
-def is_linearizable(recorder, record, variants):
-    return any(attempt.has_options == recorder.has_options for attempt in record.attempts)
+def is_linearizable(recorder, record, variants, is_strict=False):
+    attempts = [attempt for attempt in record.attempts if attempt.is_strict == is_strict]
+    return any(attempt.has_options == recorder.has_options for attempt in attempts)
+
+
+@ALWAYS(("object", "strict_linearizable"))
+def is_strictly_linearizable(recorder, record, variants):
+    return is_linearizable(recorder, record, variants, is_strict=True)
 
 
 def list_sessions(record, variants):

@@ -11,7 +11,7 @@ from tests.reference.state import Event, put
 from tests.reference.values import Individual, Map, Some, as_node, as_nodes, rank
 
 #: The guarantees on operations that are decided without a log of them.
-_WITHOUT_LOG = {"linearizable", "available", "convergent"}
+_WITHOUT_LOG = {"linearizable", "strict_linearizable", "available", "convergent"}
 
 
 def prepare(spec):
@@ -114,6 +114,8 @@ class Attempt(NamedTuple):
     done: frozenset = frozenset()
     #: The calls of unknown outcome that have not.
     loose: tuple = ()
+    #: Whether such calls are dropped instead.
+    is_strict: bool = False
 
 
 class OperationRecord(NamedTuple):
@@ -176,8 +178,12 @@ class Operations(Recorder):
             (self.variable,) = (m for m in members.values() if isinstance(m, ast.Variable))
             self.state_type = self.scope.make_type(self.variable.type)
         self.keeps_log = any(one.name not in _WITHOUT_LOG for one in self.guarantees)
-        choices = (False, True) if "linearizable" in self.asked else ()
-        self.start = OperationRecord(frozenset(Attempt(c, self.make_object(c)) for c in choices))
+        attempts = {
+            Attempt(has_options, self.make_object(has_options), is_strict=name != "linearizable")
+            for name in self.asked & {"linearizable", "strict_linearizable"}
+            for has_options in (False, True)
+        }
+        self.start = OperationRecord(frozenset(attempts))
 
     def make_object(self, has_options):
         if self.custom:
@@ -256,7 +262,7 @@ class Operations(Recorder):
             done = dict(attempt.done)
             has_effect, actual = client in done, done.pop(client, None)
             attempt = attempt._replace(done=frozenset(done.items()))
-            if how == "unknown" and not has_effect:
+            if how == "unknown" and not has_effect and not attempt.is_strict:
                 attempts.add(
                     attempt._replace(loose=tuple(sorted((*attempt.loose, call), key=repr)))
                 )

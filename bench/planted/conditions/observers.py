@@ -146,6 +146,8 @@ _EDITS: dict[str, Edit | Skip] = {
     "linearizable: a crash repeats no effect": Edit(
         _LINEARIZABILITY, "answer is not PENDING", "False"
     ),
+    "strict: no effect after a timeout": Edit(_LINEARIZABILITY, "self._is_strict or ", ""),
+    "strict: no effect after a crash": Edit(_LINEARIZABILITY, "node == crashed", "False"),
     "sessions: a refusal has no effect": Edit(
         _RECORDED, '("begin", "unknown")', '("begin", "unknown", "refused")'
     ),

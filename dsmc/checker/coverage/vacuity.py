@@ -19,6 +19,7 @@ from dsmc.checker.coverage.antecedents import (
     list_ltl_claims,
     of_formula,
 )
+from dsmc.histories.declarations.operations import REAL_TIME_MODELS
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.build import any_of
@@ -136,7 +137,7 @@ class _Prober:
                     asked[number] = tuple(self._triggers(prop, claim) for claim in found)
         untold = {
             number: self._untold(observer) for number, observer in self._observed()
-            if observer.promise.guarantee != "linearizable"
+            if observer.promise.guarantee not in REAL_TIME_MODELS
             and isinstance(self._system.properties[number], y.Invariant)
         }  # fmt: skip
         self._reuses_run_probes = True

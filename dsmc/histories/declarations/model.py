@@ -158,6 +158,8 @@ class Declaration(Frozen):
     on_recordings: str = ""
     #: The readings to check if it holds. The first that is violated is reported.
     stricter: tuple[Reading, ...] = ()
+    #: The commands that try every guarantee leave it out, unless the spec states it.
+    is_opt_in: bool = False
 
     @property
     def name(self) -> str:

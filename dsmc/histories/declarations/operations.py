@@ -68,7 +68,18 @@ _workload = partial(
 _TERRY = "Terry et al. 1994"
 _PRAM = ("read_your_writes", "monotonic_reads", "monotonic_writes")
 
+#: The consistency models that order the operations on each object by real time alone.
+REAL_TIME_MODELS = ("strict_linearizable", "linearizable")
+
 DECLARATIONS = (
+    _consistency(
+        "strict_linearizable",
+        "As `linearizable`, and an operation whose client crashed or gave up takes effect before"
+        " that moment, or never",
+        "Aguilera and Frølund 2003",
+        ("linearizable",),
+        is_opt_in=True,
+    ),
     _consistency(
         "linearizable",
         "The operations on each object have a legal order that respects real time",

@@ -50,6 +50,8 @@ class Call(Frozen):
     completion: Event | None
     invoked: int | None
     returned: int | None
+    #: The position of an :info completion.
+    abandoned: int | None = None
 
     @property
     def event(self) -> Event:
@@ -139,8 +141,9 @@ def _completed(source: Source, call: Call, event: Event, position: int) -> Call:
     keys = call.key, event.fields.get("key")
     if None not in keys and keys[0] != keys[1]:
         reject_mismatch(source, event, ":key", *keys)
-    returned = None if event.type == "info" else position
-    return Call(call.invocation, event, call.invoked, returned)
+    if event.type == "info":
+        return Call(call.invocation, event, call.invoked, returned=None, abandoned=position)
+    return Call(call.invocation, event, call.invoked, returned=position)
 
 
 def _refuse_second(source: Source, first: Event, second: Event) -> NoReturn:

@@ -106,11 +106,12 @@ def _quoted(names: Any) -> str:
 
 def _operation(id: int, row: Mapping[str, Any], ranks: Mapping[Any, int]) -> Operation:
     status = Status(_status(row))
-    ended = row.get("returned") is not None and status is not Status.INFO
+    end = None if row.get("returned") is None else ranks[row["returned"]]
+    returned, abandoned = (None, end) if status is Status.INFO else (end, None)
     return Operation(
         id, row["session"], row.get("object"), row["f"], row.get("arg"),
         _result(row) if status is Status.OK else PENDING, status,
-        ranks[row["invoked"]], ranks[row["returned"]] if ended else None,
+        ranks[row["invoked"]], returned, abandoned=abandoned,
     )  # fmt: skip
 
 

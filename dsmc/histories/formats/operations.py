@@ -85,8 +85,9 @@ def _operation(source: Source, call: Call, id: int, keyed: bool, skip: Skip) -> 
         result = None
     result = result if is_ok else PENDING
     one = Operation(
-        id, event.process, object, event.f, arg, result, call.status, call.invoked, call.returned
-    )
+        id, event.process, object, event.f, arg, result, call.status, call.invoked, call.returned,
+        abandoned=call.abandoned,
+    )  # fmt: skip
     return one.at(span_line(source, last.at))
 
 

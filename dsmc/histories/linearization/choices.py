@@ -13,13 +13,14 @@ from dsmc.base.frozen import replace
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import Guarantee
 from dsmc.histories.consistency.sequential import search_interleavings
+from dsmc.histories.declarations.operations import REAL_TIME_MODELS
 from dsmc.histories.model import Operation, Operations, Value
 from dsmc.histories.objects import Specification
 from dsmc.histories.verdict import Holds, Undecided, Verdict, for_some
 
 #: For linearizability, so many choices are tried at most. Its observer does not depend on this.
 MOST = 20_000
-_OF_ANY_OBJECT = ("linearizable", "sequential")  # the others are decided for registers
+_OF_ANY_OBJECT = (*REAL_TIME_MODELS, "sequential")  # the others are decided for registers
 
 
 def decide(one: Guarantee, history: Operations, spec: Specification, budget: Budget) -> Verdict:

@@ -53,7 +53,7 @@ def decided(search: Search, budget: Budget) -> tuple[Operation, ...] | Stuck:
 
 def _first(spec: Specification, operations: Sequence[Operation], budget: Budget) -> Stuck:
     """Halve the history until it is known which end is one too many."""
-    ends = sorted((o for o in operations if o.returned is not None), key=_end)
+    ends = sorted((o for o in operations if o.returned is not None and not o.is_optional), key=_end)
     good, bad = 0, len(ends) - 1  # so many ends are possible; those up to that one are not
     while good < bad:
         budget.spend()

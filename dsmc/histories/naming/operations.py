@@ -13,6 +13,8 @@ from collections.abc import Callable, Iterator, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.histories import words
+from dsmc.histories.declarations.operations import REAL_TIME_MODELS
+from dsmc.histories.linearization.strict import LATE_EFFECT
 from dsmc.histories.model import Operation, Status, Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.objects import Specification
@@ -26,6 +28,7 @@ _CAUSAL = ("causality violation", "no order that respects causality")
 _GAPS = ("WriteCOInitRead", "non-monotonic writes", "write before what it read")
 #: For each guarantee, the name of a violation that fits no pattern, and what it lacks.
 _GENERAL = {
+    "strict_linearizable": ("strictness violation", "no order in which each operation acts before its end"),
     "linearizable": ("non-linearizable result", "no order of the operations that respects real time"),
     "sequential": ("sequential inconsistency", "no order that respects each client's own order"),
     "causal": _CAUSAL,
@@ -48,6 +51,8 @@ def name_anomaly(
 ) -> Breach:
     """Return the anomaly of the response that violates the guarantee; by default, of the last one."""
     last = culprit or max(operations, key=lambda op: op.returned or 0)
+    if verdict.anomaly == LATE_EFFECT:
+        return _report_late_effect(last, operations, verdict)
     breach = None
     if last.status is Status.OK and spec.name in _PATTERNS:
         others = [op for op in operations if op.object == last.object and op is not last]
@@ -67,7 +72,7 @@ def name_anomaly(
 
 def _choose_order(guarantee: str, verdict: Violated) -> Precedes:
     """Return the order of operations on which an explanation of this guarantee may rely."""
-    if guarantee == "linearizable":
+    if guarantee in REAL_TIME_MODELS:
         return _in_real_time
     evidence = set(verdict.involved)
 
@@ -333,6 +338,16 @@ def _find_causal_gap(
     return Breach("causality violation", clause, (*(r.before for r in verdict.reasons), last.id))
 
 
+def _report_late_effect(
+    last: Operation, operations: Sequence[Operation], verdict: Violated
+) -> Breach:
+    """Blame the abandoned operation that the verdict's last reason names."""
+    late = next(op for op in operations if op.id == verdict.reasons[-1].before)
+    update = f"{_name_owner(late, last)} {_describe_call(late)}"
+    clause = f"{_describe(last)}, as if {update} had taken effect after it was abandoned"
+    return Breach(LATE_EFFECT, clause, (late.id, last.id))
+
+
 def _report_stale(read: Operation, update: Operation, what: str) -> Breach:
     clause = f"{_describe(read)} after {_name_owner(update, read)} {what} had completed"
     return Breach("stale read", clause, (update.id, read.id))
@@ -343,7 +358,6 @@ def _describe(op: Operation) -> str:
     if op.f == "read" and op.status is Status.OK:
         key = "" if op.object is None else f" from {words.key(words.value(op.object))}"
         return f"{_name_client(op)} read {words.value(op.result)}{key}"
-    call = op.f if op.arg is None else f"{op.f}({words.value(op.arg)})"
     if op.status is Status.FAIL:
         outcome = "was refused"
     elif op.result is not None:
@@ -352,7 +366,11 @@ def _describe(op: Operation) -> str:
         outcome = "found the queue empty"
     else:
         outcome = "completed"
-    return f"{_name_client(op)}'s {call} {outcome}"
+    return f"{_name_client(op)}'s {_describe_call(op)} {outcome}"
+
+
+def _describe_call(op: Operation) -> str:
+    return op.f if op.arg is None else f"{op.f}({words.value(op.arg)})"
 
 
 def _name_owner(op: Operation, subject: Operation) -> str:

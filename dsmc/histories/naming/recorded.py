@@ -12,6 +12,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.histories import check, words
 from dsmc.histories.budget import LIMITS, Budget
+from dsmc.histories.declarations.operations import REAL_TIME_MODELS
 from dsmc.histories.linearization.linearizable import by_object
 from dsmc.histories.linearization.narrowing import until_end
 from dsmc.histories.model import Operation, Operations, Transaction, Transactions, Value
@@ -45,7 +46,7 @@ def explain_operations(
     groups = by_object(history.operations)
     involved = set(verdict.involved)
     blamed = {op.object for op in history.operations if op.id in involved}
-    has_independent_keys = spec is None or name == "linearizable"
+    has_independent_keys = spec is None or name in REAL_TIME_MODELS
     if not has_independent_keys or len(blamed) != 1 or len(groups) == 1:
         return replace(verdict, explanation=explanation)
 
@@ -81,7 +82,7 @@ def _check_key(
 
 def _summarise(name: str, verdict: Violated, explanation: Explanation) -> str:
     """Return the anomaly and the place of its culprit, as in `stale read, line 8`."""
-    if name == "linearizable" and not verdict.reasons:
+    if name in REAL_TIME_MODELS and not verdict.reasons:
         return verdict.anomaly  # a limit ended the search for the culprit
     breach = explanation.breach
     anomaly = breach.name if breach and breach.is_specific else verdict.anomaly
@@ -112,7 +113,7 @@ def _name(
     verdict: Violated,
 ) -> Breach | None:
     """Find the response that is wrong, and name its anomaly."""
-    if name == "linearizable":
+    if name in REAL_TIME_MODELS:
         stuck_ids = {reason.after for reason in verdict.reasons}
         stuck = [op for op in involved if op.id in stuck_ids]
         ends = [(op.returned, op.id) for op in stuck if op.returned is not None]

@@ -9,6 +9,9 @@ that returns 1 leaves only the second, so a later read of 0 leaves none.
 An operation can take effect only while it is open, so each configuration respects real time. After each event
 the open operations take effect in every order, so no linearization is missed. This is the powerset of Lowe's
 just-in-time linearization (Testing for linearizability, 2017).
+
+An operation whose client crashes or gives up is *abandoned*. It may still take effect later, unless the
+observer checks strict linearizability.
 """
 
 from __future__ import annotations
@@ -54,8 +57,9 @@ class Seen(Frozen):
 class Linearizable:
     """Checks each object alone, which suffices because linearizability is local (Herlihy and Wing, 1990)."""
 
-    def __init__(self, spec: Specification) -> None:
+    def __init__(self, spec: Specification, *, is_strict: bool = False) -> None:
         self._spec = spec
+        self._is_strict = is_strict
         self._unused: _Configs = frozenset({Config(spec.initial, frozenset(), ())})
         self.initial: ObserverState = Seen(frozenset(), frozenset())
         self.undecided_reason = ""
@@ -106,7 +110,7 @@ class Linearizable:
         return self._update(memory, memory.begun - {operation}, operation.object, kept)
 
     def _abandon(self, memory: Seen, operation: Begun) -> Seen:
-        """Close an operation that will get no response. It may take effect at any time, or never."""
+        """Close an operation that will get no response. It may or may not have taken effect."""
         configs = frozenset(
             self._detach(config, operation)
             for config in self._get_configs(memory, operation.object)
@@ -118,7 +122,7 @@ class Linearizable:
         answer = _find_answer(config, operation.client)
         if answer is not PENDING:
             return Config(config.state, config.done - {(operation.client, answer)}, config.left)
-        if self._spec.functions[operation.f].observes(operation.arg, PENDING):
+        if self._is_strict or self._spec.functions[operation.f].observes(operation.arg, PENDING):
             return config
         left = tuple(sorted((*config.left, (operation.f, operation.arg)), key=repr))
         return Config(config.state, config.done, left)

@@ -49,6 +49,8 @@ class Recording:
         of, method = split_qualified(event.text)
         if event.kind == "crash" and event.node.value in self._lives and not self._spans_restarts:
             self._lives[event.node.value] += 1
+        if event.kind == "crash":
+            self._abandon_operations(event.node.value)
         if of != self._history.name or event.kind not in OPERATION_KINDS:
             return
         self._time += 1
@@ -76,8 +78,17 @@ class Recording:
                 one = replace(one, result=what.value, status=Status.OK, returned=self._time)
             elif event.kind == "refused":
                 one = replace(one, status=Status.FAIL, returned=self._time)
+            else:
+                one = replace(one, abandoned=self._time)
             self.operations[one.id], self._outcomes[one.id] = one, _describe_outcome(one, args)
             self.bars[one.id] = replace(self.bars[one.id], text=_describe(one), ended=number)
+
+    def _abandon_operations(self, crashed: int) -> None:
+        """Note when a crash has interrupted the open operations of a node."""
+        for (node, _), number in self._open.items():
+            operation = self.operations[number]
+            if node == crashed and operation.abandoned is None:
+                self.operations[number] = replace(operation, abandoned=self._time)
 
     def emphasise(self, breach: Breach) -> list[int]:
         """Mark the bars of the cited operations, and return their numbers, the culprit's last."""

@@ -114,6 +114,9 @@ def draw_events(rng, of):
 def list_calls(events):
     calls, pending, restarts = [], {}, [0, 0, 0]
     for time, (node, kind, method, key, value) in enumerate(events):
+        if kind in ("restart", "unknown") and node in pending:
+            number = pending.pop(node)
+            calls[number] = calls[number]._replace(abandoned=time)
         if kind == "restart":
             restarts[node] += 1
         elif kind == "begin":
@@ -121,17 +124,16 @@ def list_calls(events):
             calls.append(Call((node, restarts[node]), key, method, value, time))
         elif kind != "unknown":
             status, result = ("ok", value) if kind == "end" else ("fail", None)
-            calls[pending[node]] = calls[pending[node]]._replace(
-                status=status, result=result, end=time
-            )
+            number = pending.pop(node)
+            calls[number] = calls[number]._replace(status=status, result=result, end=time)
     return calls
 
 
 def record(calls):
     operations = []
-    for number, (session, key, method, arg, start, status, result, end) in enumerate(calls):
+    for number, call in enumerate(calls):
+        session, key, method, arg, start, status, result, end, abandoned = call
         result = result if status == "ok" else PENDING
-        operations.append(
-            Operation(number, session, key, method, arg, result, Status(status), start, end)
-        )
+        fields = number, session, key, method, arg, result, Status(status), start, end
+        operations.append(Operation(*fields, abandoned=abandoned))
     return Operations(tuple(operations))

@@ -24,6 +24,8 @@ class Call(NamedTuple):
     status: str = "info"
     result: Any = None
     end: int | None = None
+    #: When its client crashed or gave up.
+    abandoned: int | None = None
 
 
 def list_outcomes(kind, state, method, arg):
@@ -37,6 +39,8 @@ def list_outcomes(kind, state, method, arg):
             return [(arg[1], True)] if state == arg[0] else [(state, False)]
         case "counter", "add":
             return [(state + arg, None)]
+        case "unordered_queue", "dequeue" if state:
+            return [(state[:n] + state[n + 1 :], item) for n, item in enumerate(state)]
         case "set" | "pool", "add":
             return [(state | {arg}, None)]
         case _, "remove":
@@ -77,6 +81,13 @@ def session_order(calls):
 
 def real_time_order(calls):
     return {(a, b) for a, b in permutations(calls, 2) if a.status == "ok" and a.end < b.start}
+
+
+def strict_order(calls):
+    """After Aguilera and Frølund (2003), a crash or a timeout ends a call as a response does."""
+    abandoned = [call for call in calls if call.abandoned is not None]
+    ended_earlier = {(a, b) for a in abandoned for b in calls if a.abandoned < b.start}
+    return real_time_order(calls) | ended_earlier
 
 
 def _has_legal_order(calls, kind, initial, order):
@@ -176,7 +187,11 @@ OF_REGISTERS = {
         e, {(a, b) for a, read in e.rf for b in e.writes if (read, b) in e.so}
     ),
 }
-OF_ANY_OBJECT = {"linearizable": real_time_order, "sequential": session_order}
+OF_ANY_OBJECT = {
+    "strict_linearizable": strict_order,
+    "linearizable": real_time_order,
+    "sequential": session_order,
+}
 
 
 def list_executions(calls, initial):

@@ -11,6 +11,7 @@ from dsmc.histories import words
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import guarantee
 from dsmc.histories.linearization.choices import decide
+from dsmc.histories.linearization.strict import LATE_EFFECT
 from dsmc.histories.model import Operations
 from dsmc.histories.naming.operations import name_anomaly
 from dsmc.histories.verdict import Violated
@@ -45,7 +46,7 @@ def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> An
     missed: list[Message] = []
     if not breach.is_specific:
         details = verdict.sentences
-    elif cited and recording.operations[cited[0]].f != "read":
+    elif cited and recording.operations[cited[0]].f != "read" and breach.name != LATE_EFFECT:
         details, missed = _explain_gap(trace, recording.bars[cited[0]], recording.bars[culprit])
     if verdict.anomaly == "WriteCOInitRead" and breach.is_specific and len(cited) > 1:
         path = join(", then ", map(recording.describe_call, (*cited, culprit)))

@@ -31,6 +31,7 @@ def write_history(rng):
         saga_effects,
         replicas,
         custom_object,
+        late_write,
     )
     text, names, faults = rng.choice(kinds)(lambda *ways: rng.choice(ways))
     chosen = rng.sample(names, rng.randint(1, min(3, len(names))))
@@ -246,6 +247,32 @@ role Client[{clients}] {{
         ["linearizable", "sequential", *OF_REGISTERS, *_STRICTER_SESSIONS],
         ["", "", "crash Replica at most 1", "crash Client at most 1", "duplicate"],
     )
+
+
+def late_write(either):
+    """A write is still in flight when its client gives up or crashes. A read may fence it off."""
+    gives_up = either("timeout { unknown h.write }", "timeout { unknown h.write }", "")
+    write = f"begin h.write(1); send Put to Store; receive {{ Done {{ end h.write }} {gives_up} }}"
+    read = "begin h.read; send Get to Store; receive { Got(v) { end h.read -> v } }"
+    reads = f"{read}; {read}"
+    clients = either(
+        f"role Writer {{ process {{ {write}; {reads} }} }}",
+        f"role Writer {{ process {{ {write} }} }}\nrole Reader {{ process {{ {reads} }} }}",
+    )
+    text = f"""message Put
+message Done
+message Get
+message Got(v: 0..1)
+history h: register<0..1> = 0
+role Store {{
+  var value: 0..1 = 0
+  var is_fenced: bool = false
+  on Put {{ if not is_fenced {{ value := 1; reply Done }} }}
+  on Get {{ is_fenced := {either("false", "false", "true")}; reply Got(value) }}
+}}
+{clients}"""
+    faults = ["", "crash Writer at most 1", "crash Store at most 1", "lose at most 1"]
+    return text, ["strict_linearizable", "linearizable"], faults
 
 
 def tentative(either):

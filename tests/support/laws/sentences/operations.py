@@ -154,6 +154,14 @@ def is_dirty(history, read, client):
     return any(one.status is Status.FAIL for one in updates)
 
 
+@about_response(", as if {client}['s] {name}[({value})] had taken effect after it was abandoned")
+def follows_abandoned(history, last, client, method, argument):
+    client = last.session if client == "its own" else client
+    calls = [one for one in select(history, client, method) if one.status is Status.INFO]
+    calls = [one for one in calls if write(one.arg) == (argument or "none")]
+    return any(one.object == last.object and one.invoked < last.returned for one in calls)
+
+
 @about_response(", which no client had <written|enqueued>")
 def is_phantom(history, read, _):
     updates = _list_updates(history, None, read, write(read.result))
