@@ -17,6 +17,10 @@ from tests.support.common import ROOT, is_many_profile
 from tests.support.definitions.driving import read_verdict
 from tests.support.definitions.operation_histories import OBJECTS, record
 from tests.support.definitions.operations import Call, find_violated, list_outcomes
+from tests.support.fuzz.compare import Comparison, Way
+from tests.support.generator.shapes.histories import late_write
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import Sample
 
 STRICT = "strict_linearizable"
 HISTORIES = 5_000 if is_many_profile() else 300
@@ -153,3 +157,16 @@ faults {{ {fault} }}
     assert report.result("linearizable").word == "holds"
     sentence = report.result(STRICT).trace.diagnosis.sentence
     assert sentence.startswith("Late effect: Reader read 1, as if Writer's write(1) had")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(24 if is_many_profile() else 3))
+def test_reductions_and_the_reference_interpreter_agree(spec, seed):
+    rng = random.Random(seed)
+    design, _, faults = late_write(lambda *ways: rng.choice(ways))
+    fault = faults[seed % len(faults)]
+    text = f"spec late\n{design}\nguarantee strict_linearizable(h)\nfaults {{ {fault} }}\n"
+    Comparison(text).compare(Way("reduced", ("python",)))
+    outcome = compare(Sample(spec(text)))
+    assert not outcome.skipped
+    assert not outcome.differences
