@@ -28,6 +28,7 @@ _CHECKS = {
     "D852": ("threads", "check_sessions"),
     "D853": ("sessions", "check_clients"),
     "D854": ("aborts", "check_aborts"),
+    "D857": ("rollbacks", "check_rollbacks"),
     "D858": ("shared_steps", "check_node_use"),
     "D866": ("rows", "check_missing_rows"),
     "D867": ("databases", "check_direct_writes"),

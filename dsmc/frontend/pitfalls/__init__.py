@@ -28,6 +28,7 @@ from dsmc.frontend.pitfalls import (
     pools,
     quorums,
     recovery,
+    rollbacks,
     rows,
     sagas,
     scenarios,
@@ -60,6 +61,7 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
     yield from map(Suspect, effects.check_labels(inlined))
     yield from map(Suspect, constants.check_conditions(inlined))
     yield from map(Suspect, transactions.check_transactions(written))
+    yield from map(Suspect, rollbacks.check_rollbacks(written))
     yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, disks.check_torn_writes(written))
     yield from map(Suspect, outages.check_outages(written))
