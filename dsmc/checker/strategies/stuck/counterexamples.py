@@ -8,6 +8,7 @@ from typing import NamedTuple
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import Probed
+from dsmc.checker.expectations import list_expected_lengths
 from dsmc.checker.options import Options
 from dsmc.checker.strategies.stuck.abstraction import Abstraction
 from dsmc.checker.subject import Subject
@@ -28,6 +29,8 @@ class Counterexample(NamedTuple):
     subject: Subject
     number: int
     run: Run
+    #: The path to a stuck state, with which the run begins.
+    stem: Sequence[State]
 
     def accepts(self, run: Run) -> bool:
         """Return whether a run violates the same property, and is possible without the abstraction."""
@@ -41,15 +44,37 @@ class Counterexample(NamedTuple):
 
     def collect_evidence(self, options: Options) -> Evidence:
         """Return the evidence from which a result is built. The run is minimised if the options say so."""
+        job = self.subject.job
         machine = self.subject.machine
-        run = self.run
-        if options.minimise:
-            from dsmc.traces.minimal import minimise_in_time
+        prop = machine.system.properties[self.number]
+        run = self._minimise(self.run, options)
 
-            smaller, _ = minimise_in_time(machine, self.number, run)
-            if self.accepts(smaller):
-                run = smaller
-        return collect_evidence(self.subject.job, machine, self.number, run, options)
+        # Release 0.10.0 drew every timeout of a loop, and an `expect` line may have that length.
+        lengths = list_expected_lengths(job, prop.name)
+        if lengths and run.length not in lengths:
+            earlier = self.add_loop(with_all_timeouts=True)
+            longer = self._minimise(earlier.run, options) if earlier else run
+            if longer.length in lengths:
+                run = longer
+        return collect_evidence(job, machine, self.number, run, options)
+
+    def add_loop(self, *, with_all_timeouts: bool) -> Counterexample | None:
+        """Continue the stem into a loop. Return None unless the validator confirms that it is stuck."""
+        machine = self.subject.machine
+        explorer = get_work_explorer(machine, machine.system.properties[self.number])
+        try:
+            run = explorer.continue_into_loop(self.stem, with_all_timeouts=with_all_timeouts)
+        except UndecidedError:
+            return None
+        return self._replace(run=run) if self.accepts(run) else None
+
+    def _minimise(self, run: Run, options: Options) -> Run:
+        if not options.minimise:
+            return run
+        from dsmc.traces.minimal import minimise_in_time
+
+        smaller, _ = minimise_in_time(self.subject.machine, self.number, run)
+        return smaller if self.accepts(smaller) else run
 
 
 def make_subject(job: Job, system: y.System, names: Collection[str]) -> Subject:
@@ -78,9 +103,7 @@ def confirm_stuck(
     explorer = get_work_explorer(subject.machine, prop)
     if explorer.has_way_out(stem[-1]):
         return None
-    try:
-        run = explorer.continue_into_loop(stem)
-    except UndecidedError:
-        return None
-    found = Counterexample(abstraction, subject, subject.system.properties.index(prop), run)
-    return found if found.accepts(run) else None
+    number = subject.system.properties.index(prop)
+    path = Counterexample(abstraction, subject, number, Run(tuple(stem)), stem)
+    # A loop with fewer timeouts is easier to read, but it may not be stuck yet.
+    return path.add_loop(with_all_timeouts=False) or path.add_loop(with_all_timeouts=True)
