@@ -15,6 +15,7 @@ from dsmc.base.limits import poll
 from dsmc.base.work import measure_work
 from dsmc.engine.judge import Expansion, expand, is_within
 from dsmc.engine.machine import State
+from dsmc.frontend.lower.faults.unforced import separate_inner_faults
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.replays import Replays
@@ -35,6 +36,9 @@ def find_turning_point(
 ) -> TurningPoint | None:
     """Return the decisive step of a trace, if the searches prove one."""
     prop = machine.system.properties[property_number]
+    separated = separate_inner_faults(machine.system)
+    if separated is not machine.system:
+        machine = machine.for_system(separated)
     states = replays.states
     goal = replays.continuation.goal
     if isinstance(prop, y.Temporal):
@@ -118,11 +122,11 @@ class _Search:
                 prospect = self._judge(expansion)
                 if prospect is _Prospect.ESCAPE:
                     return True
-                has_faults |= expansion.faultless < len(expansion.successors)
+                successors = expansion.successors[: expansion.faultless]
+                has_faults |= not set(successors).issuperset(expansion.successors)
                 if prospect is _Prospect.OPEN:
                     passed.append(state)
                     path[state] = None
-                    successors = expansion.successors[: expansion.faultless]
                     stack.append(iter([target for target in successors if target != state]))
 
         if not all(map(self._machine.has_all_steps, passed)):

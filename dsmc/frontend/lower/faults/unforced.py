@@ -45,6 +45,7 @@ from dsmc.ir.system import (
     Purpose,
     System,
     Temporal,
+    order_actions,
 )
 from dsmc.ir.traversal import list_assignments, map_blocks, rewrite_block
 
@@ -68,6 +69,30 @@ def unforce_faults(program: Program) -> Program:
     actions = tuple(part for group in parts.values() for part in group)
     properties = tuple(map(add_copies, program.properties))
     return declare_passed(replace(program, actions=actions, properties=properties))
+
+
+def separate_inner_faults(system: System) -> System:
+    """Return a system with the same transitions, in which only fault steps have a fault inside them.
+
+    `unforce_faults` splits an action only as far as the spec's properties need it. An analysis that
+    ignores faults uses this system, so that its result does not depend on the other properties.
+    """
+    taken = names_of(system.actions)
+    actions = []
+    for action in system.actions:
+        has_fault = _emits_fault(action) or any(map(is_fault, s.walk(action.body)))
+        if action.origin.kind.is_own and has_fault:
+            actions += [_block_inner_faults(action), _make_fault(action, taken)]
+        else:
+            actions.append(action)
+    if len(actions) == len(system.actions):
+        return system
+    return replace(system, actions=order_actions(actions))
+
+
+def _block_inner_faults(action: Action) -> Action:
+    body = _map_emits(block_faults(action.body), lambda _: (s.Require(x.FALSE),))
+    return replace(action, body=simplify_block(body))
 
 
 def may_strike_forever(action: Action, budgets: Container[str]) -> bool:
@@ -158,8 +183,7 @@ def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action
         yield action
         return
 
-    body = _map_emits(block_faults(action.body), lambda _: (s.Require(x.FALSE),))
-    faultless = replace(action, body=simplify_block(body))
+    faultless = _block_inner_faults(action)
     needs_no_fault = _find_fault_free_condition(action, faultless.body)
     if emits and needs_no_fault == x.FALSE:
         yield _turn_into_fault(action, taken)
