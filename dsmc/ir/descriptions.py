@@ -9,6 +9,9 @@ from dsmc.base.frozen import Frozen
 
 #: Literal text, and the numbers of the values that stand in it.
 Template: TypeAlias = tuple[str | int, ...]
+#: The words of a text that precede the result of an operation, and the value that it writes.
+ARROW = "→"
+BECOMES = ":="
 
 
 class Sense(enum.Enum):

@@ -16,13 +16,13 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.descriptions import Description, Sense, Template
+from dsmc.ir.descriptions import ARROW, BECOMES, Description, Sense, Template
 from dsmc.ir.system import EventDecl
 from dsmc.ir.types import Type
 
 #: In the text of an `emit`, the words before a result and before a new value.
-_RESULT = ("→",)
-_BECOMES = (":=",)
+_RESULT = (ARROW,)
+_BECOMES = (BECOMES,)
 
 
 def declare_event(scope: Scope, node: ast.EventDeclaration) -> None:

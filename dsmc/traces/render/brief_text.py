@@ -12,6 +12,7 @@ from dsmc.traces.render.shown_values import list_shown_lines
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.captions import describe_crash, describe_losses
 from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, Marker, Story
+from dsmc.traces.story.retries import find_last_test
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate, spell
 
@@ -59,7 +60,10 @@ def _list_facts(trace: TraceData, story: Story, marker: Marker) -> Iterator[str]
         return
 
     crash = describe_crash(step)
-    yield abbreviate(_write_title(step, crash))
+    title = _write_title(step, crash)
+    is_test = step.is_branch and find_last_test(trace, step)
+    if not is_test:  # its label quotes the condition, with its values
+        yield abbreviate(title)
     yield from (abbreviate(event) for event in step.said if event not in step.stated)
     for tag in tags:
         is_event = any(tag.text == spell(event.text) for event in trace.tags) and step.said
@@ -69,7 +73,9 @@ def _list_facts(trace: TraceData, story: Story, marker: Marker) -> Iterator[str]
             continue  # a transaction is named after its thread, with which the line begins
         is_own = tag.lane in (None, marker.lane)
         yield tag.text if is_own else f"{story.name_lane(tag.lane)}: {tag.text}"
-    yield from (abbreviate(sent) for sent in words.sends(trace, step) if sent not in step.stated)
+    for sent in words.sends(trace, step):
+        if sent not in step.stated and sent not in title:
+            yield abbreviate(sent)
     if crash and step.is_interrupted:
         yield crash
     if losses := describe_losses(trace, step):
@@ -82,7 +88,7 @@ def _write_title(step: Step, crash: str) -> str:
         return crash
     if crash and step.interrupted_in and not step.operations:
         return step.interrupted_in  # the crash follows at the end of the line
-    return step.title
+    return step.plain_title
 
 
 def _list_assigned(step: Step) -> Iterator[str]:

@@ -10,10 +10,14 @@ from dsmc.traces.record.findings import Outdated
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import join
 from dsmc.traces.story.model import Arrow, Caption
+from dsmc.traces.story.retries import list_tested_messages
 from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, RED
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording.labels import LONGEST, list_labels
+from dsmc.traces.wording.values import abbreviate
+
+_BRACKETS = ("begin", "commit", "rollback")
 
 
 def list_arrows(
@@ -39,6 +43,8 @@ def list_arrows(
     drawn = [m for m in messages if m.number not in hidden]
     waiting = {*trace.outstanding, *texts.held}
     forms = list_labels(m for m in drawn if m.ended is not None or m.number in waiting)
+    for number in list_tested_messages(trace).intersection(forms):
+        forms[number] = [abbreviate(messages[number].text)]  # the test may read any field
     return tuple(
         Arrow(
             number=m.number,
@@ -74,7 +80,12 @@ def _list_successors(trace: TraceData, message: Message) -> tuple[int, ...]:
 def _join_calls(calls: Sequence[Message]) -> Message:
     label: str = join(", ", [m.label for m in calls])
     if len(label) > LONGEST:  # one that names its key or value says most
-        label = next((m for m in calls if m.kind not in ("begin", m.label)), calls[0]).label
+        main = next((m for m in calls if m.kind not in ("begin", m.label)), calls[0])
+        # Without the start and the end of a transaction, its writes would look committed.
+        shown = [
+            m.label if m is main else m.kind for m in calls if m is main or m.kind in _BRACKETS
+        ]
+        label = join(", ", shown)
     return replace(calls[0], kind=label, text=str(label), label=label)
 
 

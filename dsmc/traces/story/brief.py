@@ -16,8 +16,8 @@ from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import CULPRIT, STATE, WITNESS, Change, Step, Tag, TraceData
 from dsmc.traces.record.phrases import Phrase, StepRef, equate, join, list_parts, select
 from dsmc.traces.selection.picture import CLOSE, REMOTE
-from dsmc.traces.story import captions
-from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, Arrow, Caption, Row, Story
+from dsmc.traces.story import captions, retries
+from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, TEST, Arrow, Caption, Row, Story
 from dsmc.traces.story.state_tags import LONGEST, find_tagged
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
@@ -43,6 +43,8 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
             step = trace.steps[marker.number]
             changes = _select_changes(trace, texts, step)
             changes += [c for c in _list_updates(trace, texts, step, labelled) if c not in changes]
+            if captions.is_statement(step) and not changes:
+                changes = retries.list_idle_writes(trace, step)
             labelled.update((change.owner, change.name) for change in changes)
             labels = list(_label_state(trace, step, marker.lane, changes))
             if step.is_interrupted and is_recovery(trace, step):
@@ -50,6 +52,8 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
             if name := _name_step(trace, texts, step, has_values=bool(labels)):
                 tag = Tag(step.number, marker.lane, name, FAULT if marker.is_faulty else ACTION)
                 (labels if step.is_interrupted else names).append(tag)
+            if test := retries.find_last_test(trace, step):
+                names.append(Tag(step.number, marker.lane, abbreviate(texts.relabel(test)), TEST))
             values += labels
             if losses := captions.describe_losses(trace, step):
                 values.append(Tag(step.number, marker.lane, losses, FAULT))
@@ -104,11 +108,25 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
     if captions.is_statement(step):
         if is_control_flow(trace, step):
             return ""
-        is_in_cycle = trace.loop is not None and step.number > trace.loop
-        is_needed = is_in_cycle or step.number == trace.decisive
+        # A loop without any effect would otherwise have no row.
+        is_idle_loop = retries.is_in_loop(trace, step.number) and not _has_effect_in_loop(trace)
+        is_needed = is_idle_loop or step.number == trace.decisive
         if has_values or find_tagged(trace, texts, step) or not is_needed:
             return ""
     return title
+
+
+def _has_effect_in_loop(trace: TraceData) -> bool:
+    """Does the loop of a run have a step with an arrow or a label of its own?"""
+    return any(
+        not captions.is_statement(step)
+        or step.sent
+        or retries.find_last_test(trace, step)
+        or retries.list_idle_writes(trace, step)
+        or any(change.was and change not in step.incidental for change in step.changes)
+        for step in trace.explained
+        if retries.is_in_loop(trace, step.number)
+    )
 
 
 def _label_state(

@@ -15,6 +15,8 @@ from dsmc.traces.story.styles import Style
 RACE = "race"
 #: The emphasis of a label that names a fault, another step, or folded rounds.
 FAULT, ACTION, ROUNDS = "fault", "action", "rounds"
+#: The emphasis of a label that gives the outcome of a test in a loop.
+TEST = "test"
 #: The looks that tell timers apart.
 TIMER_LOOKS = ("countdown1", "countdown2", "countdown3", "countdown4")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from dsmc.base.frozen import replace
-from dsmc.ir.descriptions import Sense
+from dsmc.ir.descriptions import ARROW, BECOMES, Description, Sense, Template
 from dsmc.ir.names import drop_instance, is_within, split_qualified
 from dsmc.ir.system import Variable
 from dsmc.traces.record.data import AnyTrace, Change, Lane, Message, Operation, Step, TraceData
@@ -102,8 +102,16 @@ def _label_operation(operation: Operation) -> tuple[str, str]:
     for form in operation.description.forms:
         parts = [values[part] if isinstance(part, int) else part for part in form]
         if len(label := map_values(Phrase(*parts), _omit_simple_some)) <= _LONGEST_LABEL:
-            return verb, label
+            return verb, Phrase(label, _mark_omitted_value(operation.description, form))
     return verb, verb
+
+
+def _mark_omitted_value(description: Description, form: Template) -> str:
+    """Return `→ …` or `:= …` if a form ends before its value. In `read 1`, the key looks like a value."""
+    omitted = description.forms[0][len(form) :]
+    if ARROW in form or BECOMES in form:
+        return ""
+    return next((f" {sign} …" for sign in omitted if sign in (ARROW, BECOMES)), "")
 
 
 def _omit_simple_some(term: Term) -> Term:
