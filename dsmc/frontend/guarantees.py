@@ -18,6 +18,7 @@ from dsmc.ir import expr as x
 from dsmc.ir.fresh import code_of
 from dsmc.ir.history import (
     ALONE,
+    BEGIN,
     CANCEL,
     CAUGHT_UP,
     DATABASE,
@@ -156,6 +157,16 @@ def has_quiescent_part(program: Program, promise: Promise) -> bool:
     return any(part.progress and not part.is_temporal for part in find_parts(program, promise))
 
 
+def forbids_stuck_states(program: Program, promise: Promise) -> bool:
+    """Return whether work must always be able to satisfy the quiescent part of a guarantee.
+
+    A saga that has begun must be able to end, with or without the words `never stuck`. One condition
+    covers all sagas: an end is final, so if each can always end, then all can, one after another.
+    """
+    is_stated = promise.progress is ProgressForm.NEVER_STUCK
+    return is_stated or find_history(program, promise).has_saga_begin
+
+
 def state_guarantee(program: Program, history: History, title: str) -> Promise:
     """Return the guarantee with a title such as `available majority`: the spec's own, or a new one."""
     word, *variants = title.split()
@@ -200,8 +211,9 @@ def list_properties(program: Program, promise: Promise) -> list[str]:
 
 def list_recordable(history: History) -> list[Method]:
     """Return all operations or events that a spec can record in a history."""
-    if find_subject(history) is Subject.SAGA and history.method(CANCEL) is None:
-        return [*history.methods, replace(history.methods[0], name=CANCEL)]
+    if find_subject(history) is Subject.SAGA:
+        optional = (replace(history.methods[0], name=CANCEL), Method(BEGIN, (), None))
+        return list(dict.fromkeys((*history.methods, *optional)))
     further = _FURTHER_EVENTS.get(find_subject(history), ())
     names = [name for name in further if history.method(name) is None]
     return [*history.methods, *(Method(name, (), None) for name in names)]

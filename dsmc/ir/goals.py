@@ -14,7 +14,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import SELF
 from dsmc.ir.show import node_name
-from dsmc.ir.system import Quiescent
+from dsmc.ir.system import Observer, Quiescent, System
 
 
 class Goal(NamedTuple):
@@ -43,6 +43,14 @@ def list_goals(prop: Quiescent) -> list[Goal]:
             Goal(_bind(node, condition), _bind(node, shown_body), node_name(role, ordinal))
         )
     return goals
+
+
+def find_saga_observer(system: System, prop: Quiescent) -> Observer | None:
+    """Return the observer behind a property, if that requires the end of each saga that has begun."""
+    for observer in system.observers:
+        if prop.name in observer.properties and observer.history.has_saga_begin:
+            return observer
+    return None
 
 
 def _find_body(condition: x.Expr, role: t.Role | None) -> x.Expr | None:

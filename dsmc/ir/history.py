@@ -45,6 +45,9 @@ RECOVER = "recover"
 #: The events that say that a transaction has issued all its writes, and that its client does not know the
 #: outcome. They too are among the methods only if the spec records them.
 READY, UNKNOWN = "ready", "unknown"
+#: The event `s.begin`, which is among the methods of a saga only if the spec records it. Its statement has
+#: the second name, so that no analysis takes it for the beginning of a transaction.
+BEGIN, BEGIN_SAGA = "begin", "begin_saga"
 #: The words of `atomicity` for the two searches of `checker/review/excuses/half_transactions.py`. The further
 #: words are the shapes of transactions, and each `begin` has its place in the spec as an argument.
 WHOLE, KNOWN_SHAPES = "whole", "known shapes"
@@ -135,6 +138,12 @@ class History(Node):
     def is_database(self) -> bool:
         """Whether the standard `Database` records it. A spec may have a custom object of that name."""
         return self.object == DATABASE and self.definition is None
+
+    @property
+    def has_saga_begin(self) -> bool:
+        """Whether it is a history of sagas, and the spec records when they begin."""
+        is_of_sagas = self.object == "saga" and self.definition is None
+        return is_of_sagas and self.method(BEGIN) is not None
 
     @property
     def options(self) -> tuple[Type, ...]:

@@ -24,8 +24,8 @@ def open_at_cursor(folder, text):
 @pytest.mark.parametrize(
     ("typed", "methods"),
     [
-        ("sale.|", "step compensate end cancel"),
-        ("sale[self].|", "step compensate end cancel"),
+        ("sale.|", "begin step compensate end cancel"),
+        ("sale[self].|", "begin step compensate end cancel"),
         ("\nbegin cell.wr|(1)\n", "read write"),
         ("\nbegin cell.| # first; then more\n", "read write"),
         ("begin cell.wr|(len({1}))", "read write"),

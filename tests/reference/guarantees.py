@@ -1,6 +1,6 @@
 """The built-in properties of histories (guarantees.md)."""
 
-from functools import cache
+from functools import cache, partial
 from itertools import combinations, product
 
 from dsmc.frontend.syntax import ast
@@ -139,6 +139,8 @@ def check_guarantee(graph, recorder, word, variants, is_never_stuck=False):
             return is_met and (decide(recorder, record, variants) if decide else True)
 
         parts.append(graph.judge_at_rest(judge, is_never_stuck=is_never_stuck))
+        if recorder.kind == "saga" and recorder.has_begin:
+            parts[-1] |= judge_each_saga(graph, recorder, variants)
     verdicts = map(combine_verdicts, parts)
     return dict(zip([name, f"{name}_at_rest"], verdicts, strict=False))
 
@@ -544,6 +546,8 @@ def replay_saga(recorder, events, variants):
     active, compensated, has_ended, is_legal = [], set(), False, True
     performed = set()
     for name, *step in events:
+        if name == "begin":
+            continue
         if name == "step":
             performed.update(step)
             has_failed = compensated and not recorder.states_outcomes
@@ -591,6 +595,22 @@ def has_single_effects(recorder, record, variants):
 def is_settled_saga(recorder, record, correct):
     sagas = [replay_saga(recorder, events, ()) for _, events in record.logs]
     return all(not active or has_ended for _, active, has_ended in sagas)
+
+
+def judge_each_saga(graph, recorder, variants):
+    """Return for each saga whether work can always lead it to its end, once it has begun."""
+
+    def is_over(owner, state):
+        record = recorder.get(state)
+        events = dict(record.logs).get(owner, ())
+        _, active, has_ended = replay_saga(recorder, events, ())
+        is_owed = active or ("begin",) in events
+        return (has_ended or not is_owed) and is_legal_saga(recorder, record, variants)
+
+    answers = set()
+    for owner in {owner for state in graph.states for owner, _ in recorder.get(state).logs}:
+        answers |= graph.judge_at_rest(partial(is_over, owner), is_never_stuck=True)
+    return answers
 
 
 # ---------------------------------------------------------------- transactions

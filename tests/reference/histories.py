@@ -354,7 +354,7 @@ def record_send(run, receiver):
 EVENTS = {
     "broadcast": ("send", "deliver"),
     "commit": ("vote", "decide"),
-    "saga": ("step", "compensate", "cancel", "end"),
+    "saga": ("begin", "step", "compensate", "cancel", "end"),
     "replicas": ("request", "apply", "show", "forget"),
     "transactions": (
         "begin",
@@ -432,6 +432,7 @@ class Events(Recorder):
         self.counts_deliveries = any(one.name == "uniform_total_order" for one in stated)
         self.has_indices = any(has_index for _, _, has_index in self.written)
         self.pools = {role for role, *event in self.written if event == ["deliver", True]}
+        self.has_begin = kind == "saga" and any(name == "begin" for _, name, _ in self.written)
         self.states_outcomes = any(name == "end" and arguments for *_, name, arguments in events)
 
     def list_peers(self, node):
@@ -518,6 +519,8 @@ class Events(Recorder):
         event = (name, *values)
         owner = owner if self.kind == "saga" and self.has_indices else run.node
         log = dict(record.logs).get(owner, ())
+        if name == "begin" and any(earlier[0] in ("begin", "end") for earlier in log):
+            return record
         if to is not None:
             to = frozenset(peer for node in to for peer in self.list_peers(node))
         if name == "send" and owner in (self.list_nodes("deliver") if to is None else to):

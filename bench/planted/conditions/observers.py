@@ -351,6 +351,22 @@ FAULTS |= {
         "frontend/test_saga_outcomes.py::test_a_bare_success_does_not_hide_a_skipped_step",
         Edit(_SAGAS, "self._ending.needs_all_steps", "False"),
     ),
+    "observers, sagas: a saga that has begun must end": Fault(
+        "checker/test_saga_begin.py::test_the_definition[at rest]",
+        Edit(_SAGAS, "if saga.is_underway:", "if False:"),
+    ),
+    "observers, sagas: a saga does not begin after its end": Fault(
+        "checker/test_saga_begin.py::test_the_definition[repeated after the end]",
+        Edit(_SAGAS, "is_underway=not saga.has_ended", "is_underway=True"),
+    ),
+    "observers, sagas: `begin` forbids a stuck loop": Fault(
+        "checker/test_saga_begin.py::test_the_definition[in a loop]",
+        Edit("frontend.guarantees", " or find_history(program, promise).has_saga_begin", ""),
+    ),
+    "observers, sagas: a monitor knows what has begun": Fault(
+        "checker/test_saga_begin.py::test_the_monitors_agree[at rest]",
+        Skip("reduce.monitors.sagas", "_Ending.begin", "()"),
+    ),
     "observers, sagas: a compensated saga may retry forever": Fault(
         "frontend/test_saga_outcomes.py::test_a_compensated_saga_must_not_retry_forever",
         Edit(_SAGAS, "self._ending.must_end", "False"),

@@ -30,6 +30,7 @@ from dsmc.frontend.pitfalls import (
     recovery,
     rollbacks,
     rows,
+    saga_begins,
     sagas,
     scenarios,
     sessions,
@@ -93,6 +94,7 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
     yield from map(Suspect, recovery.check_writes(program))
     yield from map(Suspect, rows.check_missing_rows(program))
     yield from map(Suspect, sagas.check_placement(program))
+    yield from map(Suspect, saga_begins.check_begins(written))
     yield from map(Suspect, scenarios.check_partitions(program))
 
 

@@ -16,7 +16,18 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import CANCEL, READY, RECOVER, REFUSE, REQUEST, UNKNOWN, History, Method
+from dsmc.ir.history import (
+    BEGIN,
+    BEGIN_SAGA,
+    CANCEL,
+    READY,
+    RECOVER,
+    REFUSE,
+    REQUEST,
+    UNKNOWN,
+    History,
+    Method,
+)
 from dsmc.ir.types import Type
 
 #: The steps that an `end` can require if its saga declares none. A set needs a small type.
@@ -130,6 +141,8 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     if method.name in (CANCEL, REFUSE) and _is_of_transactions(of):
         is_voluntary = method.name == CANCEL
         made = replace(made, method="abort", is_voluntary=is_voluntary, is_refusal=not is_voluntary)
+    if (of.object, method.name) == ("saga", BEGIN):
+        made = replace(made, method=BEGIN_SAGA)
     if method.name == UNKNOWN:
         made = replace(made, is_refusal=True)  # it is no response
     if method.name == "deliver":

@@ -12,6 +12,8 @@ and `outcome` forbid changes after it, and no saga may rest half done. So every 
 
 An `end` may state the outcome instead. A failure must leave no step in effect. A success needs the steps that
 it names, or else all that the saga has performed, so it may omit an optional step.
+
+A saga that records its `begin` may not rest before its end, even while no step is in effect.
 """
 
 from __future__ import annotations
@@ -32,6 +34,8 @@ from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 
+#: The method of the event with which a saga begins, as in `dsmc.ir.history`.
+_BEGIN = "begin_saga"
 _UNDOING = ("compensate", "cancel")
 _AFTER_SUCCESS = "compensation after success"
 _MISSING = "missing compensation"
@@ -56,6 +60,8 @@ class Saga(Frozen):
     #: The steps that were compensated after they took effect, and before. Kept only where they matter.
     undone: frozenset[Value] = frozenset()
     cancelled: frozenset[Value] = frozenset()
+    #: Whether it has recorded its `begin`, and has not ended since.
+    is_underway: bool = False
 
     @property
     def name(self) -> str:
@@ -113,6 +119,8 @@ class AllOrCompensated:
         if event.kind == "rest":
             return VIOLATED if self.find_omission(state) else state
         saga = self._find_saga(state, event)
+        if event.method == _BEGIN:
+            return (state - {saga}) | {replace(saga, is_underway=not saga.has_ended)}
         if self._check(saga, event):
             return VIOLATED
         match event.method:
@@ -124,7 +132,7 @@ class AllOrCompensated:
             case "compensate" | "cancel":
                 updated = replace(self._compensate(saga, event.value), has_failed=True)
             case _:
-                updated = replace(saga, has_ended=True)
+                updated = replace(saga, has_ended=True, is_underway=False)
         return (state - {saga}) | {updated}
 
     def find_breach(self, state: ObserverState, event: HistoryEvent) -> Breach | None:
@@ -132,13 +140,17 @@ class AllOrCompensated:
         return self._check(self._find_saga(state, event), event)
 
     def find_omission(self, state: ObserverState) -> Breach | None:
-        """Return a saga that has steps in effect in a quiescent state, but has not ended."""
+        """Return a saga that has begun or has steps in effect, but has not ended."""
         assert isinstance(state, frozenset)
         for saga in sorted(state, key=lambda saga: repr((saga.orchestrator, saga.number))):
             if saga.active and not saga.has_ended:
                 absent = (saga.orchestrator, "never compensates")
                 cited = saga.cite("step", *saga.active)
                 return Breach(_MISSING, self._describe_unfinished(saga), cited, absent)
+            if saga.is_underway:
+                clause = f"{saga.name} has begun, but can never end"
+                absent = (saga.orchestrator, "never ends")
+                return Breach("unfinished saga", clause, saga.cite(_BEGIN, None), absent)
             if self._ending.must_end and not saga.has_ended:
                 cited = saga.cite("compensate", *saga.undone)
                 return Breach("unfinished saga", f"{saga.name} has failed, but never ends", cited)

@@ -16,9 +16,9 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, read
-from dsmc.ir.history import ANY_ORDER, MUST_END, SagaWithSteps, list_required_steps
+from dsmc.ir.history import ANY_ORDER, BEGIN_SAGA, MUST_END, SagaWithSteps, list_required_steps
 from dsmc.ir.ops import Op
-from dsmc.ir.system import Observer
+from dsmc.ir.system import Observer, Variable
 from dsmc.reduce.monitors.monitor import (
     Checks,
     Client,
@@ -36,6 +36,29 @@ from dsmc.reduce.monitors.monitor import (
 
 _STEPS = t.Int(0, 15)
 _STEP_SET = t.Set(_STEPS)
+
+
+class _Ending:
+    """Records which sagas have ended, and which are *underway*: they have begun, and must still end."""
+
+    def __init__(self, monitor: Monitor, ended: Variable, keys: tuple[t.Type, ...]) -> None:
+        self._ended = ended
+        has_begin = monitor.observer.history.has_saga_begin
+        self._underway = monitor.declare("underway", t.BOOL, keys) if has_begin else None
+
+    def begin(self, *saga: x.Expr) -> s.Block:
+        """Return the code for a `begin`, which has no effect after the end."""
+        assert self._underway is not None
+        return (assign(self._underway, x.negation(read(self._ended, *saga)), *saga),)
+
+    def end(self, *saga: x.Expr) -> s.Block:
+        """Return the code for an `end`."""
+        code = (assign(self._ended, x.TRUE, *saga),)
+        return (*code, assign(self._underway, x.FALSE, *saga)) if self._underway else code
+
+    def is_unfinished(self, is_half_done: x.Expr, *saga: x.Expr) -> x.Expr:
+        """Return the condition that a saga may not rest, given what its steps say."""
+        return disj(is_half_done, read(self._underway, *saga)) if self._underway else is_half_done
 
 
 class SagaMonitor(Monitor):
@@ -57,16 +80,19 @@ class SagaMonitor(Monitor):
         self._in_effect = self.declare("done", _STEP_SET, per_node)
         self._compensating = self.declare("compensating", t.BOOL, per_node)
         self._ended = self.declare("ended", t.BOOL, per_node)
+        self._ending = _Ending(self, self._ended, per_node)
 
     def translate(self, event: Event) -> s.Block:
-        """Return the code that checks and records a step, a compensation or the end."""
+        """Return the code that checks and records an event."""
         if not self.checks or not event.method:
             return ()
         node = event.node
+        if event.method == BEGIN_SAGA:
+            return self._ending.begin(node)
         if event.method == "end" and event.args:
             in_effect = read(self._in_effect, node)
             is_wrong = _contradicts(self, event, in_effect, read(self._compensating, node))
-            return self.alarm_if(is_wrong), assign(self._ended, x.TRUE, node)
+            return self.alarm_if(is_wrong), *self._ending.end(node)
         if event.method == "end":
             return self._end(node)
 
@@ -103,17 +129,18 @@ class SagaMonitor(Monitor):
         has_failed = disj(read(self._compensating, node), lacks_step)
         return (
             self.alarm_if(conj(has_failed, is_nonempty(in_effect))),
-            assign(self._ended, x.TRUE, node),
+            *self._ending.end(node),
         )
 
     def is_unfinished(self) -> x.Expr:
-        """Return the condition that some saga has a step in effect, and has not ended."""
+        """Return the condition that some saga has begun or has a step in effect, and has not ended."""
 
         def is_open(node: x.Expr) -> x.Expr:
             has_no_effect = is_empty(read(self._in_effect, node))
             if MUST_END in self.observer.promise.words:
                 has_no_effect = conj(has_no_effect, x.negation(read(self._compensating, node)))
-            return x.negation(disj(has_no_effect, read(self._ended, node)))
+            is_half_done = x.negation(disj(has_no_effect, read(self._ended, node)))
+            return self._ending.is_unfinished(is_half_done, node)
 
         return self.exists(x.whole(self.node_type), is_open)
 
@@ -144,18 +171,21 @@ class SagaEffectMonitor(Monitor):
         self._in_effect = self.declare("done", _STEP_SET, self.clients)
         self._compensated = self.declare("compensated", _STEP_SET, self.clients)
         self._ended = self.declare("ended", t.BOOL, self.clients)
+        self._ending = _Ending(self, self._ended, self.clients)
 
     def translate(self, event: Event) -> s.Block:
-        """Return the code that checks and records a step, a compensation or the end."""
+        """Return the code that checks and records an event."""
         if not self.checks:
             return ()
         saga = event.client
+        if event.method == BEGIN_SAGA:
+            return self._ending.begin(*saga)
         if event.method == "end" and event.args:
             has_compensated = is_nonempty(read(self._compensated, *saga))
             is_wrong = _contradicts(self, event, read(self._in_effect, *saga), has_compensated)
-            return self.alarm_if(is_wrong), assign(self._ended, x.TRUE, *saga)
+            return self.alarm_if(is_wrong), *self._ending.end(*saga)
         if event.method == "end":
-            return self.alarm_if(self._is_partial(saga)), assign(self._ended, x.TRUE, *saga)
+            return self.alarm_if(self._is_partial(saga)), *self._ending.end(*saga)
 
         number = _number_step(*event.args)
         this_step = self.make_local(_STEP_SET)
@@ -192,7 +222,7 @@ class SagaEffectMonitor(Monitor):
         return x.negation(disj(is_empty(in_effect), is_complete))
 
     def is_unfinished(self) -> x.Expr:
-        """Return the condition that some saga has a step in effect, and has not succeeded."""
+        """Return the condition that some saga is underway, or has a step in effect without success."""
 
         def is_open(saga: Client) -> x.Expr:
             has_no_effect = is_empty(read(self._in_effect, *saga))
@@ -201,7 +231,8 @@ class SagaEffectMonitor(Monitor):
             if MUST_END in self.observer.promise.words:
                 has_no_effect = conj(has_no_effect, disj(has_ended, none_compensated))
             has_succeeded = conj(has_ended, none_compensated)
-            return x.negation(disj(has_no_effect, has_succeeded))
+            is_half_done = x.negation(disj(has_no_effect, has_succeeded))
+            return self._ending.is_unfinished(is_half_done, *saga)
 
         return self.any_client(is_open)
 
@@ -232,7 +263,7 @@ class SagaOnceMonitor(Monitor):
 
     def translate(self, event: Event) -> s.Block:
         """Return the code that checks and records a step or a compensation."""
-        if not self.checks or event.method in ("", "end"):
+        if not self.checks or event.method in ("", "end", BEGIN_SAGA):
             return ()
         saga = event.client if self.observer.history.delegated else (event.node,)
         this_step = self.make_local(_STEP_SET)

@@ -14,7 +14,7 @@ from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import RECOVER, REFUSE
+from dsmc.ir.history import BEGIN_SAGA, RECOVER, REFUSE
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Action
 from dsmc.traces.record.data import TraceData
@@ -33,6 +33,7 @@ _WORDS = {
     "step": ("performs step {}", "step {}"),
     "compensate": ("compensates step {}", "compensate {}"),
     "cancel": ("cancels step {}", "cancel {}"),
+    BEGIN_SAGA: ("begins the saga", "begin"),
     "end": ("ends the saga", "end"),
     "request": ("requests an update", "request"),
     "apply": ("applies {}", "apply {}"),

@@ -6,6 +6,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Run
 from dsmc.ir import system as y
+from dsmc.ir.goals import find_saga_observer
+from dsmc.ir.history import BROKEN
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import AnyTrace
 from dsmc.traces.record.phrases import Phrase, quote
@@ -37,16 +39,24 @@ def explain_stuck_run(
     if diagnosis := trace.diagnosis:  # its details are shown in place of the reasons
         trace = replace(trace, diagnosis=replace(diagnosis, details=(*diagnosis.details, *waits)))
 
-    explorer = get_work_explorer(machine, prop)
-    claim = Phrase("no work can make ", quote(prop.name), " true")
-    if node := explorer.find_lost_goal(run).node:
-        claim = Phrase(claim, " for ", node)
-    point = explorer.find_point_of_no_return(run)
+    claim = _describe_lost_goal(machine, prop, run)
+    point = get_work_explorer(machine, prop).find_point_of_no_return(run)
     if not point.is_exact:
         claim = Phrase(claim, " (perhaps already earlier)")
     steps = list(trace.steps)
     steps[point.step] = replace(steps[point.step], is_merged=False)  # it needs its own row
     return replace(trace, steps=tuple(steps), decisive=point.step, turning_point=claim)
+
+
+def _describe_lost_goal(machine: PythonMachine, prop: y.Quiescent, run: Run) -> Phrase:
+    """Return what work cannot achieve after the point of no return."""
+    sagas = find_saga_observer(machine.system, prop)
+    if sagas and machine.decode(run.states[-1])[sagas.variable] != BROKEN:
+        return Phrase("no work can end every saga of ", quote(sagas.history.name))
+
+    claim = Phrase("no work can make ", quote(prop.name), " true")
+    node = get_work_explorer(machine, prop).find_lost_goal(run).node
+    return Phrase(claim, " for ", node) if node else claim
 
 
 def _describe_waits(machine: PythonMachine, lasso: ReplayedLasso, loop: States) -> list[str]:

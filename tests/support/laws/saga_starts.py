@@ -1,7 +1,8 @@
 """The law that `all_or_compensated` has an excuse exactly if a saga can get stuck at its first request.
 
 It applies to the specs of `generator.shapes.sagas`. The oracle is a plain check of a `never stuck` property
-for the end of their sagas, which needs none of the analysis behind the excuse.
+for the end of their sagas, which needs none of the analysis behind the excuse. A saga that records its
+`begin` must violate the guarantee instead.
 """
 
 from __future__ import annotations
@@ -45,7 +46,8 @@ def check_saga_starts(subject, _rng):
         if result.word == "unknown" or result.excuse_doubt:
             yield skip("the reading is undecided")
         else:
-            is_reported = result.word == "violated" or bool(result.excuses)
+            is_excused = bool(result.excuses) and ".begin" not in subject.text
+            is_reported = result.word == "violated" or is_excused
             claimed = "violated" if is_reported else "holds"
             yield confirm(claimed, expected, way)
 

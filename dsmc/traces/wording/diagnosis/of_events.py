@@ -14,6 +14,7 @@ from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated, Saga
 from dsmc.histories.observing.uncommitted import UncommittedReads
+from dsmc.ir.history import BEGIN_SAGA
 from dsmc.ir.system import Observer
 from dsmc.traces.explanation.whereabouts import find_whereabouts
 from dsmc.traces.explanation.why import make_world
@@ -22,6 +23,7 @@ from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.diagnosis.observed import Observation, list_events, observe
+from dsmc.traces.wording.diagnosis.sagas import describe_obstacle, explain_early_begin
 from dsmc.traces.wording.waiting import explain_standstill
 
 #: The observers that can name a wrong event, and those that can name a missing one.
@@ -58,6 +60,10 @@ def diagnose_events(
                 whereabouts = find_whereabouts(trace, entry, None if workers else lane)
                 trace = replace(trace, carriers=whereabouts.in_flight, buffers=whereabouts.buffers)
         details += [_describe_fate(trace, message) for message in missed]
+        if observer.history.has_saga_begin and culprit is None:
+            if obstacle := describe_obstacle(trace, lane):
+                breach = replace(breach, clause=Phrase(breach.clause, "; ", obstacle))
+            details += explain_early_begin(trace, cited, entries)
         if is_at_rest and culprit is None:
             details += _explain_rest(trace, str(node))
     if culprit is None and not missed:
@@ -146,6 +152,8 @@ def _describe_effect(trace: TraceData, entry: Entry) -> str:
     if actor == str(entry.node) and not entry.thread:
         return fill("{} {}", actor, entry.phrase)
     saga = Saga(entry.node, entry.thread).name
+    if entry.method == BEGIN_SAGA:
+        return fill("{} begins {}", actor, saga)
     if entry.method == "end":
         return fill("{} ends {}", actor, saga)
     return fill("{} {} in {}", actor, entry.phrase, saga)

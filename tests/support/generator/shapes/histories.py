@@ -141,6 +141,7 @@ def saga_effects(either):
     own = f"h[{owner.replace('o', 'self')}]"
     needed = "" if history.endswith("saga") else f", {{{first}}}"
     success, failure = either(("", ""), ("(true)", "(false)"), (f"(true{needed})", "(true)"))
+    begin = either("", f"{own}.begin; ")
     undo = either(
         f"{either('seen += last', 'skip')}; h[{owner}].{either('compensate', 'cancel')}({step})",
         f"seen := bool; h[{owner}].compensate({second}); h[{owner}].compensate({first})",
@@ -151,7 +152,7 @@ message Did(last: bool)
 message Undo(last: bool)
 role Runner {{
   stable open: bool = true
-  on start {{ send Do(false) to Service.1 }}
+  on start {{ {begin}send Do(false) to Service.1 }}
   on Did(last) {{
     if {either("open and last", "open and last", "last")} {{ open := false; {own}.end{success} }}
     if open {{ send Do(true) to Service.1 }}
@@ -190,6 +191,7 @@ role Runner[2] {{
   action give_up when {either("place == 1", "place == 1", "place > 0")} {{ failed := true }}
   fair action undo when place > 0 and failed {{ h.{either("compensate", "cancel")}({number}); place -= 1 }}
   fair action close when {is_over} {{ h.end{outcome} }}
+  {either("", "", "action open { h.begin }", "action open when place == 0 { h.begin; failed := true }")}
 }}"""
     return text, _OF_SAGAS, ["", "crash Runner at most 1", "restart Runner at most 1"]
 

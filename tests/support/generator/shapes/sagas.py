@@ -93,9 +93,10 @@ STYLES = {
 }
 
 
-def write_saga(style, *, is_correct=True, shops=1, extra=""):
+def write_saga(style, *, is_correct=True, shops=1, extra="", has_begin=False):
     """Return the spec of one of the `STYLES`. `extra` is further code of the shop."""
     parts = STYLES[style]
+    begin = "; s[self].begin" if has_begin else ""
     return f"""{HEADER}
         {parts.declarations}
         message Charge
@@ -104,7 +105,7 @@ def write_saga(style, *, is_correct=True, shops=1, extra=""):
         role Shop[{shops}] {{
           var started: bool
           var done: bool
-          action place when not started {{ started := true }}
+          action place when not started {{ started := true{begin} }}
           proc finish() {{ atomic {{ done := true; s[self].end }} }}
           {parts.shop}
           {extra}
@@ -127,7 +128,8 @@ def write_saga_start(rng):
     # Remote calls or a second shop would give too many states for a plain check.
     style = rng.choice([name for name in STYLES if name != "call"])
     heartbeat = rng.choice(("", HEARTBEAT))
-    text = write_saga(style, is_correct=rng.random() < 0.5, extra=heartbeat)
+    is_correct = rng.random() < 0.5
+    text = write_saga(style, is_correct=is_correct, extra=heartbeat, has_begin=rng.random() < 0.5)
 
     progress = rng.choice(("", " never stuck"))
     faults = rng.choice(("", "faults { lose }", "faults { duplicate at most 1 }"))

@@ -18,6 +18,7 @@ from dsmc.traces.runs.ticks import count_leaped
 from tests.reference.dispatch import walk
 from tests.reference.scopes import Constant
 from tests.support.laws.evidence import find_node, is_failing, is_tick
+from tests.support.laws.sentences.events import History
 from tests.support.laws.sentences.grammar import Category
 from tests.support.laws.sentences.lassos import is_titled, never_becomes_true
 from tests.support.laws.sentences.notation import (
@@ -278,6 +279,17 @@ def is_point_of_no_return(scene, number, name, node):
 @CAUSE("from the start, no work can make {code} true[ for {node}]")
 def is_stuck_at_first(scene, name, node):
     return is_point_of_no_return(scene, 0, name, node)
+
+
+@CAUSE("after step {n}, no work can end every saga of {code}[ (perhaps already earlier)]")
+def dooms_saga(scene, number, history):
+    is_own = History(scene.run).declaration.name == history
+    return is_own and not can_recover(scene.run, number)
+
+
+@CAUSE("from the start, no work can end every saga of {code}")
+def dooms_saga_at_first(scene, history):
+    return dooms_saga(scene, 0, history)
 
 
 @TURNING_POINT("the <violation|deadlock> is inevitable[ if no further fault occurs]")

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from dsmc.backends.observing import plain
 from dsmc.histories import words
+from dsmc.traces.record.threads import name_node
 from tests.support.laws.evidence import is_failing
 from tests.support.laws.sentences.clients import number_thread
 from tests.support.laws.sentences.grammar import Category, check_all
@@ -29,6 +30,7 @@ _METHODS = {
     "performs step": "step",
     "compensates step": "compensate",
     "cancels step": "cancel",
+    "begins the saga": "begin_saga",
     "ends the saga": "end",
     "applies": "apply",
     "shows": "show",
@@ -298,10 +300,10 @@ def fits_advice(scene, case):
     return History(scene.run).find(None, "compensate" if "compensation" in case else "end")
 
 
-@REASON("{node} ends {saga}")
-def ends_saga(scene, actor, saga):
-    events = History(scene.run).find(saga(), "end")
-    return any(actor == scene.run.find_actor(one.step) for one in events)
+@REASON("{node} <begins|ends> {saga}")
+def delimits_saga(scene, actor, verb, saga):
+    events = History(scene.run).find(saga(), _METHODS[f"{verb} the saga"])
+    return any(actor == (scene.run.find_actor(one.step) or one.node) for one in events)
 
 
 @REASON("{node} had timed out in step {n}.")
@@ -398,3 +400,60 @@ def is_unfinished(history, saga, how, steps):
     saga = _read_saga(saga)
     is_so = history.find(saga, "compensate") if "failed" in how else not history.find(saga, "end")
     return is_so and steps() == set(_list_in_effect(history, saga))
+
+
+@ANOMALY("{saga} has begun, but can never end")
+def never_ends(history, saga):
+    owner = saga()
+    if isinstance(owner, tuple) and not history.declaration.delegated:
+        owner = owner[0]
+    return history.find(owner, "begin_saga") and not history.find(owner, "end")
+
+
+def _list_repeated(run, node):
+    """Return the numbers of a node's steps in the loop of a run."""
+    return [number for number in run.cycle[1:] if run.find_actor(number) == node]
+
+
+def _is_awaited(run, node, kinds):
+    """Has the node code for these kinds of message, and no longer gets them?"""
+    origins = [action.origin for action in run.system.actions]
+    handled = {origin.receives for origin in origins if node.startswith(origin.role)}
+    received = {run.steps[number].action.origin.receives for number in _list_repeated(run, node)}
+    return set(kinds) <= handled - received
+
+
+@ANOMALY("{node} waits for {code+}[ or others]")
+def awaits_message(history, node, kinds):
+    return _is_awaited(history.run, node, kinds)
+
+
+@ANOMALY("{node} <sends|repeats> {code+}[ and others] forever[, and gets no {code+}][ or others]")
+def keeps_trying(history, node, verb, texts, missing):
+    run = history.run
+    numbers = _list_repeated(run, node)
+    if verb == "sends":
+        done = {event.name for n in numbers for event in run.events[n] if event.kind == "send"}
+    else:
+        done = {run.trace.steps[number].plain_title for number in numbers}
+    return set(texts) <= done and _is_awaited(run, node, missing or ())
+
+
+@ANOMALY("{node} <is down|has no step left that changes anything>", "{node} <waits at> {rest}")
+def stands_still(history, node, *_):
+    run = history.run
+    steps = (step for number in run.cycle for step in run.list_moves(number))
+    return not any(step.action.origin.kind.is_work and name_node(step) == node for step in steps)
+
+
+@REASON(
+    "{node} crashed in step {n}, after `begin` but before it had saved anything."
+    " Record `begin` in the `atomic` or the transaction that first saves the saga."
+)
+def crashes_after_begin(scene, node, number):
+    run = scene.run
+    begins = History(run).find(None, "begin_saga")
+    has_crash = any(event.kind == "crash" for event in run.events[number])
+    return has_crash and any(
+        begin.step <= number and run.find_actor(begin.step) == node for begin in begins
+    )
