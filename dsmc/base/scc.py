@@ -8,6 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import TypeAlias
 
+from dsmc.base.limits import poll
+
 #: The edges from a node, each as its target and a label.
 Successors: TypeAlias = Callable[[int], Iterable[tuple[int, int]]]
 
@@ -49,6 +51,7 @@ class _Tarjan:
 
     def _visit(self, node: int) -> Iterator[int]:
         """Number a node and push it on the stack. Return its successors within the subgraph."""
+        poll()
         self.index[node] = self._lowlink[node] = len(self.index)
         self._stack.append(node)
         return iter([target for target, _ in self._successors(node) if target in self._nodes])

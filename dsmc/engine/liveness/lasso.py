@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
 from dsmc.engine.liveness.fairness import FairComponent, Fairness, Requirement, Return
 from dsmc.engine.liveness.paths import Path
 from dsmc.engine.liveness.state_graph import UNFAIR, Graph
@@ -88,6 +89,7 @@ def close_cycle(stem: Path, find_path: PathFinder, fairness: Fairness) -> Lasso:
     entry = stem.last
     cycle = Path((entry,), ())
     while (unmet := fairness.list_unmet(cycle)) or not cycle.labels or cycle.last != entry:
+        poll()
         cycle = cycle.join(find_path(cycle.last, unmet or [Return(entry)]))
     return Lasso(stem, cycle)
 

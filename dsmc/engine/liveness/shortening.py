@@ -9,6 +9,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Iterator
 
+from dsmc.base.limits import polled
 from dsmc.engine.liveness.fairness import Fairness
 from dsmc.engine.liveness.lasso import Lasso
 from dsmc.engine.liveness.ltl import Normal, holds_on_lasso
@@ -26,7 +27,7 @@ def shorten_lasso(graph: Graph, negated: Normal, lasso: Lasso) -> Lasso:
     successors = _limit_expansions(graph)
     for end, node in enumerate(path.nodes):
         returns = BreadthFirstTree([(node, 0)], successors, max_depth=best.length - end - 1)
-        for candidate in _loop_back(path, end, returns):
+        for candidate in polled(_loop_back(path, end, returns)):
             if candidate.length < best.length and _is_counterexample(graph, negated, candidate):
                 best = candidate
     return best

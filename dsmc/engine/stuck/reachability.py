@@ -76,7 +76,7 @@ class PythonReachability:
         """See `Reachability`."""
         found = bytearray(nodes.flags)
         queue = [node for node in self._nodes if found[node]]
-        for node in queue:
+        for node in polled(queue):
             for source, label in self._incoming[node]:
                 if not found[source] and label in labels:
                     found[source] = True
@@ -87,12 +87,12 @@ class PythonReachability:
         """See `Reachability`. It removes dead ends until none is left."""
         kept = bytearray(nodes.flags)
         edges_left = {}
-        for node in filter(kept.__getitem__, self._nodes):
+        for node in polled(filter(kept.__getitem__, self._nodes)):
             edges = self.graph.list_edges(node)
             edges_left[node] = sum(kept[target] for target, label in edges if label in labels)
 
         dead_ends = [node for node, count in edges_left.items() if not count]
-        for node in dead_ends:
+        for node in polled(dead_ends):
             kept[node] = False
             for source, label in self._incoming[node]:
                 if kept[source] and label in labels:
@@ -105,7 +105,7 @@ class PythonReachability:
         """See `Reachability`."""
         parents = {node: node for node in self.graph.initial}
         queue = list(parents) if goals else []
-        for node in queue:
+        for node in polled(queue):
             if node in goals:
                 path = [node]
                 while parents[path[-1]] != path[-1]:

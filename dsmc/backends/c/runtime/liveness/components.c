@@ -12,6 +12,8 @@
  * on the stack that it is known to reach. To *report* a component is to pass it to the callback
  * `on_component`, if there is one. The edges of node `n` are those from `first_edge[n]` up to
  * `first_edge[n + 1]`.
+ *
+ * A function that fails if memory runs out also fails once the graph is cancelled (`dsmc_graph_cancel`).
  */
 #include "liveness/components.h"
 
@@ -106,6 +108,8 @@ static int find_components_from(component_finder *finder, u32 start)
 {
 	visit_node(finder, start);
 	while (finder->path_length) {
+		if (LOAD(&finder->graph->is_cancelled))
+			return 0;
 		tarjan_frame *frame = &finder->path[finder->path_length - 1];
 		u32 successor = find_unvisited_successor(finder, frame);
 		if (successor != NO_NODE) {
@@ -158,11 +162,12 @@ u32 *number_components(const graph *g)
 	if (open_component_finder(&finder, g))
 		numbers = allocate_in_large_pages(g->node_count + 1, sizeof(u32));
 
-	if (numbers) {
-		for (u32 node = 0; node < g->node_count; node++) {
-			if (!finder.nodes[node].index)
-				find_components_from(&finder, node); /* one pass without a callback cannot fail */
+	for (u32 node = 0; numbers && node < g->node_count; node++) {
+		if (finder.nodes[node].index || find_components_from(&finder, node)) {
 			numbers[node] = finder.nodes[node].component;
+		} else {
+			deallocate(numbers);
+			numbers = NULL;
 		}
 	}
 	close_component_finder(&finder);

@@ -13,7 +13,8 @@
  *    are removed, though they still enable their constraints, and the component is decomposed again.
  * 5. Otherwise that cycle is fair.
  *
- * So no fair cycle is lost. Each repetition has fewer nodes or edges, so the search ends.
+ * So no fair cycle is lost. Each repetition has fewer nodes or edges, so the search ends. It may take one
+ * repetition for each strong constraint, so the finder looks at each node whether the graph is cancelled.
  *
  * A field whose name ends in `_in` holds the number of the latest component for which something was true.
  * Numbers are never reused, so such a field needs no reset between components.

@@ -228,6 +228,13 @@ void dsmc_graph_truncate(graph *g)
 	leave_rest_unexpanded(g);
 }
 
+/* Make each search for components of a graph fail at its next node, or let them run again. Any thread may call
+ * this. The failure looks like a lack of memory, so the caller must remember that it has cancelled. */
+void dsmc_graph_cancel(graph *g, u32 is_cancelled)
+{
+	STORE(&g->is_cancelled, is_cancelled);
+}
+
 /* Free the large tables of the construction. Allocate `is_strong`, in which Python then flags the labels of
  * strong fairness constraints. Return false if memory runs out. */
 int dsmc_graph_finish(graph *g)

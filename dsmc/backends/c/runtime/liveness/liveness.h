@@ -81,6 +81,7 @@ typedef struct graph {
 	u64 initial_count;   /* the initial states are the first nodes */
 	u32 has_fairness;    /* otherwise every edge is UNFAIR */
 	u32 has_range_error; /* whether some step has no successor for that reason */
+	u32 is_cancelled;    /* set by another thread, to end a search for components (`dsmc_graph_cancel`) */
 
 	/* For each node */
 	u64 *first_edge;
