@@ -117,6 +117,11 @@ def members(type: Type) -> tuple[Register, ...]:
     return tuple(encode(type, value) for value in polled(t.values(type)))
 
 
+def list_registers(type: Type, values: frozenset[Value]) -> tuple[Register, ...]:
+    """Return the registers of some values of a type, in type order."""
+    return tuple(encode(type, value) for value in t.sort_set(type, values))
+
+
 @functools.cache
 def ranks(type: Type) -> dict[Register, int]:
     """The place of each register of a type among all."""

@@ -36,6 +36,8 @@ def members(at: Context, domain: x.Expr, world: World, among: Known = ()) -> lis
     """The elements of a domain in the order in which they are gone through; of records only those that have
     the `among` in their fields.
     """
+    if isinstance(domain, x.Lit) and isinstance(domain.type, t.Set):
+        return _list_literal(domain.type.of, domain.value, among)
     value = at.value(domain, world)
     fields, wanted = tuple(place for place, _ in among), tuple(one for _, one in among)
     match v.form(domain.type):
@@ -53,6 +55,14 @@ def members(at: Context, domain: x.Expr, world: World, among: Known = ()) -> lis
         case _:
             raise AssertionError(domain.type)
     return [member for member in found if member.there is not False]
+
+
+def _list_literal(of: t.Type, values: frozenset[Value], among: Known) -> list[Member]:
+    """Return the members of a literal set without listing its type, which may be huge."""
+    matching = (
+        value for value in values if all(value[1 + place] == wanted for place, wanted in among)
+    )
+    return [Member(v.constant(of, value), there=True) for value in t.sort_set(of, matching)]
 
 
 @functools.lru_cache(256)

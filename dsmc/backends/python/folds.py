@@ -7,6 +7,7 @@ from functools import partial
 from dsmc.backends.choices import MAX_CHOICES, check_count, find_limit, may_be_wide
 from dsmc.backends.codec import (
     length_shift,
+    list_registers,
     low,
     members,
     width,
@@ -92,6 +93,8 @@ def _items(emit: Expressions, domain: x.Expr) -> str:
             return f"range({emit.value(first)}, {emit.value(last)} + 1)"
         case x.Apply(Op.SUBSETS, (whole,)), _:
             return f"subsets({emit.value(whole)})"
+        case x.Lit(values), t.Set(of):  # its type may have millions of other values
+            return emit.pool.name("listed", list_registers(of, values))
         case _, t.Set(of):
             memo = emit.pool.name("elements", runtime.elements_of(members(of)), ("elements", of))
             return f"{memo}[{emit.value(domain)}]"

@@ -70,6 +70,8 @@ def through(emit: Expressions, domain: x.Expr, body: Each, *, distinct: bool = F
                 each(at)
         case x.Apply(Op.SUBSETS, (whole,)), _:
             _subsets(emit, whole, each)
+        case x.Lit(values), t.Set(of) if form(domain.type) is Form.WIDE:
+            _through_listed(emit, of, values, each)
         case _, t.Set():
             through_set(emit, emit.value(domain), domain.type, each)
         case _, t.Seq() if t.fixed(domain.type):
@@ -121,6 +123,15 @@ def _whole(emit: Expressions, of: Type, each: Each) -> None:
         case _:
             with emit.w.block(f"for (u64 {at} = 0; {at} < {t.size(of)}; {at}++)"):
                 each(_member(emit, of, at))
+
+
+def _through_listed(emit: Expressions, of: Type, values: frozenset[t.Value], each: Each) -> None:
+    """Go through a literal set by a table, since its type may have millions of other values."""
+    if not values:
+        return  # C has no empty arrays
+    table, at = emit.pool.listed(of, values), emit.w.name("i")
+    with emit.w.block(f"for (u64 {at} = 0; {at} < {len(values)}; {at}++)"):
+        each(f"(i64){table}[{at}]" if isinstance(of, t.Int) else f"{table}[{at}]")
 
 
 def _member(emit: Expressions, of: Type, place: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.backends.c.codegen.layout import WORD, Form, bits_in_box, form, words
-from dsmc.backends.codec import Register, decode, encode, low, members, ranks, width
+from dsmc.backends.codec import Register, decode, encode, list_registers, low, members, ranks, width
 from dsmc.base.escaping import escape_c
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
@@ -125,11 +125,17 @@ class Pool:
     def members(self, type: Type) -> str:
         """Return a table of all values of a type, in type order."""
         key = ("members", type)
-        if key not in self._names:
-            values = ", ".join(self._constant(type, register) for register in members(type))
-            table = f"static {_ELEMENTS[form(type)]} NAME[] = {{{values}}};"
-            self._define(key, "all", f"{escape_c(t.show(type))} {table}")
-        return self._names[key]
+        return self._names.get(key) or self._define_table(key, type, members(type))
+
+    def listed(self, type: Type, values: frozenset[Value]) -> str:
+        """Return a table of some values of a type, in type order."""
+        key = ("listed", type, values)
+        return self._names.get(key) or self._define_table(key, type, list_registers(type, values))
+
+    def _define_table(self, key: object, type: Type, registers: Sequence[Register]) -> str:
+        values = ", ".join(self._constant(type, register) for register in registers)
+        table = f"static {_ELEMENTS[form(type)]} NAME[] = {{{values}}};"
+        return self._define(key, "all", f"{escape_c(t.show(type))} {table}")
 
     def _constant(self, type: Type, register: Register) -> str:
         if not isinstance(register, int):
