@@ -51,10 +51,14 @@ class Renumbering:
             local_numbers = self._numbers.setdefault(observer.variable, {})
             for number, (event, before, arguments) in origins:
                 local_before = local_numbers.get(before, before)
-                local_numbers[number] = numbering.after(event, local_before, tuple(arguments))
+                local_numbers[number] = numbering.after(
+                    event, local_before, _restore_tuples(arguments)
+                )
 
     def translate(self, machine: PythonMachine, run: Run) -> Run:
         """Return one of the runs with this process's numbers, after `adopt`."""
+        if not (self._numbers and run.states):
+            return run  # which keeps the identity of `NOT_TOLD`
 
         def renumber(state: State) -> State:
             values = machine.decode(state)
@@ -64,3 +68,8 @@ class Renumbering:
             return machine.encode(values)
 
         return run.with_path(map(renumber, run.path))
+
+
+def _restore_tuples(value: Any) -> Any:
+    """Undo JSON, which turns the tuples in a register into lists."""
+    return tuple(map(_restore_tuples, value)) if isinstance(value, list | tuple) else value

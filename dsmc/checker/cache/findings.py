@@ -18,6 +18,15 @@ from dsmc.traces.scenarios.enact import Enacted
 
 #: All steps from a state, in their order.
 Steps: TypeAlias = Callable[[State], list[TracedStep]]
+#: Gives a stored run the numbers that this process has for the states of observers.
+Renumber: TypeAlias = Callable[[Run], Run]
+
+
+def list_stored_runs(found: Findings) -> list[Run]:
+    """Return every run whose states `as_data` stores. Of a scenario, that is only the first state."""
+    faultless = [one.run for one in found.faultless.values()]
+    scenarios = [Run((scenario.first,)) for scenario in found.enacted.values()]
+    return [*found.outcome.list_runs(), *faultless, *scenarios]
 
 
 def as_data(found: Findings, steps_from: Steps) -> dict[str, Any]:
@@ -38,26 +47,28 @@ def as_data(found: Findings, steps_from: Steps) -> dict[str, Any]:
     }
 
 
-def from_data(data: Any, steps_from: Steps) -> Findings | None:
+def from_data(
+    data: Any, steps_from: Steps, renumber: Renumber = lambda run: run
+) -> Findings | None:
     """The findings again; None if the data are no such."""
     try:
-        return _findings(data, steps_from)
+        return _findings(data, steps_from, renumber)
     except (ValueError, TypeError, KeyError, IndexError):
         return None
 
 
-def _findings(data: Any, steps_from: Steps) -> Findings:
+def _findings(data: Any, steps_from: Steps, renumber: Renumber) -> Findings:
     pump = data["pump"]
     outcome = Outcome(
         Ledger({n: _load_entry(entry) for n, *entry in data["ledger"]}),
         _statistics(**data["statistics"]),
         Pump(_run(*pump[1:]), pump[0]) if pump is not None else None,
         graph_note=data["graph_note"],
-    )
-    enacted = {n: _enacted(steps_from, *rest) for n, *rest in data["enacted"]}
+    ).map_runs(renumber)
+    enacted = {n: _enacted(steps_from, renumber, *rest) for n, *rest in data["enacted"]}
     needs = {n: tuple(_need(*need) for need in needs) for n, *needs in data["needs"]}
     faultless = {
-        n: FaultlessRun(_run(*run), tuple(_need(*need) for need in said))
+        n: FaultlessRun(renumber(_run(*run)), tuple(_need(*need) for need in said))
         for n, run, *said in data.get("faultless", ())
     }
     return Findings(outcome, enacted, needs, frozenset(data["unminimised"]), faultless)
@@ -139,12 +150,15 @@ def _enacted_data(enacted: Enacted, steps_from: Steps) -> list[Any]:
     return [_state_data(enacted.first), numbers, enacted.stuck, enacted.vacuous]
 
 
-def _enacted(steps_from: Steps, first: Any, numbers: Any, stuck: Any, vacuous: Any) -> Enacted:
-    state, steps = _state(first), []
+def _enacted(
+    steps_from: Steps, renumber: Renumber, first: Any, numbers: Any, stuck: Any, vacuous: Any
+) -> Enacted:
+    (start,) = renumber(Run((_state(first),))).states
+    state, steps = start, []
     for number in numbers:
         steps.append(steps_from(state)[number])
         state = steps[-1].target
-    return Enacted(_state(first), tuple(steps), stuck, complete=True, vacuous=vacuous)
+    return Enacted(start, tuple(steps), stuck, complete=True, vacuous=vacuous)
 
 
 def _need_data(need: Need) -> list[Any]:

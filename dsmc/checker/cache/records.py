@@ -17,7 +17,7 @@ from typing import Any
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE, Source
-from dsmc.checker.cache.store import Store
+from dsmc.checker.cache.store import Store, miss_on_error
 from dsmc.checker.options import Options
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job
@@ -47,18 +47,9 @@ def load_record(store: Store, key: str) -> object:
     text = store.get(key)
     if not isinstance(text, str):
         return None
-    try:
+    with miss_on_error():
         return _RecordUnpickler(io.BytesIO(zlib.decompress(base64.b64decode(text)))).load()
-    except (
-        pickle.UnpicklingError,
-        zlib.error,
-        ValueError,
-        TypeError,
-        EOFError,
-        ImportError,
-        AttributeError,
-    ):
-        return None
+    return None
 
 
 class _RecordPickler(pickle.Pickler):
