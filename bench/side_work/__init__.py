@@ -121,7 +121,7 @@ MECHANISMS = (
     ),
     Mechanism(
         "a budget for the walks of vacuity",
-        {"dsmc.checker.review.covering._FEWEST_RANDOM_STEPS": math.inf},
+        {"dsmc.checker.review.needs._LEAST_EFFORT": math.inf},
         Case("causal", _BENCH / "growth/causal.dsm", body="const N = 4; expect all hold"),
     ),
     Mechanism(

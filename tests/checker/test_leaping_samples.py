@@ -7,7 +7,7 @@ from dsmc.analyses.simulation import simulate
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.audit import audit_system
-from dsmc.checker.review.covering import list_undecided_by_walks
+from dsmc.checker.coverage.walks import take_walks
 from dsmc.checker.run.hunts import run_randomly
 from dsmc.engine.outcome import Limits
 from dsmc.engine.simulate import Plan
@@ -116,8 +116,10 @@ def test_a_hunt_finds_a_violation_behind_a_long_wait(machine):
     validate(machine, 0, found.runs[0])
 
 
-def test_the_walks_of_coverage_pass_a_long_wait(machine):
-    assert not list_undecided_by_walks(machine.system, {0})
+@pytest.mark.parametrize("prefers_c", [False, True])
+def test_the_walks_of_coverage_pass_a_long_wait(machine, prefers_c):
+    walks = take_walks(machine.system, {0}, prefers_c=prefers_c)
+    assert any(progress.decided == {0} for progress in walks)
 
 
 def test_the_samples_of_a_proof_pass_a_long_wait(machine):

@@ -1,29 +1,26 @@
 """Warns of threads that are inferred to be punctual, although no run reaches any of their waits.
 
-Punctuality removes runs, so a `sleep` that never runs could hide a race. Each inferred thread gets a witness
-in a system without the spec's properties. Random walks usually find them all, and a search decides the rest.
+Punctuality removes runs, so a `sleep` that never runs could hide a race. Each inferred thread gets a witness.
+The check's survey usually finds them all, and a search decides the rest.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.frozen import replace
+from dsmc.checker.coverage.probing import add_wait_witnesses, list_inferred_threads
 from dsmc.checker.nested import Check, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.results import Result
-from dsmc.checker.review.covering import list_undecided_by_walks
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.lower.flow.punctual import PunctualThread, list_punctual_threads, map_processes
+from dsmc.frontend.lower.flow.punctual import PunctualThread
 from dsmc.frontend.project import Job
-from dsmc.frontend.variants import JobVariant, derive
-from dsmc.ir import types as t
-from dsmc.ir.names import own
-from dsmc.ir.protocol import Process, Program
+from dsmc.frontend.variants import derive
 
 #: The answer that is cached. Warnings are not, because they refer to places in the source.
 _ALL_REACHED = "all"
@@ -47,7 +44,8 @@ def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
             return []
     missed: list[Result] = []
     with suppress(Mistakes):  # the command reports the errors of a model itself
-        missed = _search(check, _list_missed_by_walks(check.job, list(threads)))
+        is_reached = check.ask_survey(threads)
+        missed = _search(check, [name for name in threads if not is_reached.get(name)])
         if check.cache and not missed:
             check.cache.answers.put(key, _ALL_REACHED)
 
@@ -65,46 +63,19 @@ def list_unexamined_waits(job: Job, reason: str) -> list[Diagnostic]:
     return [_warn_undecided(thread, reason) for thread in _find_inferred(job).values()]
 
 
-def _name_witness(role: t.Role, position: int) -> str:
-    return own(f"{role.name}.{position} waits")
-
-
 def _find_inferred(job: Job) -> Mapping[str, PunctualThread]:
     """Return the threads that are punctual without a declaration, by the names of their witnesses."""
     with suppress(Mistakes):
-        threads = list_punctual_threads(unchosen(job))
-        return {
-            _name_witness(thread.role, thread.position): thread
-            for thread in threads
-            if thread.is_inferred
-        }
+        return list_inferred_threads(unchosen(job))
     return {}
-
-
-def _add_witnesses(job: Job, names: Sequence[str]) -> JobVariant:
-    def add_witness(role: t.Role, position: int, process: Process) -> Process:
-        name = _name_witness(role, position)
-        return replace(process, wait_witness=name) if name in names else process
-
-    def rewrite(program: Program) -> Program:
-        return map_processes(program, add_witness)
-
-    return derive(job, properties=names, rewrite=rewrite)
-
-
-def _list_missed_by_walks(job: Job, names: Sequence[str]) -> list[str]:
-    """Return the names of the witnesses that random walks do not reach."""
-    system = _add_witnesses(job, names).system
-    numbers = {n for n, prop in enumerate(system.properties) if prop.name in names}
-    return [system.properties[n].name for n in sorted(list_undecided_by_walks(system, numbers))]
 
 
 def _search(check: Check, names: Sequence[str]) -> list[Result]:
     """Return the results of the witnesses that a search does not reach either."""
     if not names:
         return []
-    variant = ProgramVariant.compile(_add_witnesses(check.job, names))
-    results = run_nested(check, variant, CheckPurpose.WAITS).results
+    variant = derive(check.job, properties=names, rewrite=partial(add_wait_witnesses, names))
+    results = run_nested(check, ProgramVariant.compile(variant), CheckPurpose.WAITS).results
     return [
         result for result in results if result.name in names and result.verdict is not Verdict.HOLDS
     ]

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from dsmc.base.frozen import replace
 from dsmc.checker.comparison.strict.other_models import list_own_files
 from dsmc.checker.coverage.count import coverage
 from dsmc.checker.coverage.entries import mark_entries
 from dsmc.checker.coverage.points import Sort
 from dsmc.checker.options import Options
 from dsmc.checker.review.dead_code import CheckedModel, find_dead_code
-from dsmc.engine.outcome import Limits
+from dsmc.engine.outcome import Engine, Limits
 from dsmc.frontend.variants import derive
 from dsmc.smt.workspace import new_workspace
 from tests.support.laws.law import AGREES, Law, differ, skip
@@ -16,13 +17,15 @@ from tests.support.laws.subject import MAX_STATES
 
 
 @new_workspace()
-def compare_with_coverage(job):
+def compare_with_coverage(job, engine):
     """Code that a counted step runs is not dead. Without faults, which can cut a step off, the rest is."""
     program = derive(job, properties=()).program
     counted = coverage(program, Limits(MAX_STATES))
     if not counted.statistics.complete:
         return skip("too large")
-    model = CheckedModel(job, Options(threads=1), counted.statistics)
+    # The random runs are taken by the engine that has searched the model.
+    statistics = replace(counted.statistics, engine=Engine(engine))
+    model = CheckedModel(job, Options(threads=1), statistics)
     dead = {found.point.span for found in find_dead_code([model], list_own_files(job))}
 
     code = [pair for pair in counted.counts if pair[0].sort in (Sort.ACTION, Sort.STEP)]
@@ -36,8 +39,8 @@ def compare_with_coverage(job):
     return AGREES
 
 
-def check_dead_code(subject, _rng):
-    yield compare_with_coverage(subject.job)
+def check_dead_code(subject, rng):
+    yield compare_with_coverage(subject.job, rng.choice(["python", "c"]))
 
 
 LAWS = (Law("dead code", check_dead_code, rate=0.2, reads_traces=False),)
