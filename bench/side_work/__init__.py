@@ -21,7 +21,6 @@ from dsmc import Limits, Options, Report, Verdict, check, load
 from dsmc.checker.plan.schedule import Kind, Share, list_shares
 from dsmc.engine.stop import Cause
 from dsmc.frontend.lower import PASSES
-from dsmc.frontend.lower.specialise import specialise
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
 _BENCH = Path(__file__).parents[1]
@@ -173,7 +172,11 @@ MECHANISMS = (
     ),
     Mechanism(
         "specialised components",
-        {"dsmc.frontend.lower.PASSES": tuple(each for each in PASSES if each is not specialise)},
+        {
+            "dsmc.frontend.lower.PASSES": tuple(
+                each for each in PASSES if each.__name__ != "specialise"
+            )
+        },
         replace(_SETTLEMENT, body="const CLERKS = 2; expect all hold"),
         states=10_000,
     ),

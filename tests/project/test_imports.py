@@ -11,6 +11,9 @@ from importlinter import configuration
 from importlinter.contracts.forbidden import ForbiddenContract
 from importlinter.contracts.layers import LayersContract
 
+from dsmc.cli.command_table import FUNCTIONS
+from dsmc.frontend.lower import PASSES
+from dsmc.frontend.lower.optional import OptionalPass
 from tests.support.common import ROOT
 
 #: The checks of expressions, statements and declarations are mutually recursive.
@@ -20,6 +23,8 @@ IMPORTS_BY_NAME = {
     "__init__.py": "loads the public names on first use",
     "base/aliases.py": "resolves old import paths",
     "base/cluster.py": "sends the package to Ray",
+    "cli/command_table.py": "loads a command on first use; `graph` adds these imports",
+    "frontend/lower/optional.py": "loads a pass on first use; `graph` adds these imports",
     "cli/watch/preload.py": "imports the lower packages before a check is forked",
 }
 LOADERS = {"import_module", "__import__"}
@@ -27,7 +32,13 @@ LOADERS = {"import_module", "__import__"}
 
 @pytest.fixture(scope="module")
 def graph():
-    return grimp.build_graph("dsmc", cache_dir=None)
+    graph = grimp.build_graph("dsmc", cache_dir=None)
+    for name in FUNCTIONS:
+        graph.add_import(importer="dsmc.cli", imported=f"dsmc.cli.commands.{name}")
+    for lowering in PASSES:
+        if isinstance(lowering, OptionalPass):
+            graph.add_import(importer="dsmc.frontend.lower", imported=lowering.module)
+    return graph
 
 
 def plant(graph, importer, imported):

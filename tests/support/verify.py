@@ -39,6 +39,8 @@ def install() -> None:
     run_pass, apply = lower.run_pass, passes._apply
 
     def run_verified(program, one):
+        if isinstance(one, lower.OptionalPass) and not one.is_needed(program):
+            assert one.load()(program) == program, f"`{one.__name__}` is skipped, but is needed"
         program = run_pass(program, one)
         verify_records(program, one.__name__)
         return program
