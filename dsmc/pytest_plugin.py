@@ -99,7 +99,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         if name == _CONFIGURATION and not is_quiet
     ]
     if not is_quiet:
-        lines += dict.fromkeys(text for _, name, text in recorded if name == _NOTE)
+        lines += dict.fromkeys(f"note: {text}" for _, name, text in recorded if name == _NOTE)
     warnings = (text for _, name, text in recorded if name == _WARNING)
     lines += dict.fromkeys((*warnings, *_list_unchecked(terminalreporter.config)))
     if failures := [text for _, name, text in recorded if name == _FAILURE]:
@@ -305,13 +305,12 @@ class ModelItem(pytest.Item):
     def runtest(self) -> None:
         """Check the model."""
         from dsmc.base.diagnostics.render import render
-        from dsmc.reports.cases import UNDECIDED, UNMET
         from dsmc.reports.failures import list_failures, omit_repeated_runs
 
         case = _review_suite(self.session, self.job, _run_model(self.config, self.job))
         if case.scope:
             self.user_properties.append((_CONFIGURATION, case.scope))
-        self.user_properties += [(_NOTE, f.message) for f in case.findings if f.level == "note"]
+        self.user_properties += [(_NOTE, f.summary) for f in case.findings if f.level == "note"]
         warnings = (render(one).rstrip() for one in case.diagnostics if one.is_warning)
         uncovered = (f"{case.file.as_posix()}::{line}" for line in case.uncovered)
         reservations = (f"{self.nodeid}: {line}" for line in case.reservations)
@@ -325,9 +324,7 @@ class ModelItem(pytest.Item):
             failed = self.config.stash.setdefault(_FAILED, [])
             failed.append(case)
             case = omit_repeated_runs(failed)[-1]
-            unmet = (one.text for one in case.findings if one.rule in (UNMET, UNDECIDED))
-            lines = "".join(f"{text.removeprefix(f'{self.name}: ')}\n" for text in unmet)
-            raise NotAsExpected(f"{lines}\n{case.details}".lstrip())
+            raise NotAsExpected(f"{case.failure_details}\n{case.instance}".rstrip())
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """The report, without a traceback."""

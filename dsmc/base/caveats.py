@@ -66,6 +66,12 @@ class Caveat(str):
         return Caveat, (self.kind, str(self), self.property, self.span, self.warning)
 
 
+class MethodNote(str):
+    """A note on how a verdict was reached. It limits no verdict, so a short report leaves it out."""
+
+    __slots__ = ()
+
+
 def select_caveats(notes: Iterable[object]) -> tuple[Caveat, ...]:
     """Return the caveats among some notes, each once."""
     return tuple(dict.fromkeys(note for note in notes if isinstance(note, Caveat)))

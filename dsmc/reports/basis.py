@@ -58,16 +58,21 @@ class Basis(Frozen):
         return replace(self, found=select_caveats((*self.found, *notes)))
 
     def render_lines(self, stated: Container[Caveat] = ()) -> list[str]:
-        """Return the lines for a summary, without the caveats that are `stated` elsewhere in it.
+        """Return the lines for a summary, without the caveats that are `stated` elsewhere in it."""
+        return [*self.list_notes(stated), *self.list_settings()]
 
-        A warning is only named, since it is printed in full once.
-        """
+    def list_notes(self, stated: Container[Caveat] = ()) -> list[Caveat]:
+        """Return what was assumed or not checked, unless it is `stated` already."""
+        return [caveat for caveat in self.caveats if caveat not in stated]
+
+    def list_settings(self) -> list[str]:
+        """Return the lines of the configuration, and the names of the warnings that are printed elsewhere."""
         parts = self.configuration.describe()
         if self.warnings:
             parts["warnings"] = ", ".join(dict.fromkeys(map(name_warning, self.warnings)))
-        scope = [f"{name}: {text}" for name, text in parts.items()]
-        others = [caveat for caveat in self.caveats if caveat not in stated and caveat not in scope]
-        return [*others, *(line for text in scope for line in _wrap(text))]
+        settings = (f"{name}: {text}" for name, text in parts.items())
+        caveats = self.caveats
+        return [line for text in settings if text not in caveats for line in _wrap(text)]
 
     def as_data(self) -> dict[str, Any]:
         """Return the keys that every JSON report has."""

@@ -22,19 +22,15 @@ def needs_clause_rows(whole: Result, clauses: Sequence[ClauseResult]) -> bool:
     return any(result.verdict is not Verdict.HOLDS or result.caveats for _, result in clauses)
 
 
-def list_clause_rows(
-    clauses: Sequence[ClauseResult], *, with_meanings: bool = True
-) -> list[tuple[str, Cell]]:
+def list_clause_rows(clauses: Sequence[ClauseResult]) -> list[tuple[str, Cell]]:
     """Return the rows that stand, indented, below their guarantee in a list of verdicts."""
     rows = []
     for clause, result in clauses:
         cell = build_cell(result)
-        if with_meanings:
-            remark = f"requires: {clause.meaning}"
-            gap = " " * (_VERDICT_WIDTH - len(click.unstyle(cell.text)))
-            text = f"{cell.text}{gap}  {click.style(remark, dim=True)}"
-            cell = replace(cell, text=text, remark=remark)
-        rows.append((f"  {clause.name}", cell))
+        remark = f"requires: {clause.meaning}"
+        gap = " " * (_VERDICT_WIDTH - len(click.unstyle(cell.text)))
+        text = f"{cell.text}{gap}  {click.style(remark, dim=True)}"
+        rows.append((f"  {clause.name}", replace(cell, text=text, remark=remark)))
     return rows
 
 

@@ -5,9 +5,9 @@ Any text in it may be coloured with `click.style`. The page drops those colours.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import PurePath
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 import click
 
@@ -18,7 +18,11 @@ from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir.system import Assertion, Property, System
+from dsmc.reports.guarantees import FailedPart
 from dsmc.traces.model import Trace
+
+if TYPE_CHECKING:
+    from dsmc.reports.violations import Violation
 
 _COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow"}
 
@@ -48,6 +52,10 @@ class Cell(Frozen):
     remark: str = ""
     #: Whether it is a violation that the model expects.
     is_expected: bool = False
+    #: The names of the excuses of the `result` that the report shows as failures instead.
+    failed_excuses: frozenset[str] = frozenset()
+    #: If the `result` holds but has not passed, what the page states and links to in its place.
+    failed_part: FailedPart | None = None
 
 
 class Table(Frozen):
@@ -76,7 +84,7 @@ class Document(Frozen):
     table: Table | None
     notes: Sequence[str | Alert] = ()
     #: The counterexamples to print, and the lines that introduce them.
-    traces: Sequence[Trace | str] = ()
+    traces: Sequence[Violation | Trace | str] = ()
     details: str = ""
     conclusion: str = ""
     #: Whether the notes include the basis already.
@@ -94,6 +102,10 @@ class Document(Frozen):
     printed: Sequence[Trace] = ()
     #: What the page opens with: each unmet expectation, and the result that contradicts it, if any.
     failures: Sequence[Cell] = ()
+    #: Returns how the page presents the run of a violated result.
+    describe: Callable[[Result], Violation] | None = None
+    #: The guarantee of each part at rest. The page has no row that would explain such a name.
+    parts: Mapping[str, str] | None = None
 
     def list_stated_caveats(self) -> set[Caveat]:
         """Return the caveats that stand among the notes, or beside a verdict in full."""

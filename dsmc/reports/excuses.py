@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from typing import Any
 
 from dsmc.checker.results import Excuse, Result
 
 
-def list_excuse_lines(result: Result) -> list[str]:
-    """Return the lines below a verdict. They leave out what a warning says already."""
-    lines = [excuse.describe() for excuse in result.excuses if not excuse.warning]
+def list_excuse_lines(result: Result, failed: Container[str] = ()) -> list[str]:
+    """Return the lines below a verdict. They leave out the `failed` excuses, and those with a warning."""
+    unreported = (excuse for excuse in result.excuses if excuse.name not in failed)
+    lines = [excuse.describe() for excuse in unreported if not excuse.warning]
     if result.excuse_doubt:
         lines.append(result.excuse_doubt)
     return lines

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
 
 import click
 
 from dsmc.analyses.views.dot import render_roles
 from dsmc.analyses.views.roles import find_architecture
 from dsmc.base import graphviz
-from dsmc.base.diagnostics.render import render_all
+from dsmc.base.diagnostics.render import render_all, render_excerpt
 from dsmc.base.frozen import replace
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table, outcome
 from dsmc.reports.excuses import list_excuse_lines
+from dsmc.reports.guarantees import rename_parts
 from dsmc.traces.model import Trace
 from dsmc.traces.page import document as page
 from dsmc.traces.page.trace_view import view_trace
@@ -31,30 +32,39 @@ def render_section(
     """Return the section, with the configuration below the verdicts and the warnings in full."""
     views: dict[int, page.Data] = {}  # by the identity of the trace, so that each is drawn once
 
+    def view_result(result: Result, trace: Trace) -> page.Data:
+        if document.describe is None or result.verdict is not Verdict.VIOLATED:
+            return view(trace)
+        violation = document.describe(result)
+        source = "\n".join(render_excerpt(violation.place)) if violation.place else ""
+        return view(violation.trace) | {"excerpt": source, "advice": violation.advice}
+
     def link(result: Result | None, *, is_good: bool) -> page.Data | None:
         if result is None or (trace := result.shown) is None:
             return None
         if id(trace) not in views:
-            views[id(trace)] = view(trace) | _export_scenario(document, trace)
+            views[id(trace)] = view_result(result, trace) | _export_scenario(document, trace)
         return views[id(trace)] | {"good": is_good}
 
     def render_cell(cell: str | Cell) -> page.Cell:
         if isinstance(cell, str):
             return page.Cell(click.unstyle(cell))
         text = outcome(cell.result) if cell.result else cell.text
+        evidence = cell.result
+        if cell.failed_part:
+            text, evidence = cell.failed_part
         if cell.is_expected:
             text = f"{text}, as expected"
         if cell.remark:
             text = f"{text}; {cell.remark}"
-        linked = link(cell.result, is_good=cell.status == Verdict.HOLDS.value)
+        linked = link(evidence, is_good=cell.status == Verdict.HOLDS.value)
         shown = page.Cell(click.unstyle(text), cell.status, linked, cell.is_expected)
-        return _qualify(shown, cell.result) if cell.result else shown
+        return _qualify(shown, cell.result, cell.failed_excuses) if cell.result else shown
 
     table = document.page_table or document.table or Table((), ())
     rows = [tuple(map(render_cell, row)) for row in table.rows]
-    notes = [
-        click.unstyle(note.text if isinstance(note, Alert) else note) for note in document.notes
-    ]
+    texts = (note.text if isinstance(note, Alert) else note for note in document.notes)
+    notes = [rename_parts(click.unstyle(text), document.parts or {}) for text in texts]
     figures = []
     for caption, render_dot in document.lattices:
         if svg := _draw_figure("the lattices", render_dot(), notes):
@@ -83,11 +93,15 @@ def _export_scenario(document: Document, trace: Trace) -> page.Data:
     return {"scenario": document.export(trace), "scenario_name": name_scenario(trace)}
 
 
-def _qualify(cell: page.Cell, result: Result) -> page.Cell:
+def _qualify(cell: page.Cell, result: Result, failed: Container[str]) -> page.Cell:
     """Add to the cell of a result what it has excused."""
-    notes = list_excuse_lines(result)
+    notes = list_excuse_lines(result, failed)
     notes += [f"see warning {excuse.warning}" for excuse in result.excuses if excuse.warning]
-    return replace(cell, is_qualified=result.is_qualified, notes=tuple(notes))
+    return replace(
+        cell,
+        is_qualified=result.is_qualified and cell.status == Verdict.HOLDS.value,
+        notes=tuple(notes),
+    )
 
 
 def _draw_figure(name: str, source: str, notes: list[str]) -> str:

@@ -11,17 +11,16 @@ from dsmc.base.plurals import many
 from dsmc.checker.results import Result
 from dsmc.ir.system import NoDeadlock
 from dsmc.reports.document import Cell, build_cell
-from dsmc.traces.model import Trace
 
 if TYPE_CHECKING:
     from dsmc.checker.details.kinds import Code, Kind
 
 
-def list_further_traces(result: Result) -> Iterator[Trace | str]:
-    """Yield the counterexamples after the first, each below a heading."""
+def list_further_runs(result: Result) -> Iterator[tuple[str, Result]]:
+    """Yield a heading for each counterexample after the first, and the result with just that run."""
     for number, (kind, trace) in enumerate(result.counterexamples[1:], start=2):
-        yield f"Counterexample {number} to {result.name}: {_describe_kind(result, kind)}"
-        yield trace
+        heading = f"Counterexample {number} to {result.name}: {_describe_kind(result, kind)}"
+        yield heading, result.select_trace(trace)
 
 
 def list_kind_rows(result: Result) -> Iterator[tuple[str, Cell]]:

@@ -11,6 +11,7 @@ from dsmc.checker.options import Growth, Report, SmallerInstance
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.document import Cell, Document, Table, build_cell, outcome
+from dsmc.reports.violations import describe_violation
 from dsmc.traces.model import Trace
 
 _HEAD = "unknown for this instance; smaller instances, which prove nothing about it:"
@@ -80,13 +81,13 @@ def add_smaller_violations(
     document: Document, report: Report, printed: Container[str] = ()
 ) -> Document:
     """Add the counterexamples of smaller instances, except those whose headlines are `printed`."""
-    assert document.table is not None
+    assert document.page_table is not None
     violations = report.list_smaller_violations()
-    traces = (
-        result.shown
-        for result, _ in violations
+    unprinted = [
+        describe_violation(instance.job, report.system, result)
+        for result, instance in violations
         if result.shown and result.shown.headline not in printed
-    )
+    ]
 
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario
@@ -100,8 +101,8 @@ def add_smaller_violations(
     failures = [Cell(name, result=cell.result) for name, cell in rows]
     return replace(
         document,
-        traces=[*document.traces, *traces],
-        page_table=replace(document.table, rows=[*document.table.rows, *rows]),
+        traces=[*document.traces, *unprinted],
+        page_table=replace(document.page_table, rows=[*document.page_table.rows, *rows]),
         failures=[*document.failures, *failures],
         export=export,
     )

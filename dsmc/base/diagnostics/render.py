@@ -39,9 +39,9 @@ def render(diagnostic: Diagnostic) -> str:
     """One diagnostic as a block of lines, ended by a newline."""
     word = "warning" if diagnostic.is_warning else "error"
     lines = [f"{word}[{diagnostic.code}]: {diagnostic.message}"]
-    lines += _excerpt(diagnostic.span, diagnostic.label)
+    lines += render_excerpt(diagnostic.span, diagnostic.label)
     for note in diagnostic.notes:
-        lines += _excerpt(note.span, note.text)
+        lines += render_excerpt(note.span, note.text)
     if diagnostic.help:
         lines.append(f"help: {diagnostic.help}")
     return "\n".join(lines) + "\n"
@@ -54,7 +54,8 @@ def render_message(diagnostic: Diagnostic) -> str:
     return f"{diagnostic.message}{label}\n{help}".rstrip()
 
 
-def _excerpt(span: Span, label: str) -> list[str]:
+def render_excerpt(span: Span, label: str = "") -> list[str]:
+    """Return the place, the source line, and carets below the words of the span."""
     if span.source is NOWHERE.source:
         return [f"  {label}"] if label else []
     number, column = span.source.position(span.start)

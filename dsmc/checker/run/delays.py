@@ -11,6 +11,7 @@ from contextlib import suppress
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.caching import cached_property
+from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome
@@ -22,7 +23,9 @@ from dsmc.engine.stop import Cause, Stop
 from dsmc.reduce.delays.step import add_long_delays
 from dsmc.traces.runs.steps import ReplayError
 
-DELAYS = "durations are long, so one step of the search passes any time up to the next deadline"
+DELAYS = MethodNote(
+    "durations are long, so one step of the search passes any time up to the next deadline"
+)
 _DEFECT = Stop(Cause.FAILED_AUDIT, detail="its delay step differs from the ticks")
 
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Collection, Iterable
 
+from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Relation, Skipped, Source, Transferred, record_stop
@@ -180,9 +181,8 @@ class SideChecks:
 
         adopted = self._adopt(self._qualify_error_proof(other, group), Relation.REFINEMENT)
         if adopted.entries:
-            self._notes.append(
-                f"{names}: checked without the other properties, {statistics.states:,} states"
-            )
+            note = f"{names}: checked without the other properties, {statistics.states:,} states"
+            self._notes.append(MethodNote(note))
         return other
 
     def _qualify_error_proof(self, other: Decision, group: frozenset[str]) -> Decision:

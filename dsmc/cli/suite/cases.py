@@ -26,7 +26,7 @@ from dsmc.checker.review.warnings import find_early_warnings
 from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
 from dsmc.cli.running import check_with_progress, code_of
 from dsmc.cli.suite.caveats import describe_failure, list_caveat_findings
-from dsmc.cli.suite.runs import summarise_run
+from dsmc.cli.suite.failure_texts import FailureTexts
 from dsmc.cli.suite.update import find_updates
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, stop_of
@@ -51,8 +51,13 @@ from dsmc.reports.cases import (
 )
 from dsmc.reports.cause_places import describe_step, locate_cause
 from dsmc.reports.clauses import summarise_clauses
-from dsmc.reports.commands.check import build_check_document, is_counterexample, report_text
-from dsmc.reports.consequences import list_consequences
+from dsmc.reports.commands.check import (
+    build_check_document,
+    describe_sizes,
+    find_evidence,
+    is_counterexample,
+    report_text,
+)
 from dsmc.reports.document import title
 from dsmc.reports.json import as_data
 from dsmc.reports.library_places import find_use, locate_diagnostic
@@ -64,6 +69,7 @@ from dsmc.reports.stale_traces import (
     name_excuse_folder,
 )
 from dsmc.reports.text import TextOptions, render_text
+from dsmc.reports.violations import describe_violation, list_unmet_violations
 from dsmc.traces.formats import Detail
 from dsmc.traces.page.document import Section
 from dsmc.traces.wording import words
@@ -155,11 +161,13 @@ def _mark_cached(case: Case, report: Report, settings: Settings) -> Case:
 
 def _summarise_report(report: Report, settings: Settings) -> Case:
     job = report.job
-    findings = [_describe_surprise(report, surprise, settings) for surprise in report.surprises]
+    verdict_text = _render_verdicts(report, settings) if report.surprises else ""
+    failures = FailureTexts(report, settings.detail, has_verdicts=bool(verdict_text))
+    findings = [_describe_surprise(report, unmet, settings, failures) for unmet in report.surprises]
     failing = {surprise.property for surprise in report.surprises}
     for result in list_unmentioned(job, report.results):
         if result.name not in failing:
-            findings.append(_describe_uncovered(report, result, settings))
+            findings.append(_describe_uncovered(report, result, failures))
     findings += [_describe_diagnostic(job, warning) for warning in report.warnings]
     findings += list_caveat_findings(report)
     vacuous = [caveat for caveat in report.caveats if caveat.kind is CaveatKind.VACUITY]
@@ -178,6 +186,8 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         vacuous=tuple(vacuous),
         excused=tuple(caveat for caveat in excused if not caveat.warning),
         summary=summarise_model(report),
+        verdict_text=verdict_text,
+        sizes=describe_sizes(report.system),
         basis=get_basis(report),
         settled_class=find_settled_class(report),
         settled_excuses=find_settled_excuses(report),
@@ -185,8 +195,6 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
             job.name, report.system, report.results, traces=bool(report.surprises), source=job.path
         ),
     )
-    if report.surprises:
-        case = replace(case, verdict_text=_render_verdicts(report, settings))
     if report.surprises and settings.with_report:
         case = replace(case, report=report)
     if settings.with_updates:
@@ -199,12 +207,18 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
 
 
 def _render_verdicts(report: Report, settings: Settings) -> str:
-    """Return the report without its own runs. The final table has the counts and the configuration."""
-    document = build_check_document(report, traces=False, explains_clauses=False)
-    smaller = [result.shown for result, _ in report.list_smaller_violations() if result.shown]
-    needs_advice = any(result.verdict is Verdict.UNKNOWN for result in report.results)
-    options = TextOptions(settings.detail, is_quiet=not needs_advice)
-    return render_text(replace(document, traces=smaller), options=options)
+    """Return what a failed model prints besides its failures. The final table has the rest."""
+    if settings.detail is Detail.FULL:
+        return report_text(report, detail=settings.detail)
+    if all(result.verdict is not Verdict.UNKNOWN for result in report.results):
+        return ""
+    smaller = [
+        describe_violation(instance.job, report.system, result)
+        for result, instance in report.list_smaller_violations()
+        if result.shown
+    ]
+    document = replace(build_check_document(report, traces=False), traces=smaller)
+    return render_text(document, options=TextOptions(settings.detail))
 
 
 def _build_section(report: Report, settings: Settings) -> Section:
@@ -248,23 +262,27 @@ def _describe_diagnostic(subject: Job | Path, diagnostic: Diagnostic) -> Finding
     return Finding(diagnostic.code, message, _locate(subject) if span == NOWHERE else span, level)
 
 
-def _describe_surprise(report: Report, surprise: Surprise, settings: Settings) -> Finding:
+def _describe_surprise(
+    report: Report, surprise: Surprise, settings: Settings, failures: FailureTexts
+) -> Finding:
     job = report.job
     finding = describe_failure(job, surprise, _find_line(job, surprise))
-    if surprise.counterexamples:
-        result = surprise.counterexamples[0]
-        folder = name_excuse_folder(report) if surprise.kind else name_class_folder(job)
-    elif named := [r for r in report.results if r.name == surprise.property]:
-        result = named[0]
-        folder = job.name
-    else:
-        return finding
+    result = find_evidence(report, surprise)
+    if result is None:
+        return failures.add_to_unmet(finding, surprise, [])
 
+    folder = job.name
+    if surprise.counterexamples:
+        folder = name_excuse_folder(report) if surprise.kind else name_class_folder(job)
     if result.verdict is Verdict.VIOLATED:
         with contain_defect("locating a cause"):
             finding = replace(finding, cause=locate_cause(job, result))
-    finding = _add_run(report, finding, result, settings)
-    if trace := result.shown:
+
+    violations = list_unmet_violations(job, report.system, report.results, surprise)
+    if not surprise.counterexamples and is_counterexample(job, result):
+        violations = [describe_violation(job, report.system, result)]
+    finding = failures.add_to_unmet(finding, surprise, violations)
+    if trace := violations[0].trace if violations else result.shown:
         finding = replace(
             finding,
             trace=TraceName(folder, trace.property_name),
@@ -276,25 +294,13 @@ def _describe_surprise(report: Report, surprise: Surprise, settings: Settings) -
     return _add_counterexample(job, finding, result)
 
 
-def _describe_uncovered(report: Report, result: Result, settings: Settings) -> Finding:
+def _describe_uncovered(report: Report, result: Result, failures: FailureTexts) -> Finding:
     job = report.job
     message = f"{job.name}: {result.name} is {result.word}, and no `expect` line covers it"
     finding = Finding(UNCOVERED, message, _locate(job), "warning")
-    finding = _add_run(report, finding, result, settings)
+    if is_counterexample(job, result):
+        finding = failures.add_to_uncovered(finding, result)
     return _add_counterexample(job, finding, result)
-
-
-def _add_run(report: Report, finding: Finding, result: Result, settings: Settings) -> Finding:
-    """Add what is needed to show each bug once. The full level shows every run."""
-    if settings.detail is Detail.FULL:
-        return finding
-    if result.shown is None or not is_counterexample(report.job, result):
-        return finding
-    if any(result is consequence for consequence in list_consequences(report)):
-        return replace(finding, is_consequence=True)
-    if not report.surprises:
-        return finding  # only a failed model prints its runs
-    return replace(finding, run=summarise_run(report, finding, result.shown, settings.detail))
 
 
 def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
 import click
 
@@ -13,10 +13,12 @@ from dsmc.checker.comparison.strict.suite import SuiteFindings
 from dsmc.checker.expectations import list_accepted_excuses
 from dsmc.checker.options import Report
 from dsmc.checker.results import Surprise
+from dsmc.cli.suite.failure_texts import add_comparison
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
 from dsmc.reports.cases import UNDECIDED, UNMET, Case, Finding, Status
+from dsmc.reports.guarantees import map_parts, rename_parts
 from dsmc.reports.json import describe_surprise
 from dsmc.traces.page.document import Cell
 
@@ -33,7 +35,7 @@ def list_caveat_findings(report: Report) -> list[Finding]:
 
     failing = set(_find_failing_excuses(report))
     remarks = [caveat for caveat in report.caveats if caveat not in failing]
-    return list(_describe_caveats(job, remarks, accepted))
+    return list(_describe_caveats(job, remarks, map_parts(report.system), accepted))
 
 
 def _find_failing_excuses(report: Report) -> Iterator[Caveat]:
@@ -46,7 +48,7 @@ def _find_failing_excuses(report: Report) -> Iterator[Caveat]:
 
 
 def _describe_caveats(
-    job: Job, caveats: Iterable[Caveat], accepted: Container[Caveat] = ()
+    job: Job, caveats: Iterable[Caveat], parts: Mapping[str, str], accepted: Container[Caveat] = ()
 ) -> Iterator[Finding]:
     for caveat in caveats:
         if caveat.warning:
@@ -56,7 +58,10 @@ def _describe_caveats(
             span = Span(job.files[-1].source, 0, 0)
         level = "warning" if caveat.kind.is_warning and caveat not in accepted else "note"
         text = str(caveat)
-        yield Finding(caveat.kind.value, text, span, level, subject=text, is_caveat=True)
+        summary = rename_parts(text, parts)
+        yield Finding(
+            caveat.kind.value, text, span, level, subject=text, is_caveat=True, summary=summary
+        )
 
 
 def describe_failure(job: Job, unmet: Surprise, span: Span) -> Finding:
@@ -72,9 +77,11 @@ def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
         return case
     basis = case.basis.add_caveats(found.caveats)
     findings = [describe_failure(job, unmet, unmet.span) for unmet in found.failures]
+    if not case.verdict_text:
+        findings = list(map(add_comparison, findings, found.failures))
     failing = {unmet.span for unmet in found.failures}
     remarks = [caveat for caveat in found.caveats if caveat.span not in failing]
-    findings += _describe_caveats(job, remarks)
+    findings += _describe_caveats(job, remarks, {})
 
     lines = [click.style(caveat, fg="yellow") for caveat in remarks]
     for unmet in found.failures:
@@ -93,7 +100,7 @@ def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
         case,
         findings=(*case.findings, *findings),
         text=case.text + text,
-        verdict_text=case.verdict_text + text,
+        verdict_text=case.verdict_text and case.verdict_text + text,
         data=data,
         section=section,
         basis=basis,

@@ -6,10 +6,8 @@ import json
 import os
 import shutil
 import sys
-import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
 from typing import Any
 
 import click
@@ -17,6 +15,7 @@ import click
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render, render_all
 from dsmc.base.frozen import replace
+from dsmc.base.plurals import many
 from dsmc.cli.detail import get_detail, get_text_options
 from dsmc.cli.pictures import (
     Pictures,
@@ -25,15 +24,14 @@ from dsmc.cli.pictures import (
     update_smaller_traces,
 )
 from dsmc.cli.process.facts import keep
-from dsmc.reports.cases import Case, Skipped, Status, format_counts, list_remarks, summarise
+from dsmc.reports.cases import Case, Skipped, Status, list_remarks, summarise
 from dsmc.reports.failures import list_failures, omit_repeated_runs
 from dsmc.reports.json import FORMAT, mistakes_as_data
 from dsmc.reports.shared_settings import extract_shared_settings
-from dsmc.reports.text import table
 from dsmc.reports.wrapping import wrap_lines
 from dsmc.traces.formats import Detail
 
-#: The width of the table if there is no terminal, and the least that its columns need.
+#: The width that is assumed without a terminal, and the least to which lines are wrapped.
 _PIPED = 100
 _NARROWEST = 60
 
@@ -97,7 +95,7 @@ class Console:
             return
         for case in omit_repeated_runs(list(filter(_has_failure_report, cases))):
             files = "".join(f"  {line}\n" for line in self._file_lines.get(case.name, ()))
-            click.echo(_wrap(case.text) + files)
+            click.echo(_wrap(case.render_failures(f"FAILED {case.title}: ")) + files)
 
     def _add_file_names(self, case: Case) -> Case:
         files = self._pictures.take_file_names()
@@ -140,18 +138,16 @@ def _print_table(cases: Sequence[Case]) -> None:
     shared: list[str] = []
     if get_detail() is not Detail.FULL:
         cases, shared = extract_shared_settings(cases)
-    width = _measure_terminal()
-    click.echo("\n".join(_render_rows(cases, width)))
-    for line in shared:
-        click.echo(wrap_lines(line, width))
+    for line in (*_render_rows(cases, _measure_terminal()), *shared):
+        click.echo(_wrap(line))
 
 
 def _print_caveats(cases: Sequence[Case]) -> None:
-    """Print each caveat of a spec once. The warnings come last, where they stay on the screen."""
+    """Print each caveat once. The warnings come last, where they stay on the screen."""
     in_table = {bound for case in cases if case.basis for bound in case.basis.configuration.bounds}
     for note in list_remarks(cases, "note"):
         if note.subject not in in_table:
-            click.echo(_wrap(note.message))
+            click.echo(_wrap(f"note: {note.message}"))
 
     for warning in list_remarks(cases, "warning"):
         click.echo(click.style(_wrap(warning.message), fg="yellow"))
@@ -171,27 +167,33 @@ def _measure_terminal() -> int:
 
 
 def _render_rows(cases: Sequence[Case], width: int) -> Iterator[str]:
-    """Yield the table within a width. A name or scope that does not fit its row gets its own lines."""
-    cells = [(_style_status(case), *format_counts(case)) for case in cases]
-    head, *counts = table(cells, ("", "states", "transitions", "seconds")).splitlines()
+    """Yield a row for each model, and below it the instance. A long name does not widen the others."""
     names = [case.title or case.name for case in cases]
-    room = width - len(head) - 2
-    fitting = [name for name in names if len(name) <= room]
-    column = max(map(len, ["model", *fitting]))
-    yield f"{'model':<{column}}  {head}"
+    name_width = max((len(name) for name in names if len(name) <= width // 2), default=0)
+    status_width = max((len(case.status.value) for case in cases), default=0)
+    for case, name in zip(cases, names, strict=True):
+        gap = " " * (status_width - len(case.status.value))
+        yield f"{name:<{name_width}}  {_style_status(case)}{gap}  {_describe_search(case)}".rstrip()
+        if case.instance:
+            yield f"  {case.instance}"
 
-    is_inline = all(len(case.scope) + 2 <= room - column for case in cases)
-    wrap = partial(textwrap.wrap, width=width, subsequent_indent="    ", break_on_hyphens=False)
-    for case, name, row in zip(cases, names, counts, strict=True):
-        if len(name) > column:
-            yield from wrap(name)
-            name = ""
-        line = f"{name:<{column}}  {row}"
-        if is_inline:
-            gap = len(head) - len(click.unstyle(row)) + 2
-            yield f"{line}{' ' * gap}{case.scope}".rstrip()
+
+def _describe_search(case: Case) -> str:
+    """Return the number of states, whether they are all, and the time that the whole model took."""
+    facts = []
+    if statistics := case.statistics:
+        facts.append(many(statistics.states, "state"))
+        if get_detail() is Detail.FULL:
+            facts.append(many(statistics.transitions, "transition"))
+        if statistics.complete:
+            facts.append("exhaustive")
         else:
-            yield from (line, *wrap(case.scope, initial_indent="  "))
+            facts.append("incomplete" if statistics.stopped else "decided early")
+    if case.cached:
+        facts.append("cached")
+    elif case.seconds:
+        facts.append(f"{case.seconds:.2f} s")
+    return ", ".join(facts)
 
 
 def _style_status(case: Case) -> str:

@@ -8,14 +8,12 @@ from dsmc.base.source import Span
 from dsmc.checker.options import Report
 from dsmc.ir.system import Kind
 from dsmc.reports.cases import Finding, Run, Symptom
-from dsmc.reports.text import TextOptions, render_trace
-from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
 from dsmc.traces.wording import words
 
 
-def summarise_run(report: Report, finding: Finding, trace: Trace, detail: Detail) -> Run:
-    """Return the run behind a finding."""
+def summarise_run(report: Report, finding: Finding, trace: Trace, text: str) -> Run:
+    """Return the run behind a finding, which is printed as `text`."""
     constants = report.configuration.constants
     switches = tuple((name, value) for name, value in constants if value.isidentifier())
     # Without a title of its own, the headline only adds the number of steps to the verdict.
@@ -32,7 +30,7 @@ def summarise_run(report: Report, finding: Finding, trace: Trace, detail: Detail
     origins = (step.action.origin for step in steps)
     spans = {origin.span for origin in origins if origin.kind not in (Kind.FAULT, Kind.RECOVERY)}
     code = frozenset(map(_name_place, spans))
-    return Run(symptom, code, trace.length, render_trace(trace, TextOptions(detail)))
+    return Run(symptom, code, trace.length, text)
 
 
 def _name_place(span: Span) -> str:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Container, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import PurePath
 from typing import TYPE_CHECKING
 
 import click
 
 from dsmc.base.aliases import forward
-from dsmc.base.caveats import CaveatKind
+from dsmc.base.caveats import MethodNote
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
@@ -21,35 +22,32 @@ from dsmc.checker.details.configuration import Configuration, read_configuration
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
 from dsmc.checker.inputs.unused import describe_unused
 from dsmc.checker.results import LogEntry, Result, Surprise
-from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
 from dsmc.engine.stop import Cause
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.syntax.spans import join_lines
-from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
 from dsmc.ir.system import NoError, System
 from dsmc.reduce.plan import SWITCHES
 from dsmc.reports.acid import describe_acid
 from dsmc.reports.action_counts import render_action_counts
 from dsmc.reports.basis import Basis, get_basis, list_analysis_caveats
-from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
 from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import (
     Alert,
     Cell,
     Document,
     Table,
-    build_cell,
     is_internal,
-    is_listed,
-    name_property,
     title,
 )
-from dsmc.reports.kinds import describe_further_kinds, list_further_traces, list_kind_rows
+from dsmc.reports.guarantees import is_excused_run, is_plain_violation, map_parts, name_subject
+from dsmc.reports.kinds import describe_further_kinds, list_further_runs
 from dsmc.reports.questions import describe_questions, list_requested
 from dsmc.reports.symbolic import describe_symbolic
 from dsmc.reports.text import TextOptions, render_text, table
+from dsmc.reports.verdict_rows import VerdictRows
+from dsmc.reports.violations import Violation, describe_violation, list_unmet_violations
 from dsmc.traces.formats import Detail
 
 if TYPE_CHECKING:
@@ -63,6 +61,8 @@ _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME {
 _STRENGTHEN = (
     "add an invariant that excludes state 0 above, or try a larger --budget or another --seed"
 )
+_SKIPPED_RANGE_ERRORS = "did not look for later range errors; `--property no_range_error` does"
+_ALL_DECIDED = "all properties are decided"
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
 #: The text names this many of the activities that took the time. JSON has all.
@@ -82,28 +82,38 @@ def build_check_document(
     printed: Mapping[str, Trace] | None = None,
     selected: Sequence[str] = (),
     lists_attempts: bool = False,
+    lists_reductions: bool = False,
     detail: Detail = Detail.NORMAL,
-    explains_clauses: bool = True,
 ) -> Document:
     """Return the counterexamples, the verdicts, and the search behind them.
 
     The properties that the user has `selected` are listed even if they are inside a component, and
     their runs are printed even if they show no bug.
     """
-    runs = list(_traces(report, printed))
+    kept = {*selected, *(printed or ())}
+    omitted = [] if detail is Detail.FULL else list_consequences(report)
+    runs = list(_traces(report, printed, {result.name for result in omitted} - kept))
     for result in list_requested(report, selected):
         if result.shown and not _is_violation(report.job, result):
             runs.append(result.shown)
     has_run = bool(runs or printed or report.list_smaller_violations())
 
     notes = list(describe_questions(report, has_run=has_run))
-    notes += _list_notes(report, lists_attempts=lists_attempts)
-    document = _build_verdicts(
-        report, notes, detail, get_basis(report), selected, explains_clauses=explains_clauses
+    is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
+    if is_unknown or lists_attempts or lists_reductions or detail is Detail.FULL:
+        notes += _list_notes(report, lists_attempts=lists_attempts)
+        extent = []
+    else:
+        notes += _list_limiting_notes(report)
+        extent = [*describe_symbolic(report), _rounds(report) or _summarise_search(report)]
+    document = _build_verdicts(report, notes, detail, get_basis(report), selected)
+    document = replace(
+        document,
+        traces=runs,
+        notes=[*document.notes, *extent],
+        states_basis=True,
+        failures=[cell for cell in document.failures if not _is_among(cell.result, omitted)],
     )
-    document = replace(document, traces=runs, states_basis=True)
-    if detail is not Detail.FULL:
-        document = _omit_consequences(document, report, kept={*selected, *(printed or ())})
     if report.is_compiled and report.system.roles:
         document = replace(document, roles_of=report.job)
     if printed:
@@ -116,28 +126,51 @@ def build_check_document(
         from dsmc.reports.smaller import add_smaller_violations
 
         document = add_smaller_violations(document, report, printed or ())
-    for unmet in report.surprises:
-        if runs := [result.shown for result in unmet.counterexamples if result.shown]:
-            heading = f"A check with partitions contradicts `expect {unmet.expected}`:"
-            if unmet.kind is CaveatKind.EXCUSE:
-                heading = f"{unmet.property} excuses this run:"
-            document = replace(document, traces=[*document.traces, heading, *runs])
+    document = replace(document, traces=[*document.traces, *_list_unmet_runs(report)])
     return document if traces else replace(document, traces=())
 
 
-def _omit_consequences(document: Document, report: Report, kept: Container[str]) -> Document:
-    """Drop the traces of the properties that fail only because another does, unless they are `kept`."""
-    traces = document.traces
-    failures = document.failures
-    for result in list_consequences(report):
-        failures = [cell for cell in failures if cell.result is not result]
-        if result.name not in kept:
-            traces = [trace for trace in traces if trace is not result.shown]
-    return replace(document, traces=traces, failures=failures)
+def _is_among(result: Result | None, others: Sequence[Result]) -> bool:
+    return any(result is other for other in others)
+
+
+def _list_unmet_runs(report: Report) -> Iterator[Violation | str]:
+    """Yield the runs of other checks that contradict an expectation."""
+    for unmet in report.surprises:
+        violations = list_unmet_violations(report.job, report.system, report.results, unmet)
+        if violations and not is_excused_run(unmet):
+            yield f"A check with partitions contradicts `expect {unmet.expected}`:"
+        yield from violations
+
+
+def _list_limiting_notes(report: Report) -> list[str]:
+    """Return the notes without those that only say how the verdicts were reached."""
+    reductions = report.statistics.reductions
+    notes = [
+        note
+        for note in filter(None, report.notes)
+        if not isinstance(note, MethodNote) and note != reductions
+    ]
+    if report.skips_range_errors and not report.surprises:  # a failure is certain without them
+        notes.append(f"note: {_SKIPPED_RANGE_ERRORS}")
+    return notes
+
+
+def _summarise_search(report: Report) -> str:
+    """Return the number of states, and whether they are all."""
+    statistics = report.statistics
+    if statistics.engine.name == "z3" or statistics.stopped:
+        return _covered(report)
+    extent = "exhaustive" if statistics.complete else f"stopped early: {_ALL_DECIDED}"
+    if report.cached:
+        extent += ", cached"
+    if statistics.engine.name == "symbolic":  # its states have a line of their own
+        return extent
+    return f"{many(statistics.states, 'state')}; {extent}"
 
 
 def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
-    """Return the lines about the search. After an unknown result, the reductions follow the advice."""
+    """Return all lines about the search. After an unknown result, the reductions follow the advice."""
     notes: list[str] = []
     used = report.statistics.reductions
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
@@ -153,7 +186,7 @@ def _list_notes(report: Report, *, lists_attempts: bool) -> list[str]:
         _rounds(report) or _covered(report),
     ]
     if report.skips_range_errors:
-        counts.append("did not look for later range errors; `--property no_range_error` does")
+        counts.append(_SKIPPED_RANGE_ERRORS)
     counts += _describe_time_spent(report)
     counts += _other_searches(report, are_listed=lists_attempts)
     advice = _explosion(report)
@@ -228,25 +261,33 @@ def _is_violation(job: Job, result: Result) -> bool:
 
 
 def _traces(
-    report: Report | Simulation | Proof, printed: Mapping[str, Trace] | None = None
-) -> Iterator[Trace | str]:
+    report: Report | Simulation | Proof,
+    printed: Mapping[str, Trace] | None = None,
+    omitted: Container[str] = (),
+) -> Iterator[Violation | Trace | str]:
     """Yield the counterexamples. Of one that is already `printed` as it is, only the required faults."""
+    describe = partial(describe_violation, report.job, report.system)
     for result in report.results:
-        if (trace := result.shown) is None or not is_counterexample(report.job, result):
+        trace = result.shown
+        if trace is None or result.name in omitted or not is_counterexample(report.job, result):
             continue
+        violation = describe(result)
+        name = violation.name
         early = (printed or {}).get(trace.property_name)
         if early is None:
-            yield trace
+            yield violation
         elif _is_printed(trace, early):
             if trace.needs and not early.needs:
-                yield "".join([f"{trace.name}:\n", *(f"  {need.text}\n" for need in trace.needs)])
+                needs = (f"  {need.text}\n" for need in violation.trace.needs)
+                yield "".join([f"{name}:\n", *needs])
         elif result.faultless:
-            yield from (f"A counterexample to {trace.name} without faults was found.", trace)
+            yield from (f"A counterexample to {name} without faults was found.", violation)
         elif _measure(trace) < _measure(early):
-            yield from (f"A smaller counterexample to {trace.name} was found.", trace)
+            yield from (f"A smaller counterexample to {name} was found.", violation)
         else:
-            yield from (f"This counterexample to {trace.name} replaces the one above.", trace)
-        yield from list_further_traces(result)
+            yield from (f"This counterexample to {name} replaces the one above.", violation)
+        for heading, further in list_further_runs(result):
+            yield from (heading, describe(further))
 
 
 def _is_printed(trace: Trace, early: Trace) -> bool:
@@ -410,54 +451,29 @@ def _build_verdicts(
     detail: Detail,
     basis: Basis | None = None,
     selected: Sequence[str] = (),
-    *,
-    explains_clauses: bool = True,
 ) -> Document:
-    """Return the verdicts, what they are based on, and the unmet expectations."""
+    """Return the verdicts, the unmet expectations, and what the verdicts are based on."""
     job = report.job
-    named = {*selected, *(e.name for e in job.expectations if isinstance(e, ExpectProperty))}
-    expected = _list_expected_violations(report)
-    rows = []
-    undecided = []
-    # What to do about each instance whose `CALLS` is too small. Each call has an assertion for that.
-    capacities: dict[str, str] = {}
-    for result in report.results:
-        is_named = result.name in named
-        prop = result.prop
-        if limits_calls(prop) and result.verdict is Verdict.VIOLATED:
-            if prop.component in capacities and not is_named:
-                continue
-            capacities[prop.component] = prop.doc
-        is_open = result.verdict is Verdict.UNKNOWN and not result.trace
-        if is_internal(result.prop) and is_open and not is_named:
-            undecided.append(result)
-        elif is_named or is_listed(result):
-            cell = build_cell(result, expected=is_ruled_out(job, result))
-            own_rows = [(name_property(result.prop, report.system), cell)]
-            clauses = judge_clauses(report.system, result)
-            if detail is Detail.FULL or needs_clause_rows(result, clauses):
-                own_rows += list_clause_rows(clauses, with_meanings=explains_clauses)
-            own_rows += list_kind_rows(result)
-            own_rows += _list_excused_rows(result)
-            rows += _mark_expected(own_rows) if result.name in expected else own_rows
-    rows += _fold_assertions(undecided)
+    rows = VerdictRows(report, detail, selected)
+    verdicts = Table(("property", "verdict"), rows.list_for_terminal(), is_list=True)
+
     notes: list[str | Alert] = [
-        Alert(f"{instance}: {advice}", "yellow") for instance, advice in capacities.items()
+        Alert(f"{instance}: {advice}", "yellow") for instance, advice in rows.capacities.items()
     ]
-    if not rows and all(isinstance(p, NoError) or is_internal(p) for p in report.system.properties):
+    properties = report.system.properties
+    if not verdicts.rows and all(isinstance(p, NoError) or is_internal(p) for p in properties):
         notes.append(Alert(_NO_PROPERTIES, "yellow"))
+    notes += _describe_unmet(report, detail)
+    notes += _explain_accepted_violations(report)
     notes += filter(None, map(describe_further_kinds, report.results))
     notes += describe_acid(report.system, report.results, detail)
-    notes += [*covered, *filter(None, [_bounds(report.system)])]
-    verdicts = Table(("property", "verdict"), rows, is_list=True)
+    notes += covered
+    stated = Document("", verdicts, notes).list_stated_caveats()
     if basis:
-        notes += basis.render_lines(Document("", verdicts, notes).list_stated_caveats())
-    notes += _describe_unmet(report)
-    notes += _explain_accepted_violations(report)
-    failing = {surprise.property for surprise in report.surprises}
-    notes += dict.fromkeys(
-        f"help: {r.hint}" for r in report.results if r.hint and r.name in failing
-    )
+        notes += basis.list_notes(stated)
+    notes += filter(None, [describe_sizes(report.system)])
+    if basis:
+        notes += basis.list_settings()
 
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario
@@ -466,6 +482,12 @@ def _build_verdicts(
             return ""  # the model lacks the faults of this run, and perhaps its guarantee
         return export_scenario(job, trace, PurePath(report.system.file).name)
 
+    def describe(result: Result) -> Violation:
+        for unmet in filter(is_excused_run, report.surprises):
+            if _is_among(result, unmet.counterexamples):
+                return list_unmet_violations(job, report.system, report.results, unmet)[0]
+        return describe_violation(job, report.system, result)
+
     is_judged = job.expectations or any(unmet.describe_acceptance() for unmet in report.surprises)
     summary = _summarise(report.surprises) if is_judged else Cell("")
     return Document(
@@ -473,29 +495,52 @@ def _build_verdicts(
         verdicts,
         notes,
         summary=summary,
+        page_table=replace(verdicts, rows=rows.list_for_page()),
         export=export,
         failures=_list_failures(report),
+        describe=describe,
+        parts=map_parts(report.system),
     )
+
+
+def find_evidence(report: Report | Simulation | Proof, unmet: Surprise) -> Result | None:
+    """Return the result that contradicts an expectation, if one does."""
+    if unmet.counterexamples:
+        return unmet.counterexamples[0]
+    return next((result for result in report.results if result.name == unmet.property), None)
+
+
+def is_told_by_run(report: Report | Simulation | Proof, unmet: Surprise) -> bool:
+    """Return whether a printed run says all about a failure, so that no line need compare verdicts."""
+    result = find_evidence(report, unmet)
+    if result is None or not is_counterexample(report.job, result):
+        return False
+    return is_plain_violation(unmet) or is_excused_run(unmet)
 
 
 def _list_failures(report: Report | Simulation | Proof) -> list[Cell]:
     """Return each expectation that is certainly unmet, with the result that contradicts it."""
-    results = {result.name: result for result in report.results}
     failures = []
     for unmet in report.surprises:
         if unmet.unknown:
             continue
-        result = unmet.counterexamples[0] if unmet.counterexamples else results.get(unmet.property)
-        failures.append(Cell(unmet.describe(), result=result))
+        text = unmet.describe()
+        if is_told_by_run(report, unmet):
+            text = f"{name_subject(unmet, map_parts(report.system))} is violated"
+        failures.append(Cell(text, result=find_evidence(report, unmet)))
     return failures
 
 
-def _describe_unmet(report: Report | Simulation | Proof) -> Iterator[Alert]:
-    """Without `expect` lines, a violated property needs no further line."""
+def _describe_unmet(report: Report | Simulation | Proof, detail: Detail) -> Iterator[str | Alert]:
+    """Yield what the runs do not say. Without `expect` lines, a violated property needs no line."""
     for unmet in report.surprises:
         advice = unmet.describe_acceptance()
-        if report.job.expectations or not unmet.property or advice:
+        is_told = is_told_by_run(report, unmet)
+        is_compared = report.job.expectations or not unmet.property or advice
+        if is_compared and (detail is Detail.FULL or not is_told):
             yield Alert(unmet.describe(), "red")
+        if is_told and is_excused_run(unmet):
+            continue  # the advice ends its run
         if unmet.is_cut_short or (advice and report.job.name):
             yield Alert(f"help: {advice}", "yellow")
 
@@ -503,35 +548,9 @@ def _describe_unmet(report: Report | Simulation | Proof) -> Iterator[Alert]:
     if lines and not report.job.name:
         yield Alert(f"help: to accept this, add `model main {{ {lines} }}`", "yellow")
 
-
-def _list_excused_rows(result: Result) -> list[tuple[str, Cell]]:
-    """Return a row for each stricter reading with a counterexample, to which the page links."""
-    violations = (excuse.counterexample for excuse in result.excuses)
-    return [(f"  {violation.name}", build_cell(violation)) for violation in violations if violation]
-
-
-def _fold_assertions(undecided: Sequence[Result]) -> Iterator[tuple[str, Cell]]:
-    """Yield one row for all assertions in components that are unknown for the same reason."""
-    groups: dict[str, list[Result]] = {}
-    for result in undecided:
-        groups.setdefault(build_cell(result).text, []).append(result)
-    for group in groups.values():
-        yield f"{many(len(group), 'assertion')} in components", build_cell(group[0])
-
-
-def _list_expected_violations(report: Report | Simulation | Proof) -> set[str]:
-    """Return the properties that are violated just as the model says."""
-    if not report.job.expectations:
-        return set()
-    violated = {result.name for result in report.results if result.verdict is Verdict.VIOLATED}
     failing = {surprise.property for surprise in report.surprises}
-    unmentioned = {result.name for result in list_unmentioned(report.job, report.results)}
-    return violated - failing - unmentioned
-
-
-def _mark_expected(rows: Sequence[tuple[str, Cell]]) -> list[tuple[str, Cell]]:
-    violated = Verdict.VIOLATED.value
-    return [(name, replace(cell, is_expected=cell.status == violated)) for name, cell in rows]
+    runless = (result for result in report.results if not is_counterexample(report.job, result))
+    yield from dict.fromkeys(f"help: {r.hint}" for r in runless if r.hint and r.name in failing)
 
 
 def _explain_accepted_violations(report: Report | Simulation | Proof) -> Iterator[str]:
@@ -648,7 +667,7 @@ def _covered(report: Report) -> str:
     if statistics.complete:
         how = "cached" if cached else f"in {seconds}"
         return f"{counts}, depth {statistics.depth}; exhaustive, {how}"
-    why = statistics.stopped or "all properties are decided"
+    why = statistics.stopped or _ALL_DECIDED
     if not statistics.states and statistics.stopped and any(r.steps for r in report.results):
         return f"stopped: {why}"  # the search that found the runs left no counts
     # The bound of each property counts steps, not levels, and may come from another search.
@@ -672,7 +691,7 @@ def _engine(engine: Engine, rate: float, what: str) -> str:
     return f" (C by {compilers}, {threads}, {speed} {what}/s)"
 
 
-def _bounds(system: System) -> str:
+def describe_sizes(system: System) -> str:
     """For which sizes the verdicts are: they say nothing of others."""
     sizes = [f"{role.size} {role.name}" for role in system.roles]
     symbols = {

@@ -34,13 +34,30 @@ def render(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
         from dsmc.traces.render.brief_text import render_brief
 
         return render_brief(trace)
-    return _render(trace, trace.steps, detail)
+    return _frame(trace, _list_run(trace, trace.steps, detail))
 
 
-def render_for_terminal(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
-    """The same. The normal level has one entry for a long wait, and one for many similar rounds."""
-    if detail is not Detail.NORMAL:
+def render_for_terminal(
+    trace: TraceData, detail: Detail = Detail.NORMAL, earlier: TraceData | None = None
+) -> str:
+    """The same, with the run as `render_run` gives it."""
+    if detail is Detail.BRIEF:
         return render(trace, detail)
+    return _frame(trace, render_run(trace, detail, earlier))
+
+
+def render_run(trace: TraceData, detail: Detail, earlier: TraceData | None = None) -> list[str]:
+    """Return the lines of the steps, or a reference to an `earlier` trace that has the same run.
+
+    The normal level has one entry for a long wait, and one for many similar rounds.
+    """
+    if earlier:
+        return [_refer_to(earlier), *_list_other_absences(trace, earlier)]
+    steps = _fold_steps(trace) if detail is Detail.NORMAL else trace.steps
+    return _list_run(trace, steps, detail)
+
+
+def _fold_steps(trace: TraceData) -> list[Step]:
     folds = [one for one in find_repetitions(trace) if len(one.steps) >= _REPEATED_STEPS]
     entries = {one.steps[-1]: _fold_rounds(trace, one) for one in folds}
     hidden = {number for one in folds for number in one.steps[:-1]}
@@ -52,15 +69,15 @@ def render_for_terminal(trace: TraceData, detail: Detail = Detail.NORMAL) -> str
             is_long = sum(tick.leap or 1 for tick in ticks) > _TICKS and not step.leap
             steps += [_fold(ticks)] if is_long else ticks
             ticks = []
-    return _render(trace, steps)
+    return steps
 
 
-def render_if_repeated(trace: TraceData, printed: Iterable[TraceData]) -> str:
-    """Return the text without its steps if another property has `printed` the same run, else nothing."""
+def find_same_run(trace: TraceData, printed: Iterable[TraceData]) -> TraceData | None:
+    """Return the trace of another property that has `printed` the same run, if there is one."""
     for earlier in printed:
         if earlier.property_name != trace.property_name and _is_same_run(trace, earlier):
-            return _frame(trace, [_refer_to(earlier), *_list_other_absences(trace, earlier)])
-    return ""
+            return earlier
+    return None
 
 
 def cite_repeated_anomaly(trace: TraceData, printed: Iterable[TraceData]) -> str:
@@ -78,7 +95,7 @@ def cite_repeated_anomaly(trace: TraceData, printed: Iterable[TraceData]) -> str
 
 
 def _refer_to(earlier: TraceData) -> str:
-    return f"  the run is the same as for {earlier.property_name} above"
+    return f"  the run is the same as for {earlier.subject or earlier.property_name} above"
 
 
 def _list_other_absences(trace: TraceData, earlier: TraceData) -> Iterator[str]:
@@ -115,11 +132,11 @@ def _fold(ticks: Sequence[Step]) -> Step:
     return folded if is_one_clock else replace(folded, lane=None, place="")
 
 
-def _render(trace: TraceData, steps: Sequence[Step], detail: Detail = Detail.NORMAL) -> str:
+def _list_run(trace: TraceData, steps: Sequence[Step], detail: Detail) -> list[str]:
     run = [*render_steps(trace, steps, detail), ""]
     if waiting := words.in_flight(trace):
         run += ["  still in flight:", *(f"    {line}" for line in waiting)]
-    return _frame(trace, run)
+    return run
 
 
 def _frame(trace: TraceData, run: Sequence[str]) -> str:

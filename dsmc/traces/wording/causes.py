@@ -36,12 +36,16 @@ from dsmc.traces.selection.picture import list_required
 from dsmc.traces.wording.absences import state_absences
 from dsmc.traces.wording.evaluations import describe_reversal
 from dsmc.traces.wording.values import abbreviate
-from dsmc.traces.wording.words import name_change, who
+from dsmc.traces.wording.words import list_causes, name_change, who
 
 _THREAD_RULE = (
     "time passes while a thread is enabled, unless it is `punctual` (the default with `sleep n`)"
 )
 _TIMEOUT_RULE = "time does not wait for `timeout when`, unlike `timeout after n` and `deadline`"
+#: These stand among the `causes` of a trace in which time passes although a node has work to do.
+TIME_RULES = (_THREAD_RULE, _TIMEOUT_RULE)
+#: A short report states this many causes.
+_MAIN_CAUSES = 2
 #: A sentence counts the steps that move along in a race, if there are more.
 _MOST_LISTED = 3
 
@@ -73,6 +77,31 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
                 sentences.append(_TIMEOUT_RULE if one.code.pace is y.Pace.FREE else _THREAD_RULE)
     trace = replace(trace, causes=(*sentences, *trace.causes), culprits=tuple(culprits))
     return state_absences(trace)
+
+
+def list_main_causes(trace: TraceData) -> list[str]:
+    """Return the most telling causes, the code to blame first. They leave room for `summarise_needs`."""
+    reversals = [finding for finding in trace.findings if isinstance(finding, Reversal)]
+    sentences = [_describe_decision(reversal) for reversal in reversals]
+    omitted = {write_sentence(trace, reversal) for reversal in reversals}
+    sentences += [cause for cause in list_all_causes(trace) if cause not in omitted]
+    room = _MAIN_CAUSES - 1 if trace.needs else _MAIN_CAUSES
+    return sentences[:room]
+
+
+def list_all_causes(trace: TraceData) -> list[str]:
+    """Return the tested claims, without the required faults and the `TIME_RULES`."""
+    causes = list_causes(replace(trace, needs=()))
+    return [cause for cause in causes if cause not in TIME_RULES]
+
+
+def summarise_needs(trace: TraceData) -> str:
+    """Return one line on the required faults, without the searches that have shown them."""
+    claims = []
+    for need in trace.needs:
+        claim, _, _ = need.text.partition("; ")
+        claims.append(claim if need.restriction else need.text)
+    return "; ".join(claims)
 
 
 def _state_turning_point(trace: AnyTrace, point: TurningPoint) -> AnyTrace:
@@ -107,9 +136,7 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
         case Unfinished():
             change = fill("if {} had come before {}", _name_work(trace, one), StepRef(one.step))
         case Reversal():
-            template = "after {}, {}" if one.is_after_end else "{} {}"
-            decision = fill(template, StepRef(one.step), _describe_effect(one))
-            change = Phrase(decision, "; with that decision reversed from there on")
+            change = Phrase(_describe_decision(one), "; with that decision reversed from there on")
         case Outdated():
             receipts = join_with_and([Phrase(StepRef(number)) for number in one.receipts])
             if one.is_abandoned:
@@ -206,6 +233,11 @@ def _describe_stall(one: Stall) -> str:
 def _is_required_fault(trace: TraceData, number: int) -> bool:
     """Has a search shown that the violation needs a step's fault? That has a caption of its own."""
     return any(number in need.steps[:1] for need in list_required(trace))
+
+
+def _describe_decision(reversal: Reversal) -> str:
+    template = "after {}, {}" if reversal.is_after_end else "{} {}"
+    return fill(template, StepRef(reversal.step), _describe_effect(reversal))
 
 
 def _describe_effect(reversal: Reversal) -> str:

@@ -204,11 +204,17 @@ def title(trace: TraceData) -> str:
         return Phrase(where, Prose(trace.diagnosis.sentence))
     if trace.witness is None:
         return trace.headline
+    return fill("{}{}: {}", where, outcome(trace), describe_witness(trace))
+
+
+def describe_witness(trace: TraceData) -> str:
+    """Return the values that refute the property, after the claim of its doc comment."""
+    assert trace.witness is not None
     facts = trace.witness.sentence
     if claim := _quote_claim(trace.doc):
         parts = [" and " if isinstance(part, Contrast) else part for part in list_parts(facts)]
         facts = Phrase(claim, ", but ", *parts)
-    return fill("{}{}: {}", where, outcome(trace), facts)
+    return facts
 
 
 def has_own_title(trace: TraceData) -> bool:

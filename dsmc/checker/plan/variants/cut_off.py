@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 
+from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation, record_stop
 from dsmc.checker.plan import schedule
@@ -55,7 +56,7 @@ def decide_cut_off(
         properties = decision.evidence.system.properties
         found = [properties[number].name for number in sorted(decision.ledger.decided - before)]
         if found:
-            decision = decision.remark(f"{', '.join(found)}: {_NOTE}")
+            decision = decision.remark(MethodNote(f"{', '.join(found)}: {_NOTE}"))
         if other.reported.evidence.statistics.cause is Cause.ABANDONED:
             return decision.remark("--property may decide more, because it leaves out observers")
     return decision

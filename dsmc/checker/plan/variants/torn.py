@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Ledger, Relation, Skipped
 from dsmc.checker.options import Shortcut
@@ -18,7 +19,7 @@ from dsmc.engine.stop import Cause, Stop
 from dsmc.frontend.lower.faults.torn import count_most_pages
 
 _LABEL = "one surviving entry"
-_REMARK = "runs were first sought among the crashes that keep one unsynced entry"
+_REMARK = MethodNote("runs were first sought among the crashes that keep one unsynced entry")
 #: With no more pages in a variable, the outcomes of a crash are listed quickly.
 _FEW_PAGES = 12
 _MOST_STATES = 2_000

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.results import Excuse, Result
 from dsmc.checker.review.excuses.saga_steps import write_end
 from dsmc.checker.review.excuses.search import Answer
@@ -20,8 +20,11 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.readings import require_saga_ends
 from dsmc.frontend.saga_starts import SAGA_ENDS, has_saga_request, require_saga_progress
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
+from dsmc.histories.naming import Breach
 from dsmc.ir.history import Promise
 from dsmc.ir.system import is_never_stuck
+from dsmc.traces.model import Trace
+from dsmc.traces.record.data import Diagnosis
 
 #: The name with which a model accepts a run that comes to rest without the end of a saga.
 _UNENDED_SAGA = "unended_saga"
@@ -93,7 +96,7 @@ class SagaEndSearch(Frozen):
         excuse = Excuse(
             "a failed saga that records no end, which may hide one that retries forever",
             name=_UNENDED_SAGA,
-            counterexample=violation,
+            counterexample=_add_headline(violation, "a saga has failed, but records no end"),
             advice=f"record `{end}` after each failure too",
         )
         return SagaFinding(excuse)
@@ -103,7 +106,7 @@ def _report_missing_start(violation: Result | None) -> SagaFinding:
     excuse = Excuse(
         "a saga that never starts or records no end, which may hide one that retries forever",
         name=_UNENDED_SAGA,
-        counterexample=violation,
+        counterexample=_add_headline(violation, "a saga never starts, or records no end"),
         advice=f"say which sagas must end with `{_REQUIREMENT}`",
     )
     return SagaFinding(excuse)
@@ -116,6 +119,22 @@ def _report_stuck(stuck: StuckReading) -> SagaFinding:
         f"a saga that never records its end, in {stuck.run}",
         _REQUIREMENT,
         name=STUCK,
-        counterexample=stuck.counterexample,
+        counterexample=_add_headline(stuck.counterexample, "a saga has begun, but can never end"),
     )
     return SagaFinding(excuse)
+
+
+def _add_headline(violation: Result | None, clause: str) -> Result | None:
+    """Name the anomaly of a saga that has recorded no event, so that no observer could name it."""
+    if violation is None:
+        return None
+    breach = Breach("unfinished saga", clause)
+
+    def diagnose(trace: Trace | None) -> Trace | None:
+        if trace is None or trace.diagnosis:
+            return trace
+        return replace(trace, diagnosis=Diagnosis(breach.name, breach.sentence, trace.reasons))
+
+    return replace(
+        violation, trace=diagnose(violation.trace), faultless=diagnose(violation.faultless)
+    )

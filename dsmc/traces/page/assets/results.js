@@ -43,6 +43,7 @@ function renderFailure(failure, views, linkTo, { isOpen }) {
   if (failure.view == null) return card;
 
   const view = views[failure.view];
+  if (view.excerpt) card.append(html("pre", { class: "excerpt" }, view.excerpt));
   const { markup } = view.brief ?? view.diagram;
   const model = failure.models.find((cell) => cell.view === failure.view);
   const caption = failure.models.length > 1 ? `The shortest run, in ${model.text}` : "The run";
@@ -50,6 +51,7 @@ function renderFailure(failure, views, linkTo, { isOpen }) {
   card.append(html("details", { open: isOpen ? "" : null },
     html("summary", {}, caption, " · ", html("a", { href }, "Step through it")),
     html("a", { href }, renderFigure(failure.headline, markup))));
+  card.append(html("div", { class: "advice" }, view.advice?.map((line) => sentence(line))));
   return card;
 }
 

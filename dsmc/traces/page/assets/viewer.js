@@ -12,12 +12,13 @@ function readDetail({ steps }) {
   return DETAILS.includes(steps) ? steps : DEFAULT_DETAIL;
 }
 
-function showHeader({ headline, anomaly, good, reasons, details = [], doc }) {
+function showHeader({ headline, anomaly, good, reasons, details = [], advice = [], doc }) {
   $("#explanation").hidden = !headline;
   configure($("#explanation"), { class: good ? "holds" : "violated" }, [
     html("h2", {}, markCode(anomaly || headline)),
     reasons.map((reason) => sentence(reason)),
     doc && sentence(doc.trim(), "muted"),
+    advice.map((line) => sentence(line)),
     details.length > 0 && html("details", {}, html("summary", {}, "Details"), details.map((line) => sentence(line))),
   ]);
 }

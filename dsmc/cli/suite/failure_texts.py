@@ -1,0 +1,112 @@
+"""Adds to the findings of a failed model the text that people read.
+
+A finding's `message` is for programs, and compares verdicts: `expected: p holds; found: violated`. People
+get a heading, the source line, the run, its causes and the usual fix instead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import click
+
+from dsmc.base.defects import contain_defect
+from dsmc.base.diagnostics.render import render_excerpt
+from dsmc.base.frozen import replace
+from dsmc.checker.options import Report
+from dsmc.checker.results import Result, Surprise
+from dsmc.cli.suite.runs import summarise_run
+from dsmc.frontend.prelude.assertions import limits_calls
+from dsmc.reports.cases import Finding
+from dsmc.reports.commands.check import find_evidence, is_told_by_run
+from dsmc.reports.consequences import list_consequences
+from dsmc.reports.document import brief
+from dsmc.reports.guarantees import is_excused_run
+from dsmc.reports.violations import (
+    Violation,
+    describe_violation,
+    list_cause_lines,
+    render_violation,
+)
+from dsmc.traces.formats import Detail
+from dsmc.traces.model import Trace
+
+
+class FailureTexts:
+    """Words the failures of one model in turn, so that a run which two of them share is printed once.
+
+    If the model `has_verdicts`, it prints their list too, which states each failure that has no run.
+    """
+
+    def __init__(self, report: Report, detail: Detail, *, has_verdicts: bool) -> None:
+        self._report = report
+        self._detail = detail
+        self._has_verdicts = has_verdicts
+        self._printed: list[Trace] = []
+
+    def add_to_unmet(
+        self, finding: Finding, unmet: Surprise, violations: Sequence[Violation]
+    ) -> Finding:
+        """Return the finding of an unmet expectation with its text, which shows the `violations`."""
+        if not violations:
+            result = find_evidence(self._report, unmet)
+            helps = _list_helps(result) if result else []
+            return finding if self._has_verdicts else add_comparison(finding, unmet, helps)
+
+        first = violations[0]
+        heading = _state_verdict(first)
+        if is_told_by_run(self._report, unmet):
+            finding = replace(finding, summary=first.name)
+        else:
+            heading += f" ({unmet.describe()})"
+        if unmet.accepted_by and not is_excused_run(unmet):  # such a run has this line already
+            advice = (*first.advice, f"help: {unmet.describe_acceptance()}")
+            violations = [replace(first, advice=advice), *violations[1:]]
+        return self._add_runs(replace(finding, violated=first.name), heading, violations)
+
+    def add_to_uncovered(self, finding: Finding, result: Result) -> Finding:
+        """Return the finding of a violation that no expectation covers with its text."""
+        violation = describe_violation(self._report.job, self._report.system, result)
+        heading = f"{_state_verdict(violation)}, and no `expect` line covers it"
+        return self._add_runs(finding, heading, [violation])
+
+    def _add_runs(self, finding: Finding, heading: str, violations: Sequence[Violation]) -> Finding:
+        first, *others = violations
+        finding = replace(finding, advice=(*list_cause_lines(first.trace), *first.advice))
+        if self._detail is Detail.FULL:
+            return finding  # the whole report is printed
+        if any(first.result is consequence for consequence in list_consequences(self._report)):
+            return replace(finding, is_consequence=True)
+        if not self._report.surprises:
+            return finding  # only a failed model prints its runs
+
+        body = alone = ""
+        with contain_defect("printing a trace"):
+            alone = render_violation(first, self._detail, has_heading=True)
+            body = render_violation(first, self._detail, self._printed, has_heading=True)
+            self._printed.append(first.trace)
+            for other in others:
+                text = render_violation(other, self._detail)
+                alone += f"\n{text}"
+                body += f"\n{text}"
+        run = summarise_run(self._report, finding, first.trace, alone)
+        return replace(finding, heading=heading, body=body, run=run)
+
+
+def add_comparison(finding: Finding, unmet: Surprise, helps: Sequence[str] = ()) -> Finding:
+    """Return the finding of a failure without a run, with the line that is not met as its text."""
+    advice = [f"help: {text}" for text in (*helps, unmet.describe_acceptance()) if text]
+    excerpt = render_excerpt(finding.span) if finding.span.text else []
+    body = "".join(f"{line}\n" for line in (*excerpt, *advice))
+    return replace(finding, heading=unmet.describe(), body=body, advice=tuple(advice))
+
+
+def _list_helps(result: Result) -> list[str]:
+    prop = result.prop
+    capacity = f"{prop.component}: {prop.doc}" if limits_calls(prop) else ""
+    return [capacity, result.hint]
+
+
+def _state_verdict(violation: Violation) -> str:
+    """Return the property's name and verdict as `dsmc check` lists them."""
+    return f"{violation.name} {click.unstyle(brief(violation.result))}"

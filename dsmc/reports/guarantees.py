@@ -1,0 +1,79 @@
+"""Presents a guarantee as one thing, under the name that the user wrote.
+
+The checker turns `guarantee all_or_compensated(s)` into two properties: `all_or_compensated` for every
+state, and `all_or_compensated_at_rest` for quiescent states. A strict check adds stricter readings, which
+have names of their own. Programs see all these names, but a headline or a summary shows only the first.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from dsmc.base.caveats import CaveatKind
+from dsmc.checker.results import Result, Surprise
+from dsmc.engine.outcome import Verdict
+from dsmc.ir.system import System
+
+AT_REST = "at rest"
+UNDER_STRICT = "under --strict"
+#: A name, or quoted code, in which names must stay as they are.
+_WORD = re.compile(r"`[^`]*`|[\w.']+(?<!\.)")
+
+
+class FailedPart(NamedTuple):
+    """Why a property that holds by itself has not passed."""
+
+    #: Such as `fails at rest`.
+    text: str
+    #: The violation, if the check has kept it.
+    result: Result | None
+
+
+def map_parts(system: System) -> dict[str, str]:
+    """Return the name of the guarantee for the name of each part at rest."""
+    names = (observer.properties for observer in system.observers)
+    return {at_rest: guarantee for guarantee, at_rest in names}
+
+
+def rename_parts(text: str, parts: Mapping[str, str]) -> str:
+    """Write `reliable (at rest)` for `reliable_at_rest`, except in a line that is to be pasted."""
+
+    def rename(word: re.Match[str]) -> str:
+        return f"{parts[word[0]]} ({AT_REST})" if word[0] in parts else word[0]
+
+    return _WORD.sub(rename, text)
+
+
+def is_excused_run(unmet: Surprise) -> bool:
+    """Return whether a strict check fails because a property excuses a run."""
+    return unmet.kind is CaveatKind.EXCUSE
+
+
+def is_plain_violation(unmet: Surprise) -> bool:
+    """Return whether all that is unmet is that a property should hold, and does not."""
+    is_expected_to_hold = unmet.expected == f"{unmet.property} {Verdict.HOLDS.value}"
+    return is_expected_to_hold and unmet.found == Verdict.VIOLATED.value
+
+
+def name_subject(unmet: Surprise, parts: Mapping[str, str]) -> str:
+    """Return what has failed, such as `reliable` or `reliable (under --strict)`."""
+    name = parts.get(unmet.property, unmet.property)
+    return f"{name} ({UNDER_STRICT})" if is_excused_run(unmet) else name
+
+
+def find_failed_part(
+    result: Result, system: System, results: Sequence[Result], surprises: Iterable[Surprise]
+) -> FailedPart | None:
+    """Return the part or the stricter reading that keeps a property which holds from passing."""
+    if result.verdict is not Verdict.HOLDS:
+        return None
+    parts = [part for part, guarantee in map_parts(system).items() if guarantee == result.name]
+    for other in results:
+        if other.name in parts and other.verdict is Verdict.VIOLATED:
+            return FailedPart(f"fails {AT_REST}", other)
+    for unmet in filter(is_excused_run, surprises):
+        if unmet.property in (result.name, *parts):
+            return FailedPart(f"fails {UNDER_STRICT}", next(iter(unmet.counterexamples), None))
+    return None

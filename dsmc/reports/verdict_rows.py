@@ -1,0 +1,164 @@
+"""The list of verdicts of one model.
+
+The terminal has a line for each property, because programs read these lines. The page has one row for each
+guarantee. Neither shows a guarantee as passed while one of its parts has failed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+import click
+
+from dsmc.base.frozen import replace
+from dsmc.base.plurals import many
+from dsmc.checker.expectations import is_ruled_out, list_unmentioned
+from dsmc.checker.results import Result
+from dsmc.checker.review.clauses.inference import judge_clauses
+from dsmc.engine.outcome import Verdict
+from dsmc.frontend.prelude.assertions import limits_calls
+from dsmc.frontend.typecheck.models import ExpectProperty
+from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
+from dsmc.reports.document import Cell, build_cell, is_internal, is_listed, name_property
+from dsmc.reports.guarantees import (
+    AT_REST,
+    UNDER_STRICT,
+    FailedPart,
+    find_failed_part,
+    is_excused_run,
+    map_parts,
+)
+from dsmc.reports.kinds import list_kind_rows
+from dsmc.traces.formats import Detail
+
+if TYPE_CHECKING:
+    from dsmc.analyses.prove import Proof
+    from dsmc.analyses.simulation import Simulation
+    from dsmc.checker.options import Report
+
+Row = tuple[str, Cell]
+
+
+class VerdictRows:
+    """Builds the rows of a report. The `selected` properties are listed even inside a component."""
+
+    def __init__(
+        self, report: Report | Simulation | Proof, detail: Detail, selected: Sequence[str] = ()
+    ) -> None:
+        self._report = report
+        self._is_full = detail is Detail.FULL
+        self._expected = _list_expected_violations(report)
+        self._listed: list[Result] = []
+        self._undecided: list[Result] = []
+        #: What to do about each instance whose `CALLS` is too small. Each call has an assertion for that.
+        self.capacities: dict[str, str] = {}
+
+        expectations = report.job.expectations
+        named = {*selected, *(e.name for e in expectations if isinstance(e, ExpectProperty))}
+        for result in report.results:
+            self._add(result, is_named=result.name in named)
+
+    def _add(self, result: Result, *, is_named: bool) -> None:
+        prop = result.prop
+        if limits_calls(prop) and result.verdict is Verdict.VIOLATED:
+            if prop.component in self.capacities and not is_named:
+                return
+            self.capacities[prop.component] = prop.doc
+        is_open = result.verdict is Verdict.UNKNOWN and not result.trace
+        if is_internal(prop) and is_open and not is_named:
+            self._undecided.append(result)
+        elif is_named or is_listed(result):
+            self._listed.append(result)
+
+    def list_for_terminal(self) -> list[Row]:
+        """Return a row for each property. Clauses and stricter readings get theirs at the full level."""
+        rows = []
+        for result in self._listed:
+            cell = self._build_cell(result)
+            if failed := self._find_failed_part(result):
+                verdict = f"{click.unstyle(cell.text)}, but {failed.text}"
+                cell = replace(cell, text=click.style(verdict, fg="red"))
+            rows.append((name_property(result.prop, self._report.system), cell))
+            if self._is_full:
+                rows += self._list_clause_rows(result)
+            rows += list_kind_rows(result)
+            if self._is_full:
+                rows += [(f"  {run.name}", build_cell(run)) for run in _list_excused_runs(result)]
+        return [*rows, *self._fold_assertions()]
+
+    def list_for_page(self) -> list[Row]:
+        """Return a row for each guarantee, and below it the parts that have more to show."""
+        system = self._report.system
+        parts = map_parts(system)
+        names = {result.name for result in self._listed}
+        rows = []
+        for result in self._listed:
+            name = name_property(result.prop, system)
+            if parts.get(result.name) in names:
+                if result.verdict is Verdict.HOLDS and not result.is_qualified:
+                    continue
+                name = f"  {AT_REST}"
+
+            own_rows = [(name, self._build_cell(result))]
+            own_rows += [*self._list_clause_rows(result), *list_kind_rows(result)]
+            if result.name in self._expected:
+                own_rows = _mark_expected(own_rows)
+            if failed := self._find_failed_part(result):
+                own_rows[0] = (name, self._mark_failed(own_rows[0][1], failed))
+            # The first of these runs is in the property's own row.
+            further_runs = _list_excused_runs(result)[1:]
+            rows += own_rows + [(f"  {UNDER_STRICT}", build_cell(run)) for run in further_runs]
+        return [*rows, *self._fold_assertions()]
+
+    def _build_cell(self, result: Result) -> Cell:
+        cell = build_cell(result, expected=is_ruled_out(self._report.job, result))
+        if self._is_full:
+            return cell
+        excused = filter(is_excused_run, self._report.surprises)
+        own = (unmet for unmet in excused if unmet.property == result.name)
+        shown = (run.name for unmet in own for run in unmet.counterexamples if run.shown)
+        return replace(cell, failed_excuses=frozenset(shown))
+
+    def _find_failed_part(self, result: Result) -> FailedPart | None:
+        report = self._report
+        return find_failed_part(result, report.system, report.results, report.surprises)
+
+    def _mark_failed(self, cell: Cell, failed: FailedPart) -> Cell:
+        is_expected = failed.result is not None and failed.result.name in self._expected
+        return replace(
+            cell, status=Verdict.VIOLATED.value, is_expected=is_expected, failed_part=failed
+        )
+
+    def _list_clause_rows(self, result: Result) -> list[Row]:
+        clauses = judge_clauses(self._report.system, result)
+        if self._is_full or needs_clause_rows(result, clauses):
+            return list_clause_rows(clauses)
+        return []
+
+    def _fold_assertions(self) -> Iterator[Row]:
+        """Yield one row for all assertions in components that are unknown for the same reason."""
+        groups: dict[str, list[Result]] = {}
+        for result in self._undecided:
+            groups.setdefault(build_cell(result).text, []).append(result)
+        for group in groups.values():
+            yield f"{many(len(group), 'assertion')} in components", build_cell(group[0])
+
+
+def _list_excused_runs(result: Result) -> list[Result]:
+    return [excuse.counterexample for excuse in result.excuses if excuse.counterexample]
+
+
+def _list_expected_violations(report: Report | Simulation | Proof) -> set[str]:
+    """Return the properties that are violated just as the model says."""
+    if not report.job.expectations:
+        return set()
+    violated = {result.name for result in report.results if result.verdict is Verdict.VIOLATED}
+    failing = {surprise.property for surprise in report.surprises}
+    unmentioned = {result.name for result in list_unmentioned(report.job, report.results)}
+    return violated - failing - unmentioned
+
+
+def _mark_expected(rows: Sequence[Row]) -> list[Row]:
+    violated = Verdict.VIOLATED.value
+    return [(name, replace(cell, is_expected=cell.status == violated)) for name, cell in rows]

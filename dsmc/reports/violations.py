@@ -1,0 +1,201 @@
+"""Tells a violation as a compiler tells an error: headline, source line, run, cause and usual fix.
+
+Example:
+    FIFO violation: Receiver delivered 2 before 1, although Sender had sent 1 before it sent 2.
+    fifo_order is violated after 3 steps
+      --> stream.dsm:18:8
+      18 |     if n > last { b.deliver(n) }
+                  ^^^^^^^^
+
+       (the steps)
+
+    cause: needs no fault
+    help: the usual fix is to number the messages, and to hold each back until …
+
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+
+from dsmc.base.defects import contain_defect
+from dsmc.base.diagnostics.render import render_excerpt
+from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import Span
+from dsmc.checker.results import Excuse, Result, Surprise
+from dsmc.frontend.project import Job
+from dsmc.ir.system import System
+from dsmc.reports.cause_places import locate_cause
+from dsmc.reports.fixes import find_usual_fix
+from dsmc.reports.guarantees import is_excused_run, map_parts, name_subject
+from dsmc.traces.formats import Detail
+from dsmc.traces.model import Trace
+from dsmc.traces.wording import words
+
+
+class Violation(Frozen):
+    """A counterexample, with all that a report adds to it."""
+
+    #: The result as the checker has found it. Its trace is the one that files and programs get.
+    result: Result
+    #: The same run, in which the property has the name that the user wrote.
+    trace: Trace
+    #: The code that takes part in the violation.
+    place: Span | None
+    #: The last lines, each with its label, such as `help:`.
+    advice: tuple[str, ...]
+
+    @property
+    def name(self) -> str:
+        """What is violated, such as `reliable` or `reliable (under --strict)`."""
+        return self.trace.subject or self.trace.name
+
+
+def describe_violation(job: Job, system: System, result: Result) -> Violation:
+    """Return the violation that a result with a trace shows."""
+    name = map_parts(system).get(result.name, result.name)
+    return _describe(job, system, result, name, name)
+
+
+def list_unmet_violations(
+    job: Job, system: System, results: Sequence[Result], unmet: Surprise
+) -> list[Violation]:
+    """Return the runs of other checks that contradict an expectation, such as an excused run."""
+    found = [result for result in unmet.counterexamples if result.shown]
+    if not (found and is_excused_run(unmet)):
+        return [describe_violation(job, system, result) for result in found]
+
+    (result,) = found
+    parts = map_parts(system)
+    name = parts.get(unmet.property, unmet.property)
+    violation = _describe(job, system, result, name, name_subject(unmet, parts))
+    advice = list(violation.advice)
+    for owner in results:
+        for excuse in owner.excuses:
+            if owner.name == unmet.property and excuse.name == result.name:
+                advice += _explain_excuse(excuse)
+    if job.name:  # otherwise the report offers a whole model
+        advice.append(f"help: {unmet.describe_acceptance()}")
+    return [replace(violation, advice=tuple(advice))]
+
+
+def _explain_excuse(excuse: Excuse) -> Iterator[str]:
+    """Yield what the run of a stricter reading does not show by itself."""
+    if excuse.changes_model and excuse.statement:
+        yield f"note: this is a run of the model with `{excuse.statement}`"
+    elif not (excuse.statement or excuse.warning):
+        yield f"help: {excuse.advice}"
+
+
+def _describe(job: Job, system: System, result: Result, name: str, subject: str) -> Violation:
+    trace = result.shown
+    assert trace is not None
+    cause = None
+    with contain_defect("locating a cause"):
+        cause = locate_cause(job, result)
+
+    helps = [result.hint] if result.hint else []
+    if fix := find_usual_fix(result.prop, trace):
+        helps.append(fix.describe())
+    if subject != trace.name:
+        trace = _rename(trace, system, name, subject)
+    advice = tuple(f"help: {text}" for text in helps)
+    return Violation(result, trace, cause.span if cause else None, advice)
+
+
+def _rename(trace: Trace, system: System, name: str, subject: str) -> Trace:
+    """Return a trace whose sentences call its property `name`, and its verdict that of `subject`."""
+    checked = trace.execution.system.properties if trace.execution else ()
+    generated = {prop.name for prop in checked} - {prop.name for prop in system.properties}
+    generated |= {trace.name, *map_parts(system)}
+
+    def rename(text: str) -> str:
+        return re.sub(r"[\w']+", lambda word: name if word[0] in generated else word[0], text)
+
+    # If a part is violated, so is the whole. But it may hold where the whole does not.
+    needs = [
+        replace(need, text=rename(need.text)) if need.verdict == trace.verdict else need
+        for need in trace.needs
+    ]
+    return replace(
+        trace,
+        subject=subject,
+        headline=trace.headline.replace(trace.name, subject, 1),
+        turning_point=rename(trace.turning_point),
+        needs=tuple(needs),
+    )
+
+
+def render_violation(
+    violation: Violation,
+    detail: Detail = Detail.NORMAL,
+    printed: Iterable[Trace] = (),
+    *,
+    has_heading: bool = False,
+) -> str:
+    """Return the text, ended by a newline. A run that is `printed` already is only cited.
+
+    If it `has_heading`, the caller has stated the verdict.
+    """
+    from dsmc.traces.render import text
+
+    trace = violation.trace
+    excerpt = render_excerpt(violation.place) if violation.place else []
+    if detail is Detail.BRIEF:
+        story = text.cite_repeated_anomaly(trace, printed) or text.render(trace, detail)
+        return story + _join([*excerpt, *violation.advice])
+
+    causes = list_cause_lines(trace, detail)
+    earlier = text.find_same_run(trace, printed) if detail is Detail.NORMAL else None
+    if earlier and causes and causes == list_cause_lines(earlier, detail):
+        excerpt, causes = [], []  # the same bug, seen by another property
+
+    opening = _list_headlines(trace, has_heading=has_heading)
+    run = [*text.render_run(trace, detail, earlier), *_list_final_facts(trace, detail)]
+    while run and not run[-1]:
+        run.pop()
+    blocks = ([*opening, *excerpt], run, [*causes, *violation.advice])
+    return ("" if earlier else "\n").join(_join(block) for block in blocks if block)
+
+
+def list_cause_lines(trace: Trace, detail: Detail = Detail.NORMAL) -> list[str]:
+    """Return what the violation depends on. Only the full level has more than two causes."""
+    from dsmc.traces.wording import causes
+
+    if detail is Detail.FULL:
+        sentences = causes.list_all_causes(trace)
+        needs = [need.text for need in trace.needs]
+    else:
+        sentences = causes.list_main_causes(trace)
+        needs = [causes.summarise_needs(trace)] if trace.needs else []
+    rules = [f"note: {rule}" for rule in causes.TIME_RULES if rule in trace.causes]
+    return [*(f"cause: {sentence}" for sentence in sentences), *needs, *rules]
+
+
+def _list_headlines(trace: Trace, *, has_heading: bool) -> list[str]:
+    verdict = [] if has_heading else [trace.headline]
+    if trace.diagnosis is None and trace.witness:
+        return [*verdict, words.describe_witness(trace)]  # it quotes the doc comment
+    anomaly = [trace.diagnosis.sentence] if trace.diagnosis else []
+    claim = [f"  ({words.summarise(trace.doc)})"] if trace.doc else []
+    return [*anomaly, *verdict, *claim]
+
+
+def _list_final_facts(trace: Trace, detail: Detail) -> list[str]:
+    """Return why the property is false at the end of the run, without repeating the headline."""
+    facts = list(trace.reasons)
+    if diagnosis := trace.diagnosis:
+        # The reasons retell the history, which the run shows. Those of a lasso say why nothing helps.
+        is_retelling = trace.loop is None or diagnosis.sentence in facts
+        if is_retelling and detail is not Detail.FULL:
+            facts = []
+        facts += [fact for fact in diagnosis.details if fact not in facts]
+        facts = [fact for fact in facts if fact != diagnosis.sentence]
+    if not facts:
+        return []
+    return [f"  {words.outcome(trace)}:", *(f"    {fact}" for fact in facts)]
+
+
+def _join(lines: Iterable[str]) -> str:
+    return "".join(f"{line.rstrip()}\n" for line in lines)
