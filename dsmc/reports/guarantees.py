@@ -14,6 +14,8 @@ from typing import NamedTuple
 from dsmc.base.caveats import CaveatKind
 from dsmc.checker.results import Result, Surprise
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir.system import System
 
 AT_REST = "at rest"
@@ -57,10 +59,23 @@ def is_plain_violation(unmet: Surprise) -> bool:
     return is_expected_to_hold and unmet.found == Verdict.VIOLATED.value
 
 
-def name_subject(unmet: Surprise, parts: Mapping[str, str]) -> str:
+def name_guarantee(job: Job, system: System, name: str) -> str:
+    """Return what a headline calls a property.
+
+    An `expect` line for a guarantee does not cover its part at rest, so it makes the part worth naming.
+    """
+    guarantee = map_parts(system).get(name, name)
+    expected = {line.name for line in job.expectations if isinstance(line, ExpectProperty)}
+    if guarantee != name and guarantee in expected:
+        return f"{guarantee} ({AT_REST})"
+    return guarantee
+
+
+def name_subject(job: Job, system: System, unmet: Surprise) -> str:
     """Return what has failed, such as `reliable` or `reliable (under --strict)`."""
-    name = parts.get(unmet.property, unmet.property)
-    return f"{name} ({UNDER_STRICT})" if is_excused_run(unmet) else name
+    if is_excused_run(unmet):
+        return f"{map_parts(system).get(unmet.property, unmet.property)} ({UNDER_STRICT})"
+    return name_guarantee(job, system, unmet.property)
 
 
 def find_failed_part(

@@ -28,9 +28,10 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.reports.cause_places import locate_cause
 from dsmc.reports.fixes import find_usual_fix
-from dsmc.reports.guarantees import is_excused_run, map_parts, name_subject
+from dsmc.reports.guarantees import is_excused_run, map_parts, name_guarantee, name_subject
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
+from dsmc.traces.record.data import TraceData
 from dsmc.traces.wording import words
 
 
@@ -54,8 +55,7 @@ class Violation(Frozen):
 
 def describe_violation(job: Job, system: System, result: Result) -> Violation:
     """Return the violation that a result with a trace shows."""
-    name = map_parts(system).get(result.name, result.name)
-    return _describe(job, system, result, name, name)
+    return _describe(job, system, result, result.name, name_guarantee(job, system, result.name))
 
 
 def list_unmet_violations(
@@ -67,9 +67,7 @@ def list_unmet_violations(
         return [describe_violation(job, system, result) for result in found]
 
     (result,) = found
-    parts = map_parts(system)
-    name = parts.get(unmet.property, unmet.property)
-    violation = _describe(job, system, result, name, name_subject(unmet, parts))
+    violation = _describe(job, system, result, unmet.property, name_subject(job, system, unmet))
     advice = list(violation.advice)
     for owner in results:
         for excuse in owner.excuses:
@@ -99,7 +97,7 @@ def _describe(job: Job, system: System, result: Result, name: str, subject: str)
     if fix := find_usual_fix(result.prop, trace):
         helps.append(fix.describe())
     if subject != trace.name:
-        trace = _rename(trace, system, name, subject)
+        trace = _rename(trace, system, map_parts(system).get(name, name), subject)
     advice = tuple(f"help: {text}" for text in helps)
     return Violation(result, trace, cause.span if cause else None, advice)
 
@@ -159,7 +157,7 @@ def render_violation(
     return ("" if earlier else "\n").join(_join(block) for block in blocks if block)
 
 
-def list_cause_lines(trace: Trace, detail: Detail = Detail.NORMAL) -> list[str]:
+def list_cause_lines(trace: TraceData, detail: Detail = Detail.NORMAL) -> list[str]:
     """Return what the violation depends on. Only the full level has more than two causes."""
     from dsmc.traces.wording import causes
 

@@ -35,6 +35,7 @@ from dsmc.search.native import code as compiling
 from dsmc.search.native import space as searching
 from dsmc.search.native.binding import Search, library
 from dsmc.search.native.code import NativeCode
+from dsmc.traces.formats import Detail
 from tests.support import agreement
 from tests.support.common import ROOT
 from tests.support.processes import heed_interrupts, lives, until
@@ -245,7 +246,7 @@ def test_preparation_is_told_apart(
     assert as_data(report)["statistics"]["preparation"] == round(statistics.preparation, 6)
     rate = statistics.transitions / statistics.seconds
     speed = f"{rate / 1e6:.1f} M" if rate >= 1e5 else f"{rate:,.0f}"
-    assert f"{speed} transitions/s" in report_text(report)
+    assert f"{speed} transitions/s" in report_text(report, detail=Detail.FULL)
 
 
 # ---------------------------------------------------------------- no compiler

@@ -14,6 +14,7 @@ from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.html import render_section
 from dsmc.reports.json import as_data
 from dsmc.search.symbolic import space
+from dsmc.traces.formats import Detail
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -171,8 +172,8 @@ def test_dead_messages_are_brief_until_they_are_explained(run, tmp_path):
     for is_cached in (False, True):
         plain = run(VOTES, cache, reductions=AT_ONCE, explain_pruning=False)
         assert plain.cached == is_cached
-        assert "dead messages discarded" in report_text(plain)
-        assert "Stop" not in report_text(plain)
+        assert "dead messages discarded" in report_text(plain, detail=Detail.FULL)
+        assert "Stop" not in report_text(plain, detail=Detail.FULL)
     assert (
         "  dead messages discarded (Stop)" in build_check_document(plain, lists_attempts=True).notes
     )

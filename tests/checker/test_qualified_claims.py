@@ -1,5 +1,7 @@
 """A report claims no more than was checked, and a model need not list derived violations."""
 
+import re
+
 import pytest
 
 from dsmc.checker.api import Options, check, load
@@ -63,7 +65,8 @@ def test_all_hold_ignores_only_a_derived_violation(
     path = spec(DELIVERS_TWICE % (other_run, expectation))
     result = run_dsmc(command, path)
     assert result.exit_code == exit_code, result.output
-    assert ("expected: exactly_once_at_rest holds" in result.output) == bool(exit_code)
+    failure = re.search(r"expected: exactly_once_at_rest holds|FAILED .*\(at rest\)", result.output)
+    assert bool(failure) == bool(exit_code)
 
 
 def test_a_repeated_premise_keeps_the_probe_names_of_released_checkpoints(lowered):

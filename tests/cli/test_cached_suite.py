@@ -42,7 +42,7 @@ def test_a_second_run_reports_the_same_without_a_check(run, form, tmp_path, monk
     monkeypatch.delattr(dead_code, "_Search")
 
     second = run(f"{files} {form} --sarif second --max-time 500")
-    assert len(re.findall(r'  cached|"cached": true', second.stdout)) == 4
+    assert len(re.findall(r', cached|"cached": true', second.stdout)) == 4
     assert Path("second").read_text() == Path("first").read_text()
 
 

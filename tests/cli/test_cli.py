@@ -89,7 +89,7 @@ def test_all_as_expected(models: Path) -> None:
 def test_not_as_expected(models: Path) -> None:
     result = run("check", models)
     assert result.exit_code == 1
-    assert "expected: below_2 holds; found: violated" in result.output
+    assert "below_2 is violated after 2 steps" in result.output
 
 
 def test_a_spec_as_it_stands_expects_everything(counter: Path) -> None:
@@ -210,7 +210,7 @@ def test_one_of_a_kind(counter: Path) -> None:
     counter.write_text(
         "spec one\nvar x: bool = false\naction a when not x { x := true }\nreachable no { false }\n"
     )
-    assert "2 states, 1 transition, depth 2" in run("check", counter).stdout
+    assert "2 states, 1 transition, depth 2" in run("check", counter, "--detail", "full").stdout
 
 
 def test_only_some_properties(counter: Path) -> None:

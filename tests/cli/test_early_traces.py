@@ -72,8 +72,9 @@ def test_a_slow_check_prints_and_saves_what_a_fast_and_a_cached_one_do(
         args = ["check", str(spec(RACE)), "--out", str(tmp_path / "out"), *options]
         printed = run_dsmc(*args).stdout
         (saved,) = tmp_path.glob("out/*/both.txt")
-        assert printed.startswith(saved.read_text())
-        return printed.split("states,")[0]
+        _, steps, _ = saved.read_text().split("\n\n")
+        assert steps in printed
+        return printed.split("states;")[0]
 
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     fast, cached = run(), run()

@@ -97,13 +97,14 @@ def test_each_failure_has_its_headline_files_and_diagram(run):
     run("test --github --out out --trace-format svg")
     opening, *failures, shared, headlines = read_summary().split("\n### ")
     assert "shop, in all 2 models: constants: GUARDED = false" in shared
-    assert "a_model.dsm::main, b_model.dsm::main: expected: once holds" in headlines
+    assert "a_model.dsm::main, b_model.dsm::main: once is violated: " in headlines
     assert "| a_model.dsm::main | not as expected | once |" in opening
     for failure, folder in zip(failures, ("main", "main-2"), strict=True):
         visible, folded = failure.split("<details>")
         assert "**once is violated: “Nothing is sold twice”, but Shop.sold is 2" in visible
-        assert f"- traces: out/{folder}/once.svg\n\n```mermaid\nsequenceDiagram" in visible
-        assert "once is violated after 3 steps" in folded
+        assert f"- traces: out/{folder}/once.svg\n\n```text\n  --> " in visible
+        assert "```mermaid\nsequenceDiagram" in visible
+        assert "once violated in 3 steps" in folded
 
 
 def test_the_steps_are_omitted_before_the_diagram(run, monkeypatch):

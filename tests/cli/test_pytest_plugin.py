@@ -46,14 +46,14 @@ model counts of "counter.dsm" { expect states 4 }
 
 
 def test_a_surprise_fails_with_its_trace(models: pytest.Pytester) -> None:
-    """What was expected, what was found, and the run; no Python."""
+    """What has failed, where, and the run; no Python."""
     result = run(models, 'model wrong of "counter.dsm" { expect below_2 holds }\n')
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines([
         "*model wrong*",
-        "expected: below_2 holds; found: violated",
-        "below_2 is violated after 2 steps",
-        "*It stays small.*",
+        "below_2 violated in 2 steps",
+        "*It stays small*",
+        "  --> counter.dsm:*",
         "*n: 0 → 1*",
         "*n: 1 → 2*",
     ])  # fmt: skip

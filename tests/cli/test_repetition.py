@@ -48,17 +48,17 @@ def run(run_dsmc, tmp_path, monkeypatch):
 
 def test_the_shortest_run_is_shown_and_the_headline_comes_last(run):
     output = run(COUNTER, "test --markdown s.md --out out --trace-format text").stdout
-    assert output.count("small is violated after") == 1
-    assert "small is violated after 2 steps" in output
-    assert "small  violated in 3 steps" in output
-    assert "small fails as in a.dsm::short" in output
-    failed, headline, _ = output.splitlines()[-3:]
-    assert failed == "FAILED long, short: expected: small holds; found: violated"
-    assert headline.startswith("  small is violated")
+    assert output.count("  start\n") == 1
+    assert "FAILED counter: short: small violated in 2 steps\n" in output
+    assert (
+        "FAILED counter: long: small violated in 3 steps\n  it fails as in a.dsm::short" in output
+    )
+    failed = output.splitlines()[-2]
+    assert failed == "FAILED long, short: small is violated: n is 3, not below 3 [a.dsm:5]"
 
     summary = Path("s.md").read_text()
     assert summary.count("```mermaid") == 1
-    assert summary.splitlines()[-1].startswith("- long, short: expected: small holds")
+    assert summary.splitlines()[-1].startswith("- long, short: small is violated")
     assert Path("out/long/small.txt").exists()
 
 
@@ -87,7 +87,7 @@ def test_two_bugs_with_one_headline_keep_their_runs(run, code, values):
     model first {{ expect all hold }}
     model second {{ const C = {values[1]}; expect all hold }}"""
     output = run(text, "test").stdout
-    assert output.count("small is violated after") == 2
+    assert output.count("  start\n") == 2
     assert "FAILED first, second:" in output
 
 
@@ -97,8 +97,9 @@ def test_a_model_keeps_its_further_bug_and_its_caveat(run, expectation):
     text += "invariant own { START == 1 or n < 1 }\n"
     text += "invariant idle { (START == 1 and n == 2) implies n > 0 }"
     output = run(text, "test").stdout
-    assert "small fails as in a.dsm::short" in output
-    assert "own is violated after 1 step" in output
+    assert "it fails as in a.dsm::short" in output
+    assert "own violated in 1 step" in output
+    assert output.count("  start\n") == 2
     assert "long: idle holds, but vacuously" in output
 
 
@@ -116,15 +117,15 @@ def test_remarks_name_their_spec(run):
     text += f"model x {accepting}\nmodel y {accepting}\n"
     Path("b.dsm").write_text(f"spec bank\n{text}{MODEL}")
     output = run(f"spec shop\n{text}", "test --markdown s.md b.dsm").stdout
-    for scope in ("shop, in all 2 models", "bank: x, y", "bank: m"):
+    for scope in ("note: bank: x, y; shop, in all 2 models", "bank: m"):
         assert f"\n{scope}: all_or_compensated holds, but" in output
-    assert "- bank: x, y: " in Path("s.md").read_text()
+    assert "- bank: x, y; shop, in all 2 models: " in Path("s.md").read_text()
 
 
 def test_an_excuse_that_fails_is_not_also_a_remark(run):
     text = DOUBLE_REFUND + MODEL
     output = run(text, "test --strict").stdout
-    assert "FAILED m: expected: all_or_compensated excuses no run; found: it excuses" in output
+    assert "FAILED m: all_or_compensated (under --strict): Duplicate compensation" in output
     assert "holds, but" not in output
 
 
@@ -138,9 +139,9 @@ def test_remarks_fit_the_width(run):
 def test_pytest_refers_to_an_earlier_run(pytester):
     pytester.makefile(".dsm", a=COUNTER + "model again { expect all hold }")
     output = pytester.runpytest("-rN").stdout.str()
-    assert output.count("small is violated after") == 2
-    assert "small fails as in a.dsm::short" in output
-    assert "a.dsm::long, a.dsm::short, a.dsm::again: expected: small holds" in output
+    assert output.count("  start\n") == 2
+    assert "it fails as in a.dsm::short" in output
+    assert "a.dsm::long, a.dsm::short, a.dsm::again: small is violated" in output
 
 
 @pytest.mark.parametrize(
@@ -164,9 +165,10 @@ def test_a_consequence_gets_no_diagram(run):
     assert Path("s.md").read_text().count("```mermaid") == 1
 
 
-def test_clauses_that_all_hold_are_listed_only_in_full(run):
-    assert "requires:" not in run(SAGA % "s.end", "check").stdout
-    assert "requires:" in run(SAGA % "s.end", "check --detail full").stdout
+@pytest.mark.parametrize("text", [SAGA % "s.end", REPEATED_STEP], ids=["holds", "violated"])
+def test_clauses_are_listed_only_in_full(run, text):
+    assert "requires:" not in run(text, "check").stdout
+    assert "requires:" in run(text, "check --detail full").stdout
 
 
 def test_a_correct_acid_repeats_no_verdict(run):
@@ -217,12 +219,6 @@ def test_an_anomaly_that_violates_two_guarantees_is_told_once(run):
     assert report.count("Lost message") == 1
     assert "the run is the same as for reliable above" in report
     first, second, headline, _ = ending.splitlines()
-    assert first == "expected: reliable holds; found: violated"
-    assert second == "  expected: exactly_once_at_rest holds; found: violated"
+    assert first == "reliable"
+    assert second == "  exactly_once"
     assert headline.startswith("  Lost message")
-
-
-def test_a_model_that_refers_to_another_does_not_explain_the_clauses_again(run):
-    output = run(f"{REPEATED_STEP}{MODEL}\nmodel n {{ expect all hold }}", "test").stdout
-    assert output.count("    effects  ") == 2
-    assert output.count("requires: no late or stray step") == 1

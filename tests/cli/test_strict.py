@@ -124,7 +124,7 @@ def test_a_spec_without_models_is_advised_one_model(run):
 def test_an_excused_run_is_shown_and_drawn_even_after_a_lenient_run(run):
     run("test free_refund.dsm")
     result = run("test free_refund.dsm --strict --out out --markdown summary.md")
-    assert "exactly_once is violated after 2 steps" in result.output
+    assert "all_or_compensated (under --strict) violated in 2 steps" in result.output
     assert "sequenceDiagram" in Path("summary.md").read_text()
     picture = Path("out/usual-excused/exactly_once.svg")
     assert picture.exists()

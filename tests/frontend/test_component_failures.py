@@ -299,7 +299,7 @@ def test_every_format_lists_the_assumptions(run_dsmc, tmp_path):
         invariant fine { R.1.up }""")
     expected = "entries <b> expire after 3 ticks"
     text = run_dsmc("check", spec, "--html", page).stdout
-    assert f"  cache assumes: {expected}\n" in text
+    assert f"  note: cache assumes: {expected}\n" in text
     assert "expire after 3 ticks" in page.read_text()
     assert expected not in page.read_text()
     (data,) = json.loads(run_dsmc("check", spec, "--json").stdout)

@@ -152,7 +152,7 @@ def test_json_lines_history(run):
     ],
 )
 def test_checkpoints_resume(run, args, counts):
-    result = resume(run, *args)
+    result = resume(run, *args, "--detail", "full")
     assert result.exit_code == 0, result.output
     assert "resumed the checkpoint" in result.stdout
     assert counts in result.stdout

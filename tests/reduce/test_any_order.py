@@ -9,6 +9,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order, symmetry
 from dsmc.reports.commands.check import report_text
+from dsmc.traces.formats import Detail
 from tests.support.automorphisms import assert_symmetric
 from tests.support.common import is_many_profile, system_of, words
 
@@ -152,7 +153,8 @@ def test_indexing_fixes_only_the_nodes_that_it_can_denote():
 
 def test_the_report_lists_reductions_by_search(spec):
     (job,) = load(spec(KEPT["process"]))
-    text = report_text(check(job, Options(reductions=Reductions(after=0, quiescence=False))))
+    report = check(job, Options(reductions=Reductions(after=0, quiescence=False)))
+    text = report_text(report, detail=Detail.FULL)
     assert "\n  liveness, with reductions: symmetry of S (" in text
 
 

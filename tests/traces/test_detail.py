@@ -145,10 +145,9 @@ def test_an_unknown_level_is_rejected(run, spec):
 def test_quiet_prints_only_headlines_verdicts_and_warnings(run, spec):
     path = spec(COUNTER + "model m { expect p holds }")
     result = run(path, "--quiet")
-    headline, title, verdict, _, unmet = result.stdout.strip().splitlines()
+    headline, title, verdict, _ = result.stdout.strip().splitlines()
     assert (headline, title) == ("p is violated: A.n is 1, not 0", "counter: m")
     assert re.fullmatch(r"  p +violated in 2 steps", verdict)
-    assert unmet.startswith("  expected: ")
     assert result.exit_code == 1
 
     idle = "message Put\nrole A { var n: 0..1; on Put { n := 1 } }\ninvariant p { A.n == 0 }"

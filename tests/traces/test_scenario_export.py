@@ -67,10 +67,8 @@ def test_a_saved_test_fails_while_another_run_violates_the_property(run, spec, t
         saved.write_text(saved.read_text().replace("  expect small holds\n", ""))
     spec(text.replace("in 0..1", "= 0"))
     result = run("test", saved)
-    assert (result.exit_code, "expected: small holds; found: violated" in result.stdout) == (
-        1,
-        True,
-    )
+    assert result.exit_code == 1
+    assert ": small violated in 3 steps\n" in result.stdout
     spec(text.replace("n < MOST", "n < 2"))
     assert run("test", saved).exit_code == 0
 

@@ -21,7 +21,7 @@ from dsmc.reports.cases import Finding
 from dsmc.reports.commands.check import find_evidence, is_told_by_run
 from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import brief
-from dsmc.reports.guarantees import is_excused_run
+from dsmc.reports.guarantees import is_excused_run, map_parts, rename_parts
 from dsmc.reports.violations import (
     Violation,
     describe_violation,
@@ -42,12 +42,14 @@ class FailureTexts:
         self._report = report
         self._detail = detail
         self._has_verdicts = has_verdicts
+        self._parts = map_parts(report.system)
         self._printed: list[Trace] = []
 
     def add_to_unmet(
         self, finding: Finding, unmet: Surprise, violations: Sequence[Violation]
     ) -> Finding:
         """Return the finding of an unmet expectation with its text, which shows the `violations`."""
+        finding = replace(finding, summary=rename_parts(unmet.describe(), self._parts))
         if not violations:
             result = find_evidence(self._report, unmet)
             helps = _list_helps(result) if result else []
@@ -58,7 +60,7 @@ class FailureTexts:
         if is_told_by_run(self._report, unmet):
             finding = replace(finding, summary=first.name)
         else:
-            heading += f" ({unmet.describe()})"
+            heading += f" ({finding.summary})"
         if unmet.accepted_by and not is_excused_run(unmet):  # such a run has this line already
             advice = (*first.advice, f"help: {unmet.describe_acceptance()}")
             violations = [replace(first, advice=advice), *violations[1:]]
@@ -66,8 +68,14 @@ class FailureTexts:
 
     def add_to_uncovered(self, finding: Finding, result: Result) -> Finding:
         """Return the finding of a violation that no expectation covers with its text."""
-        violation = describe_violation(self._report.job, self._report.system, result)
-        heading = f"{_state_verdict(violation)}, and no `expect` line covers it"
+        job = self._report.job
+        violation = describe_violation(job, self._report.system, result)
+        line = f"expect {result.name}" if result.name in self._parts else "expect"
+        remark = f"and no `{line}` line covers it"
+        finding = replace(
+            finding, summary=f"{job.name}: {violation.name} is {result.word}, {remark}"
+        )
+        heading = f"{_state_verdict(violation)}, {remark}"
         return self._add_runs(finding, heading, [violation])
 
     def _add_runs(self, finding: Finding, heading: str, violations: Sequence[Violation]) -> Finding:
@@ -98,7 +106,8 @@ def add_comparison(finding: Finding, unmet: Surprise, helps: Sequence[str] = ())
     advice = [f"help: {text}" for text in (*helps, unmet.describe_acceptance()) if text]
     excerpt = render_excerpt(finding.span) if finding.span.text else []
     body = "".join(f"{line}\n" for line in (*excerpt, *advice))
-    return replace(finding, heading=unmet.describe(), body=body, advice=tuple(advice))
+    heading = finding.summary or unmet.describe()
+    return replace(finding, heading=heading, body=body, advice=tuple(advice))
 
 
 def _list_helps(result: Result) -> list[str]:

@@ -41,7 +41,13 @@ from dsmc.reports.document import (
     is_internal,
     title,
 )
-from dsmc.reports.guarantees import is_excused_run, is_plain_violation, map_parts, name_subject
+from dsmc.reports.guarantees import (
+    is_excused_run,
+    is_plain_violation,
+    map_parts,
+    name_subject,
+    rename_parts,
+)
 from dsmc.reports.kinds import describe_further_kinds, list_further_runs
 from dsmc.reports.questions import describe_questions, list_requested
 from dsmc.reports.symbolic import describe_symbolic
@@ -524,20 +530,22 @@ def _list_failures(report: Report | Simulation | Proof) -> list[Cell]:
     for unmet in report.surprises:
         if unmet.unknown:
             continue
-        text = unmet.describe()
+        text = rename_parts(unmet.describe(), map_parts(report.system))
         if is_told_by_run(report, unmet):
-            text = f"{name_subject(unmet, map_parts(report.system))} is violated"
+            text = f"{name_subject(report.job, report.system, unmet)} is violated"
         failures.append(Cell(text, result=find_evidence(report, unmet)))
     return failures
 
 
 def _describe_unmet(report: Report | Simulation | Proof, detail: Detail) -> Iterator[str | Alert]:
     """Yield what the runs do not say. Without `expect` lines, a violated property needs no line."""
+    # Beside a violation that passes, the report must say which ones fail.
+    compares_all = detail is Detail.FULL or any(_explain_accepted_violations(report))
     for unmet in report.surprises:
         advice = unmet.describe_acceptance()
         is_told = is_told_by_run(report, unmet)
         is_compared = report.job.expectations or not unmet.property or advice
-        if is_compared and (detail is Detail.FULL or not is_told):
+        if is_compared and (compares_all or not is_told):
             yield Alert(unmet.describe(), "red")
         if is_told and is_excused_run(unmet):
             continue  # the advice ends its run
