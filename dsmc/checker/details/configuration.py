@@ -9,6 +9,7 @@ from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
+from dsmc.frontend.lower.optional import has_threads
 from dsmc.frontend.lower.requests import Inference, is_majority, list_inferences
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import NodeNames, find_topology
@@ -182,17 +183,21 @@ def evaluate_configuration(job: Job) -> Configuration:
     checked = check_spec(job.files, job.instance)
     configuration = read_configuration(job, evaluate_constants(job))
     if program := checked.program:
-        threads = list_punctual_threads(program)
         pauses = (fault for fault in program.faults if fault.name == PAUSE)
         configuration = replace(
             configuration,
             majorities=tuple(_list_majorities(program)),
-            punctual=tuple((thread.role.name, thread.name) for thread in threads),
-            inferences=list_inferences(program, program.promises),
             disk=tuple(describe_disk_assumptions(program)),
             unpartitioned=list_unpartitioned(program),
             pausing_roles=frozenset(fault.role.name for fault in pauses if fault.role),
         )
+        if has_threads(program):
+            threads = list_punctual_threads(program)
+            punctual = tuple((thread.role.name, thread.name) for thread in threads)
+            configuration = replace(configuration, punctual=punctual)
+        if program.promises:
+            inferences = list_inferences(program, program.promises)
+            configuration = replace(configuration, inferences=inferences)
         if any(SERVERS in fault.flags for fault in program.faults):
             nodes = find_cap_topology(program).name_nodes()
             configuration = replace(configuration, partitioned_nodes=nodes)

@@ -43,6 +43,8 @@ def warn_of_availability(
 ) -> Iterator[Diagnostic]:
     """Yield the warnings about the results of a check of the job's own program."""
     promises = {p.property: p for p in program.promises if p.guarantee == "available"}
+    if not promises:
+        return
     has_links = len(list_nodes(program.roles)) > 1
     checks_class = find_expected_class(check.job) is not None and not check.options.properties
     is_partition_tried = has_partition(program) or checks_class

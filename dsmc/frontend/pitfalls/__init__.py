@@ -61,16 +61,21 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
     yield from map(Suspect, effects.check_histories(inlined))
     yield from map(Suspect, effects.check_labels(inlined))
     yield from map(Suspect, constants.check_conditions(inlined))
-    yield from map(Suspect, transactions.check_transactions(written))
-    yield from map(Suspect, rollbacks.check_rollbacks(written))
-    yield from map(Suspect, databases.check_direct_writes(written))
+    if _has_components(written):
+        yield from map(Suspect, transactions.check_transactions(written))
+    if written.histories:
+        yield from map(Suspect, rollbacks.check_rollbacks(written))
+        yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, disks.check_torn_writes(written))
     yield from map(Suspect, outages.check_outages(written))
-    yield from map(Suspect, stores.check_stores(written))
-    yield from map(Suspect, isolation.check_boundaries(written))
+    if _has_components(written):
+        yield from map(Suspect, stores.check_stores(written))
+    if written.histories:
+        yield from map(Suspect, isolation.check_boundaries(written))
     yield from map(Suspect, threads.check_sessions(inlined))
     yield from map(Suspect, threads.check_holders(inlined))
-    yield from sessions.check_clients(inlined, inlined.promises)
+    if inlined.promises:
+        yield from sessions.check_clients(inlined, inlined.promises)
     if has_partition(inlined):
         yield from map(Suspect, aborts.check_aborts(inlined, inlined.promises))
     for code in inlined.codes:
@@ -87,15 +92,22 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from quorums.check_repeats(program, code, written)
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
-    yield from map(Suspect, broadcasts.check_broadcasts(program, written))
-    yield from map(Suspect, pools.check_workers(program, written))
+    if program.histories:
+        yield from map(Suspect, broadcasts.check_broadcasts(program, written))
+        yield from map(Suspect, pools.check_workers(program, written))
     yield from map(Suspect, liveness.check_first_state(program))
     yield from liveness.check_undefined(program)
-    yield from map(Suspect, recovery.check_writes(program))
-    yield from map(Suspect, rows.check_missing_rows(program))
-    yield from map(Suspect, sagas.check_placement(program))
-    yield from map(Suspect, saga_begins.check_begins(written))
+    if program.histories:
+        yield from map(Suspect, recovery.check_writes(program))
+        yield from map(Suspect, rows.check_missing_rows(program))
+        yield from map(Suspect, sagas.check_placement(program))
+        yield from map(Suspect, saga_begins.check_begins(written))
     yield from map(Suspect, scenarios.check_partitions(program))
+
+
+def _has_components(program: Program) -> bool:
+    """`instances` lacks those of imported files, whose variables show them."""
+    return bool(program.instances) or any(v.is_in_component for v in program.variables)
 
 
 def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
