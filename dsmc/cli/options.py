@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from dsmc.base.durations import parse_duration
 from dsmc.base.limits import enforce
 from dsmc.cli.process.encoding import use_utf8
 from dsmc.cli.process.facts import keep
@@ -109,6 +108,8 @@ class Duration(click.FloatRange):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         """Return the seconds."""
+        from dsmc.base.durations import parse_duration
+
         seconds = super().convert(parse_duration(str(value)) or value, param, ctx)
         if not math.isfinite(seconds):
             self.fail(f"{value} is not a finite number of seconds", param, ctx)

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Source, Span
-from dsmc.frontend.ended_scopes import explain_ended_scope
 from dsmc.frontend.prelude.components import find_table
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.inequality import HELP, as_inequality
@@ -129,6 +128,8 @@ def suggest_bindings(
     errors: Sequence[Diagnostic], files: tuple[Parsed, ...]
 ) -> Iterator[Diagnostic]:
     """Yield the errors, with a better suggestion for each unknown name that is or could be bound."""
+    from dsmc.frontend.ended_scopes import explain_ended_scope
+
     for error in errors:
         if error.code != "D201":
             yield error

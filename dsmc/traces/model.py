@@ -31,7 +31,6 @@ from dsmc.traces.record.data import (
     TraceData,
     Witness,
 )
-from dsmc.traces.record.values import decode_value
 from dsmc.traces.render import render_as
 
 __all__ = [
@@ -66,6 +65,8 @@ class Trace(TraceData):
     @property
     def decoded_states(self) -> tuple[dict[str, Any], ...]:
         """The `states` with ordinary Python values, such as names for enum members and nodes."""
+        from dsmc.traces.record.values import decode_value
+
         names = legible(name for name, _ in self.variables)
         return tuple(
             {names[name]: decode_value(of, state[name]) for name, of in self.variables}

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from dsmc.backends.codec import Register, low, mask, width
 from dsmc.backends.python import runtime
-from dsmc.backends.python.iterations import IterationCounter, build_counting_runtime
 from dsmc.ir.types import Type
 from dsmc.ir.width import WideChoices
+
+if TYPE_CHECKING:
+    from dsmc.backends.python.iterations import IterationCounter
 
 #: Returns the values to try for a wide choice, given its name, its type, and the ends of a range.
 ValueLister: TypeAlias = Callable[..., Iterable[Register]]
@@ -35,6 +37,8 @@ class Pool:
         }
         self.counts_iterations = count is not None
         if count is not None:
+            from dsmc.backends.python.iterations import build_counting_runtime
+
             self.objects |= build_counting_runtime(count)
         #: The number of choices that traced steps have tried, in a list so that their code can change it.
         self.tried = self.objects["tried"] = [0]

@@ -6,7 +6,6 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, use_allowance
 from dsmc.base.phases import PhaseClock
-from dsmc.checker.explanations.time_spent import list_activities
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.run.runner import Runner
@@ -79,4 +78,6 @@ def _add_time_spent(report: Report, clock: PhaseClock) -> Report:
         return report
     if not (stops or any(unmet.unknown for unmet in report.surprises)):
         return report
+    from dsmc.checker.explanations.time_spent import list_activities
+
     return replace(report, time_spent=list_activities(clock))

@@ -15,22 +15,24 @@ from dsmc.checker.plan.attempts import search_with_tasks
 from dsmc.checker.plan.escalation import list_settled
 from dsmc.checker.plan.liveness import check_liveness, check_separately
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.race import race
 from dsmc.checker.plan.requests import Hunt, Plan, Preparation, Prepared, Reason
 from dsmc.checker.plan.safety import check_safety
 from dsmc.checker.plan.side_work import Scheduler, Task
-from dsmc.checker.plan.symbolic import check_symbolically
 from dsmc.engine.stop import Cause, Stop
 
 
 def plan_searches(query: Query, tasks: Sequence[Task] = ()) -> Plan:
     """Decide a query. The `tasks` use the pauses of its searches, besides the plan's own."""
     if query.config.engine == "symbolic":
+        from dsmc.checker.plan.symbolic import check_symbolically
+
         return (yield from check_symbolically(query, tasks))
     if query.only_hunt:
         return (yield from _hunt_once(query, query.only_hunt))
     explicit = _check_explicitly(query, Scheduler(query, tasks))
     if query.facts.width and not query.stays_explicit:
+        from dsmc.checker.plan.race import race
+
         return (yield from race(query, explicit))
     return (yield from explicit)
 

@@ -17,7 +17,6 @@ from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.why import decide, make_world
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.steps import steps_of
-from dsmc.traces.runs.stuck import get_work_explorer
 from dsmc.traces.wording.forever import UNFAIR
 
 #: A hint is given unless this many states show that it cannot help.
@@ -32,6 +31,8 @@ def find_hint(
         is_unfair = fair and any(UNFAIR in reason for reason in trace.reasons)
         return _suggest_fairness(_list_neglected(machine, prop, run)) if is_unfair else ""
     if y.is_never_stuck(prop) and run.start is not None:
+        from dsmc.traces.runs.stuck import get_work_explorer
+
         return _suggest_fairness(get_work_explorer(machine, prop).list_helpful_requests(run))
     is_generated = any(prop.name in observer.properties for observer in machine.system.observers)
     if is_generated or y.find_refinement(prop):

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, overtime, polled
-from dsmc.checker.tracing.expressions import StateExpression
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Job
 from dsmc.ir.evaluate import evaluate
@@ -23,12 +23,17 @@ from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import ShownExpression, ShownValue
 from dsmc.traces.record.in_flight import list_in_flight, list_kinds
 
+if TYPE_CHECKING:
+    from dsmc.checker.tracing.expressions import StateExpression
+
 _OPTION = "--show"
 _MERGED = "unknown (the search has merged identical messages)"
 
 
 def request_values(job: Job, texts: Sequence[str], properties: tuple[str, ...]) -> Job:
     """Return a job whose traces show some expressions. Raises `Mistakes` now, before any search."""
+    from dsmc.checker.tracing.expressions import StateExpression
+
     system = compile_job(job, properties)
     for text in texts:
         StateExpression(job, system, text, _OPTION)
@@ -39,6 +44,8 @@ def add_shown_values(job: Job, system: System, trace: Trace) -> Trace:
     """Return a trace of the system with the values that the job asks for."""
     if not job.shown:
         return trace
+    from dsmc.checker.tracing.expressions import StateExpression
+
     expressions = []
     for text in job.shown:
         try:

@@ -15,7 +15,6 @@ from __future__ import annotations
 from collections.abc import Container
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.cap_requirements import list_requirements
 from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.frontend.lower.topology import Topology, find_topology, list_nodes
@@ -53,6 +52,8 @@ def find_cap_topology(
     Only the properties that decide the class count, so that one about a bystander does not make it a server.
     They depend on which broadcasts are `one_way`. If no search has determined those, the code must show it.
     """
+    from dsmc.frontend.cap_requirements import list_requirements
+
     if one_way is None:
         one_way = _list_evidently_one_way(program)
     requirements = list_requirements(program, one_way)

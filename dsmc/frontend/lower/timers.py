@@ -16,7 +16,6 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.lower.build import Budget, all_nodes, caption, names_of, unique
-from dsmc.frontend.lower.clocks import TICK
 from dsmc.frontend.lower.deadlines import Urgent, find_urgent, may_need_fault, refuse_blocking
 from dsmc.frontend.lower.scratch import scratch
 from dsmc.ir import expr as x
@@ -98,6 +97,8 @@ class _Time:
 
     def _build_empty_tick(self) -> Action:
         """Return the tick of a program without clocks, which has nothing to advance yet."""
+        from dsmc.frontend.lower.clocks import TICK
+
         span = self._locate_tick()
         origin = Origin(Kind.RECOVERY, TICK, construct=Construct.TICK).at(span)
         return Action(

@@ -16,7 +16,6 @@ from collections.abc import Collection, Iterable, Iterator
 from dsmc.base.frozen import Frozen
 from dsmc.frontend.guarantees import find_subject, is_recovery, is_update_request
 from dsmc.frontend.lower.clients import is_invocation
-from dsmc.frontend.lower.contacts import ContactProof
 from dsmc.frontend.lower.routines import (
     Routine,
     Routines,
@@ -184,6 +183,8 @@ class _Roles:
         self, client: t.Role, servers: Collection[t.Role], *, as_in_0_9: bool = False
     ) -> list[t.Role]:
         """Return the roles that a client asks, unless it provably needs one node for each operation."""
+        from dsmc.frontend.lower.contacts import ContactProof
+
         own = self.list_routines(client)
         requests = self._map_requests(client, servers)
         unsolicited = [] if as_in_0_9 else self._list_unsolicited(client, servers)

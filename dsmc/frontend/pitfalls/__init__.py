@@ -16,28 +16,17 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import (
     aborts,
-    broadcasts,
     constants,
-    databases,
     disks,
     effects,
     faults,
-    isolation,
     liveness,
     outages,
-    pools,
     quorums,
-    recovery,
-    rollbacks,
-    rows,
-    saga_begins,
-    sagas,
     scenarios,
     sessions,
     shared_steps,
-    stores,
     threads,
-    transactions,
 )
 from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
 from dsmc.ir.faults import SEPARATING
@@ -62,15 +51,23 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
     yield from map(Suspect, effects.check_labels(inlined))
     yield from map(Suspect, constants.check_conditions(inlined))
     if _has_components(written):
+        from dsmc.frontend.pitfalls import transactions
+
         yield from map(Suspect, transactions.check_transactions(written))
     if written.histories:
+        from dsmc.frontend.pitfalls import databases, rollbacks
+
         yield from map(Suspect, rollbacks.check_rollbacks(written))
         yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, disks.check_torn_writes(written))
     yield from map(Suspect, outages.check_outages(written))
     if _has_components(written):
+        from dsmc.frontend.pitfalls import stores
+
         yield from map(Suspect, stores.check_stores(written))
     if written.histories:
+        from dsmc.frontend.pitfalls import isolation
+
         yield from map(Suspect, isolation.check_boundaries(written))
     yield from map(Suspect, threads.check_sessions(inlined))
     yield from map(Suspect, threads.check_holders(inlined))
@@ -93,11 +90,15 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
     if program.histories:
+        from dsmc.frontend.pitfalls import broadcasts, pools
+
         yield from map(Suspect, broadcasts.check_broadcasts(program, written))
         yield from map(Suspect, pools.check_workers(program, written))
     yield from map(Suspect, liveness.check_first_state(program))
     yield from liveness.check_undefined(program)
     if program.histories:
+        from dsmc.frontend.pitfalls import recovery, rows, saga_begins, sagas
+
         yield from map(Suspect, recovery.check_writes(program))
         yield from map(Suspect, rows.check_missing_rows(program))
         yield from map(Suspect, sagas.check_placement(program))

@@ -7,8 +7,6 @@ from itertools import takewhile
 
 from lark import Token
 
-from dsmc.frontend.syntax.masks import suggest_arithmetic
-
 #: Signs, and what is written here.
 _SIGNS = {
     "&": "and", "&&": "and", "/\\": "and", "||": "or", "\\/": "or", "!": "not", "~": "not",
@@ -187,6 +185,8 @@ SYNONYMS = {
 
 def meant(sign: Token, before: str, after: str) -> tuple[Token | None, str]:
     """The token that a sign means between two texts, and what to say of it; nothing if nobody knows."""
+    from dsmc.frontend.syntax.masks import suggest_arithmetic
+
     if sign == "&" and (arithmetic := suggest_arithmetic(before, after)):
         return Token.new_borrow_pos("BROKEN", "&", sign), arithmetic
     if sign == "%" and before[-1:].isdigit() and _AFTER_A_PERCENTAGE.match(after):

@@ -14,11 +14,8 @@ from lark import Lark, Token
 
 from dsmc.base.diagnostics import Diagnostic, Problems
 from dsmc.base.source import Source, Span
-from dsmc.frontend.syntax.context import explain_unfinished
 from dsmc.frontend.syntax.elsewhere import meant
-from dsmc.frontend.syntax.message_options import explain_misplaced_option
 from dsmc.frontend.syntax.recognize import Recognizer
-from dsmc.frontend.syntax.suggest import explain, explain_form, is_word_for_name, word_for_name
 from dsmc.frontend.syntax.tree import Tree, make_tree
 
 _MAX_MISTAKES = 100
@@ -30,6 +27,10 @@ def parse_tokens(
     """The parse tree, and the tokens that it lacks or that had to be read as something else."""
     if tree := make_tree(lark, tokens):
         return tree, []
+    from dsmc.frontend.syntax.context import explain_unfinished
+    from dsmc.frontend.syntax.message_options import explain_misplaced_option
+    from dsmc.frontend.syntax.suggest import explain, explain_form, word_for_name
+
     wrong: list[Token] = []
     words: set[str] = set()
     for _ in range(_MAX_MISTAKES):
@@ -96,6 +97,8 @@ def _word_for_name(lark: Lark, tokens: list[Token], at: int, known: set[str]) ->
     """The index of a word that was meant as a name: the parser stopped there, or just after one that
     is known to be, or stands where a label does, or might have begun a formula.
     """
+    from dsmc.frontend.syntax.suggest import is_word_for_name
+
     before = tokens[at - 1] if at else None
     is_label = at < len(tokens) and tokens[at].type == "COLON"
     maybe = before is not None and (is_label or before in known or before.type in ("NEXT", "OLD"))

@@ -12,7 +12,6 @@ from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.elimination.points import PointFinder
 from dsmc.ir.elimination.terms import NotLinearError, calculate, clamp
 from dsmc.ir.joining import ends_of, is_in
 from dsmc.ir.names import numbered, own
@@ -108,6 +107,8 @@ class _Restriction:
 
     def _list_points(self, binder: x.Binder, rest: x.Expr, least: x.Expr) -> x.Expr:
         """Return a sequence with the least value of a range, and those at which the outcome can change."""
+        from dsmc.ir.elimination.points import PointFinder
+
         finder = PointFinder(
             binder.name,
             self._functions,

@@ -23,7 +23,6 @@ from dsmc.ir.ops import Op
 from dsmc.ir.system import map_action, map_property
 from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.symmetry.permute import is_fixed, names_in
-from dsmc.reduce.symmetry.resets import Resets
 
 #: The case of an option that has a value.
 _SOME = 1
@@ -58,6 +57,8 @@ class _OptionalLocal:
     """Replaces the variable of one local name by an option."""
 
     def __init__(self, system: y.System, variable: y.Variable) -> None:
+        from dsmc.reduce.symmetry.resets import Resets
+
         self._system = system
         self._name = variable.name
         self._resets = Resets(system, variable)

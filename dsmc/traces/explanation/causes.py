@@ -24,7 +24,6 @@ from dsmc.traces.explanation.resends import add_skipped_resends
 from dsmc.traces.explanation.reversals import find_decisions
 from dsmc.traces.explanation.slow_threads import add_unreached_write
 from dsmc.traces.explanation.stalls import find_stall
-from dsmc.traces.explanation.turning_point import find_turning_point
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import AnyTrace, TraceData
 from dsmc.traces.record.findings import Finding, Missed, Race, Reversal, TurningPoint, Unfinished
@@ -50,6 +49,8 @@ def add_causes(
     replays = Replays(trace, machine, property_number)
     trace = replace(trace, is_about_end=replays.is_about_end)
     if replays.is_about_end:
+        from dsmc.traces.explanation.turning_point import find_turning_point
+
         trace = _add(trace, find_turning_point(trace, machine, property_number, replays))
 
     # Changes to the schedule: deliveries, failures, races and stalls.

@@ -27,7 +27,6 @@ from dsmc.traces.record.accesses import Access, Evaluation, Location, Tracer, li
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import is_quotable
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.failures import FailureTracer
 from dsmc.traces.record.graph import Dependence, Edge, Graph, Vertex
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.messages import arrives_in_cycle
@@ -69,6 +68,8 @@ def _add_first_and_failing(
     initial = Tracer(run.system).list_initial(run.first_events, trace.states[0])
     complete = [list(initial), *accesses[1:]]
     if run.steps and run.steps[-1].error:
+        from dsmc.traces.record.failures import FailureTracer
+
         failed = run.steps[-1]
         tracer = FailureTracer(run.system, failed)
         before = trace.states[trace.length - 1]

@@ -23,7 +23,6 @@ from dsmc.traces.explanation.crashes import describe_pending, list_prevented_ste
 from dsmc.traces.explanation.replays import Replays, find_actor
 from dsmc.traces.explanation.slow_threads import find_executed, run_thread
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.events import DOES, OPERATION_KINDS
 from dsmc.traces.record.findings import Absence, Obstacle
 from dsmc.traces.record.graph import UNRELATED, Dependence
 from dsmc.traces.record.threads import name_node
@@ -163,6 +162,8 @@ class _Delays:
 
 def _is_own_event(event: Event) -> bool:
     """Is it an event of a history that the node's code records, rather than its crash?"""
+    from dsmc.traces.record.events import DOES, OPERATION_KINDS
+
     return isinstance(event, Recorded) and event.kind in (*OPERATION_KINDS, DOES)
 
 

@@ -24,7 +24,6 @@ from dsmc.ir.stmt import TAKES_MERGED
 from dsmc.traces.runs.alike import arrive_as_one, overtakes_merged
 from dsmc.traces.runs.lasso import is_broken
 from dsmc.traces.runs.steps import ReplayError, steps_of
-from dsmc.traces.runs.stuck import get_work_explorer
 
 
 class Artefact(enum.Enum):
@@ -93,6 +92,8 @@ def decides(machine: PythonMachine, number: int, run: Run) -> bool:
     if isinstance(prop, y.Temporal):
         states = [machine.decode(state) for state in run.states]
         return run.start is not None and is_broken(machine.system, prop.formula, states, run.start)
+    from dsmc.traces.runs.stuck import get_work_explorer
+
     if run.start is not None and y.is_never_stuck(prop):
         return get_work_explorer(machine, prop).is_stuck_loop(run.states[run.start :])
     return _is_decided_by_steps(machine, number, run)
@@ -229,6 +230,8 @@ def _find_stuck_artefacts(
     A state is stuck whatever further copies of its messages arrive. So a merged copy matters only if
     its message has left the network before the point of no return, or if it would block a queue.
     """
+    from dsmc.traces.runs.stuck import get_work_explorer
+
     if not machine.system.enough:
         return frozenset()
     point = get_work_explorer(machine, prop).find_point_of_no_return(run)

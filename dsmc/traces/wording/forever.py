@@ -24,8 +24,6 @@ from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import name_node
 from dsmc.traces.runs.lasso import States
 from dsmc.traces.wording.formulas import describe_time
-from dsmc.traces.wording.untaken import untaken
-from dsmc.traces.wording.waiting import waiting
 from dsmc.traces.wording.words import describe_route
 
 #: So many actions that are not taken are named; of more it is said how many.
@@ -100,6 +98,8 @@ def _complete_steps(machine: PythonMachine, run: Run) -> PythonMachine:
 
 def _stuck(machine: PythonMachine, run: Run, last: dict[str, Value]) -> list[str]:
     """Who waits for whom, where nothing happens any more."""
+    from dsmc.traces.wording.waiting import waiting
+
     if run.start != len(run.states) - 1:
         return []
     moves = (step for step in _possible(machine, run) if step.target not in (None, run.states[-1]))
@@ -216,6 +216,8 @@ def describe_undelivered(
 
 def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, round_: States) -> str:
     """What is so all the way round; else what comes between."""
+    from dsmc.traces.wording.untaken import untaken
+
     sender, receiver = told.lanes[message.sender], told.lanes[message.receiver]
     down = [message.receiver in list_down(machine.system, state) for state in round_]
     apart = [are_apart(message, state) for state in round_]

@@ -9,7 +9,6 @@ from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import Step
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.conditions import explain
-from dsmc.traces.wording.waiting import stuck, waiting
 
 
 def headline(prop: Property, steps: int) -> str:
@@ -52,14 +51,20 @@ def reasons(
         case _ if not states or y.find_refinement(prop):  # see `explain_refinement`
             return []
         case _ if any(prop.name in observer.properties for observer in system.observers):
+            from dsmc.traces.wording.waiting import stuck
+
             return stuck(system, world) if isinstance(prop, y.Quiescent) else []  # see `diagnose`
         case y.Quiescent():
+            from dsmc.traces.wording.waiting import waiting
+
             return [*explain(world, prop.shown or prop.expr, {}), *waiting(system, world)]
         case y.Invariant() | y.Transition():
             return explain(world, prop.shown or prop.expr, {})
         case y.Reachable():
             return explain(world, prop.shown or prop.expr, {}, wanted=True)
         case y.NoDeadlock():
+            from dsmc.traces.wording.waiting import stuck
+
             return stuck(system, world)
         case _:  # for an assertion, see `add_outcomes`
             return []

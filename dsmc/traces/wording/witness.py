@@ -44,7 +44,6 @@ from dsmc.traces.wording.conditions import (
     state_truth,
 )
 from dsmc.traces.wording.formulas import describe_claim
-from dsmc.traces.wording.waiting import summarise_deadlock
 
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE, Op.SUBSET)
 #: What a value is if it does not stand in a relation to another.
@@ -90,6 +89,8 @@ def _find_facts(
         case y.Temporal():
             return _describe_lasso(trace, system, prop, claims)
         case y.NoDeadlock():
+            from dsmc.traces.wording.waiting import summarise_deadlock
+
             return Witness(summarise_deadlock(system, world))
         case y.Invariant() | y.Transition() | y.Quiescent():
             facts = list(flatten(why.explain(prop.shown or prop.expr, {})))

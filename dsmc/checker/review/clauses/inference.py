@@ -6,7 +6,6 @@ from dsmc.base.frozen import replace
 from dsmc.checker.results import ClauseResult, Result
 from dsmc.checker.verdicts import inherit_verdict
 from dsmc.engine.outcome import Verdict
-from dsmc.frontend.clauses import list_clauses
 from dsmc.histories.declarations.clauses import Clause
 from dsmc.ir import system as y
 from dsmc.ir.history import BROKEN
@@ -40,6 +39,8 @@ def may_hide_worse(system: y.System, result: Result) -> bool:
 
 def _list_reported(observer: y.Observer, result: Result) -> list[Clause]:
     """Return the clauses whose verdicts may differ from that of the property."""
+    from dsmc.frontend.clauses import list_clauses
+
     clauses = list_clauses(observer.promise, observer.history)
     if isinstance(result.prop, y.Invariant):
         safety = [clause for clause in clauses if not clause.is_at_rest]

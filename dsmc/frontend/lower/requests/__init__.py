@@ -17,7 +17,6 @@ from collections.abc import Iterable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import find_subject
-from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.requests.aborts import is_abort, is_settled, mark_aborts
 from dsmc.frontend.lower.requests.paths import list_reached
@@ -62,6 +61,8 @@ def is_majority(promise: Promise) -> bool:
 
 def list_inferences(program: Program, promises: Iterable[Promise]) -> tuple[Inference, ...]:
     """Return the requests and refusals that some guarantees make lowering infer in a typed program."""
+    from dsmc.frontend.lower.faults.fail import fail
+
     inferences = []
     for history in _select_histories(program, promises):
         inlined = procs(fail(program))

@@ -22,7 +22,6 @@ from dsmc.frontend.lower.requests.blocking import Readiness, build_test
 from dsmc.frontend.lower.requests.context import Context, find_handler_context
 from dsmc.frontend.lower.requests.local import can_time_out, is_event, is_local
 from dsmc.frontend.lower.requests.paths import Paths, is_injected, list_reached
-from dsmc.frontend.lower.requests.tested_data import find_test_of_unread
 from dsmc.frontend.lower.routines import Sending, is_periodic
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -80,6 +79,8 @@ def list_unclear_aborts(program: Program, history: str) -> Iterator[tuple[s.Even
     """Yield the aborts that are voluntary only as part of a local transaction which tests a value that
     it has not read. Each comes with that test.
     """
+    from dsmc.frontend.lower.requests.tested_data import find_test_of_unread
+
     if not _uses_messages(program) or can_time_out(program):
         return
     chosen = _Choices(program, history).mark_program()

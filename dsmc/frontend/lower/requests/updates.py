@@ -10,11 +10,12 @@ spec that records its requests is left alone.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import has_requests
 from dsmc.frontend.lower.build import names_of, unique
-from dsmc.frontend.lower.requests.first_sends import LocalFlag, ThreadFlag, restrict_requests
 from dsmc.frontend.lower.requests.paths import Paths
 from dsmc.frontend.lower.routines import (
     Routine,
@@ -31,6 +32,9 @@ from dsmc.ir.build import default, me, of_role
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Process, Program, RoleAction
 from dsmc.ir.system import Purpose, Storage
+
+if TYPE_CHECKING:
+    from dsmc.frontend.lower.requests.first_sends import LocalFlag, ThreadFlag
 
 
 def mark_requests(program: Program, history: str) -> Program:
@@ -112,6 +116,12 @@ class _Updates:
 
     def _mark_code(self, *, with_periodic: bool) -> Program:
         """Mark the requests of all roles, and add a flag to the code in which they depend on the path."""
+        from dsmc.frontend.lower.requests.first_sends import (
+            LocalFlag,
+            ThreadFlag,
+            restrict_requests,
+        )
+
         variables = list(self._program.variables)
         name = own(f"{self._history}.acted")
 
