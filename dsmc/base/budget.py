@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 
 from dsmc.base.limits import due, overtime, poll
 
@@ -36,6 +36,8 @@ class _Local(threading.local):
     is_hurried = False
     #: The steps that are left, in a list because that is faster to update.
     left: list[float] | None = None
+    #: Whether they belong to a phase, whose count must not depend on what is cached.
+    is_exact = False
 
 
 _local = _Local()
@@ -53,12 +55,13 @@ def spend(steps: float = 1) -> None:
 
 def is_counting() -> bool:
     """Return whether this thread is inside `count_steps`."""
-    return _local.left is not None
+    return _local.is_exact
 
 
 def get_steps_left() -> float:
     """Return what remains of this thread's budget, which is infinite outside `count_steps`."""
-    return math.inf if (left := _local.left) is None else left[0]
+    left = _local.left
+    return left[0] if left is not None and _local.is_exact else math.inf
 
 
 def find_budget(characters: int) -> int:
@@ -67,35 +70,33 @@ def find_budget(characters: int) -> int:
     return base + STEPS_PER_CHARACTER * characters
 
 
+def count_steps(steps: int) -> AbstractContextManager[None]:
+    """Make `spend` raise once the block has used these steps.
+
+    An enclosing budget is charged at the end of the block, and fails at its next `spend`.
+    """
+    return _count(steps, is_exact=True)
+
+
+def limit_optional_steps(steps: int) -> AbstractContextManager[None]:
+    """Like `count_steps`, for work that may be left for later, and so may profit from cached results."""
+    return _count(steps, is_exact=False)
+
+
 @contextmanager
-def count_steps(steps: int) -> Iterator[None]:
-    """Make `spend` raise once the block has used these steps. Blocks must not be nested."""
+def _count(steps: int, *, is_exact: bool) -> Iterator[None]:
+    outer, was_exact = _local.left, _local.is_exact
+    inner = [float(steps)]
     try:
-        _local.left = [steps]
+        _local.left, _local.is_exact = inner, is_exact
         counting.add(threading.get_ident())
         yield
     finally:
-        counting.discard(threading.get_ident())
-        _local.left = None
-
-
-@contextmanager
-def count_inner_steps(steps: int) -> Iterator[None]:
-    """Like `count_steps`, for a part of a phase. The phase is charged, and fails at its next `spend`."""
-    outer = _local.left
-    if outer is None:
-        with count_steps(steps):
-            yield
-        return
-
-    inner = [float(steps)]
-    try:
-        _local.left = inner
-        yield
-    finally:
-        _local.left = outer
-        used = steps - max(inner[0], 0)
-        outer[0] -= used
+        _local.left, _local.is_exact = outer, was_exact
+        if outer is None:
+            counting.discard(threading.get_ident())
+        else:
+            outer[0] -= steps - max(inner[0], 0)
 
 
 @contextmanager

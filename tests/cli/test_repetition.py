@@ -207,6 +207,19 @@ def test_a_static_warning_precedes_a_search_and_survives_its_end(run, command, m
     assert json.loads(result.stdout)[0]["warnings"][0]["code"] == "D801"
 
 
+def test_a_warning_that_takes_too_much_work_follows_the_search(run, monkeypatch):
+    decide = api.decide
+
+    def announce_search(*arguments):
+        click.echo("searching", err=True)
+        return decide(*arguments)
+
+    monkeypatch.setattr("dsmc.checker.review.warnings._EARLY_STEPS", 0)
+    monkeypatch.setattr(api, "decide", announce_search)
+    result = run(UNHEARD, "check --json --no-cache")
+    assert result.stderr.index("searching") < result.stderr.index("D801")
+
+
 def test_an_anomaly_that_violates_two_guarantees_is_told_once(run):
     text = """message M
     history b: broadcast<1..1>
