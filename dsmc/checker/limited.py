@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import functools
-import inspect
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
-from typing import ParamSpec
 
 from dsmc.base.budget import hurry
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, use_allowance
 from dsmc.checker.expectations import PropertyNode, unexpected
+from dsmc.checker.known import KnownResults
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.verdicts import has_counterexample
@@ -30,7 +28,6 @@ from dsmc.ir.expr import TRUE
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Invariant, NoError, System
 
-P = ParamSpec("P")
 #: The time for checking the types after a limit, which gives the exact names of the guarantees.
 _NAMING_SECONDS = 1.0
 
@@ -41,42 +38,40 @@ def enforce_limits(limits: Limits) -> AbstractContextManager[None]:
     return enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0))
 
 
-def limited(check: Callable[P, Report]) -> Callable[P, Report]:
-    """Make a check return a report even if a limit, Ctrl-C or lack of memory ends it in any phase.
+def run_limited(
+    check: Callable[[], Report], limits: Limits, report_stop: Callable[[str, float], Report]
+) -> Report:
+    """Return the report of a check, even if a limit, Ctrl-C or lack of memory ends it in any phase.
 
-    The check has the parameters `job` and `options`, and optionally `program`, `known` and `runner`.
+    In that case, `report_stop` makes the report from the reason and the seconds that have passed.
     """
-    signature = inspect.signature(check)
+    began = time.perf_counter()
+    report = None
+    with catch_stop() as caught, enforce_limits(limits):
+        report = check()
+    if report is None:
+        return report_stop(caught.reason, time.perf_counter() - began)
+    # Ctrl-C may have come after the last poll.
+    return replace(report, interrupted=True) if caught.reason else report
 
-    @functools.wraps(check)
-    def run(*args: P.args, **kwargs: P.kwargs) -> Report:
-        arguments = signature.bind(*args, **kwargs).arguments
-        job = arguments["job"]
-        options = arguments.get("options") or Options()
 
-        began = time.perf_counter()
-        report = None
-        with catch_stop() as caught, enforce_limits(options.limits):
-            report = check(*args, **kwargs)
-        if report is not None:  # Ctrl-C may have come after the last poll
-            return replace(report, interrupted=True) if caught.reason else report
-
-        stop = caught.reason
-        seconds = time.perf_counter() - began
-        known = arguments.get("known")
-        if known and known.decided:
-            is_enough = options.first and has_counterexample(known.decided.values())
-            if is_enough and not caught.is_interrupt:
-                stop = FIRST_FOUND
-            report = _report_known(job, known.system, known.decided, stop, seconds)
-        elif known:
-            report = _report_undecided(job, options, stop, seconds)
-        else:
-            report = report_unknown(job, options, stop, arguments.get("program"), seconds)
-        runner = arguments.get("runner")
-        return _add_counts(report, runner.log) if runner else report
-
-    return run
+def report_abandoned(
+    job: Job,
+    options: Options,
+    known: KnownResults,
+    log: Sequence[LogEntry],
+    stop: str,
+    seconds: float,
+) -> Report:
+    """Report the user's own check, with the results and the searches that preceded its stop."""
+    if known.system and known.decided:
+        is_enough = options.first and has_counterexample(known.decided.values())
+        if is_enough and cause_of(stop) is not Cause.INTERRUPTED:
+            stop = FIRST_FOUND
+        report = _report_known(job, known.system, known.decided, stop, seconds)
+    else:
+        report = _report_undecided(job, options, stop, seconds)
+    return _add_counts(report, log)
 
 
 def _add_counts(report: Report, log: Sequence[LogEntry]) -> Report:

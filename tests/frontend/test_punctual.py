@@ -6,7 +6,7 @@ from dsmc import Limits, Mistakes, Options, check, load
 from dsmc.checker.api import compile_job
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.checker.review import warnings
+from dsmc.checker.review import punctuality
 from dsmc.engine.stop import Cause, Stop, raise_stop
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reports.basis import find_basis
@@ -188,7 +188,7 @@ def test_an_inconclusive_search_is_reported(spec, monkeypatch):
 
 def test_a_limit_does_not_hide_the_inference(explained, monkeypatch):
     monkeypatch.setattr(
-        warnings, "examine_waits", lambda *_, **__: raise_stop(Stop(Cause.TIME_LIMIT))
+        punctuality, "examine_waits", lambda *_, **__: raise_stop(Stop(Cause.TIME_LIMIT))
     )
     assert list_codes(explained(write("process { sleep 0; RACE }"))) == ["D846"]
 
