@@ -100,6 +100,8 @@ class Findings(Frozen):
     unminimised: frozenset[int] = frozenset()
     #: The runs to show for the violations that need none of their faults.
     faultless: dict[int, FaultlessRun] = {}  # noqa: RUF012 - immutable
+    #: For findings in the cache, the counted work of the searches that they replace.
+    work: float = 0.0
 
     @property
     def is_final(self) -> bool:

@@ -13,12 +13,15 @@ from click.testing import CliRunner
 
 import dsmc.checker.strategies.apart
 from dsmc.base.files import home
+from dsmc.base.limits import LimitReached
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache import key
 from dsmc.checker.cache.store import Store, cache
 from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies import searching
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits
+from dsmc.engine.stop import stop_of
 from dsmc.reports.commands.check import report_text
 from tests.support.common import MODELS, words
 
@@ -263,6 +266,41 @@ def test_a_run_that_cannot_be_taken_is_searched_for(
     assert report.result("below_3").steps == 3
 
 
+def fail_once(monkeypatch, error):
+    """Make the first replay of a cached entry raise an error."""
+    real = searching._validate
+
+    def fail(*_):
+        monkeypatch.setattr(searching, "_validate", real)
+        raise error
+
+    monkeypatch.setattr(searching, "_validate", fail)
+
+
+def test_any_error_in_a_replay_is_a_miss(spec, monkeypatch):
+    path = spec(SPEC)
+    first = asked(path)
+    fail_once(monkeypatch, IndexError())
+    again = asked(path)
+    assert not again.cached
+    assert [result.verdict for result in again.results] == [r.verdict for r in first.results]
+
+
+@pytest.mark.parametrize("stop", [LimitReached("time", 1), KeyboardInterrupt(), MemoryError()])
+def test_a_stop_in_a_replay_starts_no_search(spec, monkeypatch, searches, stop):
+    path = spec(SPEC)
+    asked(path)
+    fail_once(monkeypatch, stop)
+    assert asked(path).statistics.stopped == stop_of(stop)
+    assert len(searches) == 1
+
+
+def test_a_hit_counts_the_work_that_it_saves(spec):
+    path = spec(SPEC)
+    first, again = asked(path), asked(path)
+    assert again.cached_work == sum(attempt.work for attempt in first.attempts) > 0
+
+
 def test_a_folder_that_cannot_be_written(spec: Callable[[str], Path], folder: Path) -> None:
     folder.write_text("a file is in the way")
     path = spec(SPEC)
@@ -413,7 +451,7 @@ def test_check_and_test(spec: Callable[[str], Path], searches: list[int]) -> Non
     path = spec(SPEC + "model m { expect below_3 violated }\n")
     assert " s: " in run("check", path)
     assert "stopped, cached: " in run("check", path)
-    assert "cached" in run("test", path)
+    assert '"cached": true' in run("test", path, "--json")
     assert '"cached": true' in run("check", path, "--json")
     assert len(searches) == 1
     for command in ("check", "test"):

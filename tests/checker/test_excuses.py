@@ -5,9 +5,10 @@ import json
 import pytest
 
 from dsmc.base.diagnostics.codes import CODES
-from dsmc.checker.api import check, load
+from dsmc.checker.api import Options, check, load
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.review.excuses.search import Answer, ReadingSearch
+from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import write_guarantee
 from dsmc.frontend.readings import find_readings
@@ -65,6 +66,17 @@ def test_a_cached_check_has_the_excuse_without_a_search(run, tmp_path, monkeypat
     run(UNDECIDED_VOTER, cache=cache)
     monkeypatch.delattr(ReadingSearch, "_search")
     assert LINE in report_text(run(UNDECIDED_VOTER, cache=cache))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "earlier", [Options(fail_on_caveats=True), Options(limits=Limits(states=10**6))]
+)
+def test_a_search_with_other_limits_leaves_no_answer(run, tmp_path, monkeypatch, earlier):
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    run(UNDECIDED_VOTER, options=earlier, cache=cache)
+    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="a limit"))
+    assert LINE not in report_text(run(UNDECIDED_VOTER, cache=cache))
 
 
 @pytest.mark.slow

@@ -39,7 +39,8 @@ def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
     if check.cache:
         from dsmc.checker.cache.key import key_of
 
-        key = key_of("waits", derive(check.job, properties=()).program)
+        program = derive(check.job, properties=()).program
+        key = key_of("waits", program, check.options.limits.states)
         if check.cache.answers.get(key) == _ALL_REACHED:
             return []
     missed: list[Result] = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.base.frozen import replace
 from dsmc.checker.findings import Findings
 from dsmc.checker.nested import Check
 from dsmc.checker.run.runner import Runner
@@ -29,10 +30,18 @@ class VariantCache:
         self._memory = Memory(check.cache, target, check.options) if check.cache else None
         #: Whether the findings lack something that another check would find. They are then never stored.
         self.is_partial = False
+        self._runner = check.runner
+        self._earlier_attempts = len(check.runner.log)
+        #: The work of deciding the variant, once that is known.
+        self._work: float | None = None
 
     def recall(self) -> Findings | None:
         """Return the findings of an earlier check of the same system."""
-        return self._memory.recalled() if self._memory else None
+        found = self._memory.recalled() if self._memory else None
+        if found:
+            self._work = found.work
+            self._runner.cached_work += found.work
+        return found
 
     def replay_previous(self) -> dict[int, Run]:
         """Return the counterexamples of the last check that still replay, even if the spec was edited."""
@@ -42,8 +51,10 @@ class VariantCache:
         """Store findings, unless they are partial or were derived from partial ones."""
         if not _is_final(runner, cut_short):
             self.is_partial = True
+        if self._work is None:
+            self._work = sum(entry.work for entry in runner.log[self._earlier_attempts :])
         if self._memory and not self.is_partial:
-            self._memory.keep(found)
+            self._memory.keep(replace(found, work=self._work))
 
     def remember_traces(self, evidence: Evidence) -> None:
         """Save the counterexamples for `replay_previous`."""

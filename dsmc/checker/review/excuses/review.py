@@ -97,7 +97,7 @@ class _Review:
         self._report = report
         self.warnings = list(report.warnings)
 
-        work = sum(entry.work for entry in report.attempts)
+        work = report.cached_work + sum(entry.work for entry in report.attempts)
         self._search = ReadingSearch(check, max(schedule.LEAST_READINGS_WORK, work))
         self._stuck_work = max(schedule.LEAST_STUCK_WORK, schedule.STUCK_SHARE * work)
         #: Several guarantees may have the same reading. The key has the line to write, such as other faults.

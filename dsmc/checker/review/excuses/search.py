@@ -50,7 +50,15 @@ class ReadingSearch:
         from dsmc.checker.cache.key import key_of
 
         options = self._check.options
-        key = key_of("reading", variant.program, options.fair, options.engine, options.reductions)
+        # A full search may decide what one with a budget leaves open, so they share no answers.
+        settings = (
+            options.fair,
+            options.engine,
+            options.reductions,
+            options.limits.states,
+            is_full,
+        )
+        key = key_of("reading", variant.program, settings)
         match cache.answers.get(key):
             case [bool(is_violated), str(clause), str(doubt)]:
                 if not (is_full and (is_violated or doubt)):  # the cache has no traces
