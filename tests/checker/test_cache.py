@@ -80,11 +80,7 @@ _TOOK = re.compile(r" (in|after) \d+\.\d\d s( \(C .*?\))?|  time: .*")
 
 
 def timeless(text: str) -> str:
-    return (
-        _TOOK.sub("", text)
-        .replace("exhaustive, cached", "exhaustive,")
-        .replace("stopped, cached", "stopped")
-    )
+    return _TOOK.sub("", text).replace(", cached", "").replace("exhaustive,", "exhaustive")
 
 
 # ---------------------------------------------------------------- the same answer
@@ -449,8 +445,8 @@ def run(*args: str | Path) -> str:
 
 def test_check_and_test(spec: Callable[[str], Path], searches: list[int]) -> None:
     path = spec(SPEC + "model m { expect below_3 violated }\n")
-    assert " s: " in run("check", path)
-    assert "stopped, cached: " in run("check", path)
+    assert "cached" not in run("check", path)
+    assert ", cached" in run("check", path)
     assert '"cached": true' in run("test", path, "--json")
     assert '"cached": true' in run("check", path, "--json")
     assert len(searches) == 1
