@@ -3,6 +3,8 @@
 Work is counted, so the outcome does not depend on the machine or its load. It shows a change of the
 schedule or of a reduction, but not slower code. Each line also names the attempts that decided the
 properties, and their share of the time. The rest went to translation and to other attempts.
+
+The same limit applies to the counts of imports and translations, which `costs.py` defines.
 """
 
 from __future__ import annotations

@@ -7,7 +7,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-#: A row fails if it needs this many times its recorded work.
+from bench.baseline.costs import Costs, find_growth
+
+#: A row fails if it needs this many times its recorded work, or one of its recorded costs.
 TOLERANCE = 1.5
 FILE = Path(__file__).with_name("work.tsv")
 
@@ -21,6 +23,8 @@ class Record(NamedTuple):
     technique: str
     #: The verdict of each decided property, by name.
     verdicts: Mapping[str, str]
+    #: None if the check was stopped, or if the file has no columns for them.
+    costs: Costs | None = None
 
 
 def find_regression(recorded: Record, now: Record) -> str:
@@ -32,8 +36,11 @@ def find_regression(recorded: Record, now: Record) -> str:
         return ""
     if now.work is None:
         return "it reached the time limit"
-    is_slower = now.work >= TOLERANCE * recorded.work and now.work > recorded.work
-    return f"its work rose from {recorded.work:g} to {now.work:g}" if is_slower else ""
+    if now.work >= TOLERANCE * recorded.work and now.work > recorded.work:
+        return f"its work rose from {recorded.work:g} to {now.work:g}"
+    if recorded.costs and now.costs:
+        return find_growth(recorded.costs, now.costs, TOLERANCE)
+    return ""
 
 
 def read_records(path: Path) -> dict[str, Record]:
@@ -44,15 +51,23 @@ def read_records(path: Path) -> dict[str, Record]:
                 float(line["work"]) if line["work"] else None,
                 line["technique"],
                 dict(pair.rsplit("=", 1) for pair in line["verdicts"].split("; ") if pair),
+                _read_costs(line),
             )
             for line in csv.DictReader(file, delimiter="\t")
         }
+
+
+def _read_costs(line: Mapping[str, str]) -> Costs | None:
+    if not line.get("modules"):
+        return None
+    return Costs(*(int(line[column]) for column in Costs._fields))
 
 
 def write_records(path: Path, records: Mapping[str, Record]) -> None:
     """Write one line for each row, in the order of their names."""
     with path.open("w", encoding="utf-8", newline="") as file:
         writer = csv.writer(file, delimiter="\t", lineterminator="\n")
-        writer.writerow(("row", *Record._fields))
-        for name, (work, technique, verdicts) in sorted(records.items()):
-            writer.writerow((name, work, technique, "; ".join(map("=".join, verdicts.items()))))
+        writer.writerow(("row", "work", "technique", "verdicts", *Costs._fields))
+        for name, record in sorted(records.items()):
+            verdicts = "; ".join(map("=".join, record.verdicts.items()))
+            writer.writerow((name, record.work, record.technique, verdicts, *(record.costs or ())))

@@ -11,6 +11,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from bench.baseline.costs import CostCounter
 from bench.baseline.records import Record
 from bench.invariants.__main__ import LARGE, SHIPPED
 from bench.ladder.cases import Case, list_verdict_cases
@@ -79,13 +80,15 @@ def measure_row(case: Case, seconds: int) -> Measurement:
 def _measure(case: Case, seconds: int) -> Measurement:
     """A time limit in the options would change the schedule, so the check is interrupted instead."""
     limit_cpu(seconds)
+    counter = CostCounter()
     began = time.perf_counter()
     job = load_job(case)
     selected, before = tuple(case.selected.split()), measure_work()
     try:
         if case in PROOFS:
             verdicts = _list_verdicts(prove(job).results)
-            return Measurement(Record(round(measure_work() - before, 2), "induction", verdicts))
+            proof_work = round(measure_work() - before, 2)
+            return Measurement(Record(proof_work, "induction", verdicts, counter.read()))
         report = check(job, Options(selected, threads=1, minimise=False, handler_coverage=False))
     except KeyboardInterrupt:
         return _UNFINISHED
@@ -94,7 +97,8 @@ def _measure(case: Case, seconds: int) -> Measurement:
     deciding = _list_deciding_attempts(report)
     techniques = "; ".join(sorted(set(map(name_technique, deciding))))
     share = sum(entry.seconds for entry in deciding) / (time.perf_counter() - began)
-    return Measurement(Record(work, techniques, _list_verdicts(report.results)), share)
+    costs = None if report.interrupted else counter.read()
+    return Measurement(Record(work, techniques, _list_verdicts(report.results), costs), share)
 
 
 def _list_verdicts(results: Iterable[Result]) -> dict[str, str]:

@@ -2,10 +2,14 @@
 
 import pytest
 
+from bench.baseline import small
+from bench.baseline.costs import Costs, find_growth
 from bench.baseline.records import FILE, Record, find_regression, read_records, write_records
 from bench.baseline.rows import list_rows, measure_row
 
-RECORD = Record(10.0, "static reductions, c", {"p": "holds", "available(h, majority)": "violated"})
+COSTS = Costs(modules=600, programs=2, nodes=1000, code_bytes=5000)
+VERDICTS = {"p": "holds", "available(h, majority)": "violated"}
+RECORD = Record(10.0, "static reductions, c", VERDICTS, COSTS)
 
 
 @pytest.mark.parametrize(
@@ -16,6 +20,8 @@ RECORD = Record(10.0, "static reductions, c", {"p": "holds", "available(h, major
         ({"work": None}, "it reached the time limit"),
         ({"verdicts": {}}, "p was holds, and is unknown"),
         ({"verdicts": {"p": "violated"}}, "p was holds, and is violated"),
+        ({"costs": COSTS._replace(nodes=1499)}, ""),
+        ({"costs": COSTS._replace(programs=3)}, "its count of programs rose from 2 to 3"),
     ],
 )
 def test_regressions(changes, regression):
@@ -26,6 +32,22 @@ def test_records_are_read_as_they_were_written(tmp_path):
     records = {"decided": RECORD, "unfinished": Record(None, "", {})}
     write_records(tmp_path / "work.tsv", records)
     assert read_records(tmp_path / "work.tsv") == records
+
+
+def test_a_file_without_costs_is_compared_by_work(tmp_path):
+    (tmp_path / "work.tsv").write_text("row\twork\ttechnique\tverdicts\nold\t10\tc\tp=holds\n")
+    recorded = read_records(tmp_path / "work.tsv")["old"]
+    assert recorded.costs is None
+    assert not find_regression(recorded, RECORD)
+
+
+@pytest.mark.required
+@pytest.mark.parametrize("name", small.CHECKS)
+def test_a_small_check_imports_and_translates_no_more_than_recorded(name):
+    """If the growth is intended, run `python -m bench.baseline.small`."""
+    costs = small.measure_check(name)
+    assert all(costs)
+    assert not find_growth(small.read_costs()[name], costs, small.TOLERANCE)
 
 
 @pytest.mark.slow

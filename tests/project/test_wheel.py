@@ -130,3 +130,18 @@ def test_pytest_does_not_recompile_it(package, tmp_path):
     output = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True)
     assert f"loaded by SourceFileLoader {package}" in output
     assert "AssertionRewritingHook" not in output
+
+
+def test_it_has_every_module_that_is_imported_late(package, tmp_path):
+    command = [sys.executable, "-P", ROOT / "tests/support/lazy_imports.py"]
+    environment = {**os.environ, "PYTHONPATH": str(package.parent)}
+    subprocess.run(command, cwd=tmp_path, env=environment, check=True)
+
+    module = package / "frontend/lower/faults/pause.py"
+    original = module.read_bytes()
+    append(module, "raise RuntimeError('from the wheel')\n")
+    broken = subprocess.run(
+        command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False
+    )
+    module.write_bytes(original)
+    assert "RuntimeError: from the wheel" in broken.stderr

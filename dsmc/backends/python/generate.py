@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 from typing import Literal, TypeAlias
 
@@ -56,4 +57,6 @@ def generate_facts(system: System, layout: Layout, pool: Pool, conditions: Seque
 
 def _module(steps: Steps, *parts: list[str]) -> str:
     every = (steps.functions(), steps.shared(), *parts)
-    return "\n".join(line for part in every for line in part) + "\n"
+    source = "\n".join(line for part in every for line in part) + "\n"
+    sys.audit("dsmc.generated", source)  # for the counts of `bench.baseline`
+    return source

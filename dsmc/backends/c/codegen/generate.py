@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 
 from dsmc.backends.c.codegen.canonical import Canonical
@@ -50,7 +51,9 @@ def generate(
         raise UnrepresentableError(obstacle)
     pool = Pool([one.variable for one in system.observers])
     stored = drop_variables(system, layout.omitted)
-    return _Module(stored, layout, symmetric, tags, pool, stubborn).text()
+    source = _Module(stored, layout, symmetric, tags, pool, stubborn).text()
+    sys.audit("dsmc.generated", source)  # for the counts of `bench.baseline`
+    return source
 
 
 def supports_liveness(system: System) -> bool:
