@@ -19,6 +19,9 @@ from tests.support.definitions.operation_histories import OBJECTS, record
 from tests.support.definitions.operations import Call, find_violated, list_outcomes
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.generator.shapes.histories import late_write
+from tests.support.laws.subject import Spec
+from tests.support.laws.table import LAWS
+from tests.support.laws.trial import run_trial
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample
 
@@ -157,6 +160,8 @@ faults {{ {fault} }}
     assert report.result("linearizable").word == "holds"
     sentence = report.result(STRICT).trace.diagnosis.sentence
     assert sentence.startswith("Late effect: Reader read 1, as if Writer's write(1) had")
+    trial = run_trial(Spec("late", text), [LAWS["causes"]])
+    assert {outcome.agrees for outcome in trial.outcomes["causes"]} == {True}
 
 
 @pytest.mark.slow

@@ -26,6 +26,7 @@ from dsmc.histories.verdict import Reason, Verdict, Violated
 LATE_EFFECT = "late effect"
 #: The time for finding that operation, once the violation is known.
 _BLAME_SECONDS = 5.0
+_RULE = "An operation that was abandoned must take effect before that moment, or never."
 
 
 def check_strictly(history: Operations, spec: Specification, budget: Budget) -> Verdict:
@@ -35,7 +36,10 @@ def check_strictly(history: Operations, spec: Specification, budget: Budget) -> 
     if not isinstance(verdict, Violated):
         return verdict
 
-    verdict = replace(verdict, anomaly="not strictly linearizable")
+    sentences = verdict.sentences
+    if any(operation.is_optional for operation in operations):
+        sentences = (_RULE, *sentences)
+    verdict = replace(verdict, anomaly="not strictly linearizable", sentences=sentences)
     with suppress(*LIMITS):  # a better explanation must not cost the verdict
         brief = Budget(min(_BLAME_SECONDS, budget.left / 2))
         verdict = _blame_late_effect(operations, spec, verdict, brief)
@@ -74,7 +78,7 @@ def _blame_late_effect(
 
 
 def _report_late_effect(late: Operation, culprit: Operation, verdict: Violated) -> Violated:
-    sentence = f"It would be legal if {words.named(late)} could take effect after it was abandoned."
+    sentence = f"The order could go on if {words.named(late)} took effect after it was abandoned."
     reason = Reason(LATE_EFFECT, late.id, culprit.id, "it takes effect after it was abandoned")
     involved = tuple(dict.fromkeys((late.id, *verdict.involved)))
     return Violated(

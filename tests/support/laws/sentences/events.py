@@ -71,8 +71,12 @@ class History:
         self.run, self.events = run, []
         owners = (one.history for one in run.system.observers if run.prop.name in one.properties)
         self.declaration = next(owners, None)
+        #: Each crashed node, with the number of events before its crash.
+        self.crashes = []
         for step, events in enumerate(run.events):
             for one in events:
+                if one.kind == "crash":
+                    self.crashes.append((write(plain(*one.node)), len(self.events)))
                 name, _, method = one.text.rpartition(".")
                 is_own = name == self.declaration.name if self.declaration else name
                 if is_own and one.kind in ("does", "begin", "end", "refused", "unknown"):

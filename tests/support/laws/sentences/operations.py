@@ -37,13 +37,30 @@ def list_operations(history):
         if event.kind == "begin":
             call = client.removesuffix(" (thread 0)"), what.object, what.method, what.value
             pending[client] = len(found)
-            found.append(Operation(len(found), *call, PENDING, Status.INFO, event.position, None))
+            begun = Operation(len(found), *call, PENDING, Status.INFO, event.position, None)
+            found.append(replace(begun, abandoned=_find_abandonment(history, event)))
         elif (number := pending.pop(client, None)) is not None and event.kind in _STATUS:
             result, status = what.value if event.kind == "end" else PENDING, _STATUS[event.kind]
             found[number] = replace(
                 found[number], result=result, status=status, returned=event.position
             )
     return found
+
+
+def _find_abandonment(history, begin):
+    """Return the position of the last event before a client gave up its operation, or crashed in it."""
+    ends = [
+        (event.position, event.kind == "unknown")
+        for event in history.events[begin.position + 1 :]
+        if (event.node, event.thread) == (begin.node, begin.thread) and event.kind != "does"
+    ]
+    ends += [
+        (count - 1, True)
+        for node, count in history.crashes
+        if node == begin.node and count > begin.position
+    ]
+    position, is_abandoned = min(ends, default=(None, False))
+    return position if is_abandoned else None
 
 
 def select(history, client, *methods):
@@ -157,9 +174,9 @@ def is_dirty(history, read, client):
 @about_response(", as if {client}['s] {name}[({value})] had taken effect after it was abandoned")
 def follows_abandoned(history, last, client, method, argument):
     client = last.session if client == "its own" else client
-    calls = [one for one in select(history, client, method) if one.status is Status.INFO]
+    calls = [one for one in select(history, client, method) if one.abandoned is not None]
     calls = [one for one in calls if write(one.arg) == (argument or "none")]
-    return any(one.object == last.object and one.invoked < last.returned for one in calls)
+    return any(one.object == last.object and one.abandoned < last.returned for one in calls)
 
 
 @about_response(", which no client had <written|enqueued>")

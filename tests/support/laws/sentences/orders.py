@@ -66,8 +66,16 @@ def restates_verdict(history, *_):
 # ---------------------------------------------------------------- legal orders, by brute force
 
 
-def _list_prefixes(history, *, in_real_time=True):
-    """Return each legal sequence of operations with the state of its objects. Real time is per object."""
+def _is_strict(history):
+    own = (one for one in history.run.system.observers if history.run.prop.name in one.properties)
+    return any(one.promise.guarantee == "strict_linearizable" for one in own)
+
+
+def _list_prefixes(history, *, in_real_time=True, late=None):
+    """Return each legal sequence of operations with the state of its objects. Real time is per object.
+
+    Under strict linearizability, only the operation `late` may take effect after it was abandoned.
+    """
     spec = specification(history.declaration)
     operations = [one for one in list_operations(history) if one.status is not Status.FAIL]
     last = max(list_operations(history), key=lambda one: one.returned or 0)
@@ -80,14 +88,16 @@ def _list_prefixes(history, *, in_real_time=True):
                 precedes(other, one) and (in_real_time or other.session == one.session)
                 for other in rest
             )
+            if _is_strict(history) and one.abandoned is not None and one != late:
+                is_next &= all(other.invoked <= one.abandoned for other in order)
             if is_next and (state := spec.step(states[one.object], one)) is not ILLEGAL:
                 found.append(((*order, one), states | {one.object: state}))
     return found
 
 
 @ANOMALY("No legal order of the operations respects <session order|real time>")
-def has_no_order(history, which):
-    prefixes = _list_prefixes(history, in_real_time="real time" in which)
+def has_no_order(history, which, late=None):
+    prefixes = _list_prefixes(history, in_real_time="real time" in which, late=late)
     done = [one for one in list_operations(history) if one.status is Status.OK]
     return not any(
         all(one in order for one in done if one.object in states) for order, states in prefixes
@@ -100,6 +110,19 @@ def has_no_order(history, which):
 )
 def fits_no_order(history, _, which):
     return has_no_order(history, which)
+
+
+ANOMALY("An operation that was abandoned must take effect before that moment, or never")(_is_strict)
+
+
+@about_response(", which fits no order in which each operation acts before its end")
+def fits_no_strict_order(history, _):
+    return _is_strict(history) and has_no_order(history, "real time")
+
+
+@ANOMALY("The order could go on if {operation} took effect after it was abandoned")
+def needs_late_effect(history, operation):
+    return not has_no_order(history, "real time", late=operation(history))
 
 
 @ANOMALY("{operation} cannot be placed in any legal order that respects real time")
