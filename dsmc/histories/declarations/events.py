@@ -13,6 +13,7 @@ from dsmc.histories.declarations.model import (
     Reading,
     Relation,
     Subject,
+    Unchecked,
 )
 
 _SEND = Need("no message is sent", "does", ("send",))
@@ -64,7 +65,19 @@ _SETTLED = Reading(
     "a saga is left half done", "all_or_compensated", ("any_order",), Premise.NO_SAGA_OUTCOME
 )
 
+_DELIVERIES = Unchecked(
+    "messages are delivered",
+    "add `guarantee reliable({history}, recovered) never stuck`",
+    guarantees=("reliable", "uniform", "exactly_once"),
+)
+_SAGA_ENDS = Unchecked(
+    "every accepted saga ends",
+    "record `{recorder}.begin` in the `atomic` that first saves it",
+    event="begin",
+)
+
 _broadcast = partial(Declaration, Subject.BROADCAST, needs=(_DELIVERY,))
+_safe_broadcast = partial(_broadcast, unchecked=_DELIVERIES)
 _commit = partial(
     Declaration,
     Subject.COMMIT,
@@ -78,7 +91,7 @@ _DEFAGO = "Défago, Schiper and Urbán 2004"
 _SHAPIRO = "Shapiro et al. 2011"
 
 DECLARATIONS = (
-    _broadcast(
+    _safe_broadcast(
         Family.ORDER,
         "fifo_order",
         "No node delivers a message before an earlier message from the same sender",
@@ -87,7 +100,7 @@ DECLARATIONS = (
         stricter=(_ONE_DELIVERY,),
         modifiers=("per_key",),
     ),
-    _broadcast(
+    _safe_broadcast(
         Family.ORDER,
         "causal_order",
         "No node delivers a message before one that its sender had already sent or delivered",
@@ -97,7 +110,7 @@ DECLARATIONS = (
         stricter=(_ONE_DELIVERY,),
         modifiers=("per_key",),
     ),
-    _broadcast(
+    _safe_broadcast(
         Family.ORDER,
         "total_order",
         "No two nodes first deliver two messages in opposite orders",
@@ -106,7 +119,7 @@ DECLARATIONS = (
         stricter=(_NO_GAP,),
         modifiers=("per_key", "global"),
     ),
-    _broadcast(
+    _safe_broadcast(
         Family.ORDER,
         "uniform_total_order",
         "For any two nodes, one's delivery sequence is a prefix of the other's",
@@ -117,8 +130,10 @@ DECLARATIONS = (
         stricter=(_NO_CYCLE, _ONE_DELIVERY),
         modifiers=("per_key", "global"),
     ),
-    _broadcast(Family.OTHER, "no_duplication", "No node delivers a message twice", _HADZILACOS),
-    _broadcast(
+    _safe_broadcast(
+        Family.OTHER, "no_duplication", "No node delivers a message twice", _HADZILACOS
+    ),
+    _safe_broadcast(
         Family.OTHER, "no_creation", "No node delivers a message that was not sent", _HADZILACOS
     ),
     _broadcast(
@@ -228,6 +243,7 @@ DECLARATIONS = (
         progress="A saga with a step in effect has ended",
         modifiers=("any_order",),
         stricter=(_ONE_EFFECT, _ALL_STEPS),
+        unchecked=_SAGA_ENDS,
     ),
     Declaration(
         Subject.SAGA,
@@ -237,5 +253,6 @@ DECLARATIONS = (
         "Garcia-Molina and Salem 1987",
         needs=(_STEP,),
         stricter=(_SETTLED,),
+        unchecked=_SAGA_ENDS,
     ),
 )

@@ -120,6 +120,27 @@ class Reading(Frozen):
 LASTING_PARTITION = Reading("a request waits until the partition heals", premise=Premise.HEALING)
 
 
+class Unchecked(Frozen):
+    """Progress that a guarantee does not require, and that none of its stricter readings checks."""
+
+    #: It completes "does not check that".
+    progress: str
+    #: How to check it. `{history}` stands for the history's name, and `{recorder}` for the form in events.
+    remedy: str
+    #: The guarantees that check it. Any property about quiescent states or whole runs counts too.
+    guarantees: tuple[str, ...] = ()
+    #: If set, only recording this event checks it.
+    event: str = ""
+
+
+#: The remedy is not `available`, which also forbids giving up, and fails if every retry may be lost.
+ANSWERS = Unchecked(
+    "clients get an answer",
+    "add `never stuck answered {{ … }}` with the condition that none waits",
+    guarantees=("available",),
+)
+
+
 class Declaration(Frozen):
     """One guarantee, or one variant of it, such as `available(h, majority)`."""
 
@@ -160,6 +181,8 @@ class Declaration(Frozen):
     stricter: tuple[Reading, ...] = ()
     #: The commands that try every guarantee leave it out, unless the spec states it.
     is_opt_in: bool = False
+    #: If it holds, a note says that it does not require this.
+    unchecked: Unchecked | None = None
 
     @property
     def name(self) -> str:

@@ -6,6 +6,7 @@ from functools import partial
 
 from dsmc.base.frozen import replace
 from dsmc.histories.declarations.model import (
+    ANSWERS,
     LASTING_PARTITION,
     Declaration,
     Family,
@@ -39,7 +40,9 @@ _REAL_TIME = Reading(
     "a read returns the earlier of two writes, as if it were the newer", words=("real_time",)
 )
 
-_consistency = partial(Declaration, Subject.OPERATIONS, Family.CONSISTENCY, needs=(_RESULT,))
+_consistency = partial(
+    Declaration, Subject.OPERATIONS, Family.CONSISTENCY, needs=(_RESULT,), unchecked=ANSWERS
+)
 _session_order = partial(
     _consistency,
     uses_sessions=True,

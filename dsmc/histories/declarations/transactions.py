@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from dsmc.histories.declarations.model import (
+    ANSWERS,
     LASTING_PARTITION,
     Declaration,
     Family,
@@ -64,11 +65,16 @@ _level = partial(
     needs=(_COMMIT, _ACCESS, _COMMITTED_ACCESS),
     partly_needs=(_READ,),
     stricter=(_COMMITTED_WRITERS,),
+    unchecked=ANSWERS,
 )
 _session_level = partial(_level, uses_sessions=True)
 _further_level = partial(_level, is_for_recordings=True)
 _anomaly = partial(
-    Declaration, Subject.TRANSACTIONS, Family.ANOMALY, needs=(_COMMIT, _READ, _WRITE)
+    Declaration,
+    Subject.TRANSACTIONS,
+    Family.ANOMALY,
+    needs=(_COMMIT, _READ, _WRITE),
+    unchecked=ANSWERS,
 )
 _item_anomaly = partial(_anomaly, stricter=(_NO_PHANTOM,))
 
