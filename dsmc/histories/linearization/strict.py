@@ -48,12 +48,13 @@ def check_strictly(history: Operations, spec: Specification, budget: Budget) -> 
 
 def _end_abandoned(operations: Iterable[Operation], spec: Specification) -> tuple[Operation, ...]:
     """Make each abandoned update optional. An abandoned read constrains nothing."""
-    return tuple(
-        operation
-        if operation.abandoned is None or spec.observes(operation)
-        else replace(operation, returned=operation.abandoned)
-        for operation in operations
-    )
+    ended = []
+    for operation in operations:
+        if operation.abandoned is None or spec.observes(operation):
+            ended.append(operation)
+        else:
+            ended.append(replace(operation, returned=operation.abandoned))
+    return tuple(ended)
 
 
 def _blame_late_effect(
