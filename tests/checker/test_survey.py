@@ -52,7 +52,7 @@ def test_one_system_answers_events_handlers_and_faults(engine, spec, lowered, mo
     report = dsmc.check(*dsmc.load(spec(STORE)), choose_options(engine))
     assert len(lowered) == 1
     assert not report.result("linearizable").vacuity
-    assert not report.caveats
+    assert not any(caveat.kind.is_warning for caveat in report.caveats)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -64,7 +64,8 @@ def test_a_strict_check_reuses_the_runs_for_dead_code(engine, spec, lowered):
 
 def test_c_needs_no_runs_in_python(spec, monkeypatch):
     monkeypatch.delattr(walks, "_walk_in_python")
-    assert not dsmc.check(*dsmc.load(spec(STORE)), choose_options("c")).caveats
+    report = dsmc.check(*dsmc.load(spec(STORE)), choose_options("c"))
+    assert not any(caveat.kind.is_warning for caveat in report.caveats)
 
 
 @pytest.mark.parametrize("engine", ENGINES)

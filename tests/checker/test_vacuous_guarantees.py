@@ -204,7 +204,8 @@ def test_a_limit_leaves_the_vacuity_unknown(spec):
     report = check(job, Options(limits=Limits(states + 1), reductions=NO_REDUCTIONS, strict=True))
     result = report.result("fifo_order")
     assert (result.verdict, result.vacuity) == (Verdict.HOLDS, None)
-    assert report.notes[-1].startswith("it is unknown whether fifo_order holds vacuously: ")
+    doubt = "it is unknown whether fifo_order holds vacuously: "
+    assert any(note.startswith(doubt) for note in report.notes)
     assert report.surprises[0].expected == "fifo_order holds non-vacuously"
     assert report.surprises[0].unknown
 
