@@ -127,7 +127,8 @@ FIXES = (
     ),
     UsualFix(
         ("unfinished saga",),
-        "answer a request even if it fails, or to let its sender give up, and then to record the end",
+        "save each request with the saga, to retry it until it is answered or given up,"
+        " and then to record the end",
         "stuck_refund",
     ),
     # Replicated objects

@@ -42,13 +42,25 @@ role Shop[2] {{ {SPIN}
   var open: bool
   on start {{ open := true; s.begin }}
   timeout finish when open and not taken {{ taken := true; open := false; s.end }} }}"""
-#: Only the second saga is stuck. The first can end at any time, but a short run leaves it open.
-ONE_OF_TWO = """role Shop {
-  var lit: bool
-  var open: bool = true
+#: Only the second saga is stuck. The first can be refused forever, but it can also time out and end.
+ONE_OF_TWO = """message Ask
+message Refused
+role Shop {
   start { s[(self, 1)].begin; s[(self, 2)].begin }
-  timeout spin { lit := not lit }
-  timeout finish when open { open := false; s[(self, 1)].end } }"""
+  process {
+    loop { send Ask to Bank; receive { Refused { skip }; timeout { break } } }
+    s[(self, 1)].end } }
+role Bank { on Ask { reply Refused } }
+role Clock { var lit: bool; fair action spin { lit := not lit } }"""
+#: The shop has handlers for three messages, but only `Done` would change anything.
+SECOND_ANSWER = """message Early
+message Done
+message Ping
+role Shop { var phase: 0..2
+  on start { s.begin; phase := 1 }
+  on Early { if phase == 0 { phase := 1 } }
+  on Ping { skip }
+  on Done when phase == 1 { phase := 2; s.end } }"""
 DESIGNS = {
     "never begun": (write("role Shop { action idle when false { s.begin } }"), "holds"),
     "at rest": (write("role Shop { on start { s.begin } }"), "violated"),
@@ -71,7 +83,10 @@ DESIGNS = {
     ),
     "kept lock": (write(KEPT_LOCK), "violated"),
     "released lock": (write(KEPT_LOCK.replace("taken := true; ", "")), "holds"),
-    "one of two": (write(ONE_OF_TWO), "violated"),
+    "one of two": (
+        write("role Shop { start { s[(self, 1)].begin; s[(self, 2)].begin; s[(self, 1)].end } }"),
+        "violated",
+    ),
     "outbox": (write_outbox(f"atomic {{ {SAVE}; s.begin }}"), "holds"),
     "lost row": (write_outbox("atomic { placed := true; s.begin }; row := true"), "violated"),
     "early begin": (write_outbox(f"s.begin; atomic {{ {SAVE} }}"), "violated"),
@@ -142,7 +157,7 @@ def test_a_saga_that_need_not_begin_has_no_excuse(report_on):
             "Shop sends `Charge` forever, and gets no `Answer`",
         ),
         (
-            write("message Done\nrole Shop { on start { s.begin }; on Done { s.end } }"),
+            write(SECOND_ANSWER),
             "Shop waits for `Done`",
         ),
         (
@@ -160,7 +175,7 @@ def test_the_headline_says_what_the_saga_waits_for(report_on, text, clause):
 
 
 def test_the_headline_names_the_saga_that_cannot_end(report_on):
-    trace = report_on(DESIGNS["one of two"][0]).result(AT_REST).trace
+    trace = report_on(write(ONE_OF_TWO)).result(AT_REST).trace
     assert "saga 2 of Shop has begun" in trace.diagnosis.sentence
 
 

@@ -76,16 +76,25 @@ def _list_awaited(trace: TraceData, lane: int) -> list[str]:
         is_handler = origin.kind is Kind.HANDLER and origin.role == role.name
         if not (is_handler and origin.receives) or origin.receives in received:
             continue
-        has_effect = bool(s.assigned(action.body) - set(system.channels))
-        if has_effect and any(_is_ready(action, world, lane - role.first) for world in worlds):
+        code = (s.If(action.guard, action.body, ()),)
+        if any(_may_act(code, system, world, lane - role.first) for world in worlds):
             awaited.append(origin.receives)
     return awaited
 
 
-def _is_ready(handler: Action, world: World, node: int) -> bool:
-    """Return whether the guard of a handler holds, as far as it does not depend on the message."""
-    tests = x.conjuncts(handler.guard)
-    return all(decide(test, world, {SELF: node}) is not False for test in tests)
+def _may_act(code: s.Block, system: System, world: World, node: int) -> bool:
+    """Return whether a node's code may change more than the network, for some message."""
+    for statement in code:
+        if isinstance(statement, s.Assign) and statement.place.base.name not in system.channels:
+            return True
+        blocks = s.blocks_of(statement)
+        if isinstance(statement, s.If):
+            tests = x.conjuncts(statement.condition)
+            if any(decide(test, world, {SELF: node}) is False for test in tests):
+                blocks = [statement.orelse]
+        if any(_may_act(block, system, world, node) for block in blocks):
+            return True
+    return False
 
 
 def _list_blocked_statements(system: System, world: World, node: str) -> list[str]:
