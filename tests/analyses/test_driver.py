@@ -48,6 +48,15 @@ def test_the_correct_shop_passes():
     assert check_shop("").uncovered == ()
 
 
+def test_the_code_need_not_record_that_a_saga_begins(spec):
+    path = spec("""event placed
+    history s: saga
+    role Shop { var done: bool; action place when not done { done := true; s.begin; emit placed; s.end } }
+    guarantee all_or_compensated(s)""")
+    roles = {"Shop": lambda node: SimpleNamespace(place=lambda: node.emit("placed"))}
+    assert check_code(path, roles).uncovered == ()
+
+
 def test_runs_have_only_the_given_faults():
     assert check_shop("keys_in_memory", faults=["lose"], runs=10).runs == 10
 

@@ -240,7 +240,7 @@ DECLARATIONS = (
         "Each saga ends with all its steps in effect, or with all of them compensated in reverse order",
         "Garcia-Molina and Salem 1987",
         needs=(_STEP,),
-        progress="A saga with a step in effect has ended",
+        progress="A saga that has begun or has a step in effect has ended",
         modifiers=("any_order",),
         stricter=(_ONE_EFFECT, _ALL_STEPS),
         unchecked=_SAGA_ENDS,
