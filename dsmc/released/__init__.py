@@ -1,1 +1,5 @@
-"""Functions of earlier releases, as wrappers of their successors. dsmc itself uses none of them."""
+"""What exists only for the programs, specs and stored data of earlier releases.
+
+The modules are old functions, as wrappers of their successors. dsmc itself uses only the two packages:
+`checkpoints` reads the earlier formats, and `saga_starts` serves a saga that does not record `begin`.
+"""

@@ -11,8 +11,8 @@ from dsmc.checker.api import Options, check_program, program_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.lower import PASSES
 from dsmc.frontend.lower.faults.copies import BACKLOG
-from dsmc.frontend.saga_starts import require_saga_progress
 from dsmc.ir.protocol import Fault
+from dsmc.released.saga_starts.requests import require_saga_progress
 
 pytestmark = pytest.mark.required
 

@@ -52,9 +52,6 @@ _EDITS: dict[str, Edit | Skip] = {
         "clocks", "clock.drifting(fault.limit)", "clock"
     ),
     "partition: each one heals": Skip("faults.partition", "must_heal"),
-    "store_saga_stages: the marks of steps stay": Edit(
-        "saga_stages", "rewrite(step.body)", "step.body"
-    ),
     "histories: no observer sees an event": Edit(
         "histories", "return self._event(statement)", "return ()"
     ),
@@ -127,3 +124,7 @@ def _build_fault(name: str, edit: Edit | Skip) -> Fault:
 
 
 FAULTS = {f"lowering: {name}": _build_fault(name, edit) for name, edit in _EDITS.items()}
+FAULTS["lowering: store_saga_stages: the marks of steps stay"] = Fault(
+    f"{_TEST}[store_saga_stages]",
+    Edit("released.saga_starts.stages", "rewrite(step.body)", "step.body"),
+)

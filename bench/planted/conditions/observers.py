@@ -373,7 +373,7 @@ FAULTS |= {
     ),
     "observers, sagas: a saga without a request is followed from the start": Fault(
         "checker/test_saga_starts.py::test_a_local_first_step_is_followed",
-        Edit("frontend.saga_starts", "initial = REQUESTED", "initial = IDLE"),
+        Edit("released.saga_starts.requests", "initial = REQUESTED", "initial = IDLE"),
     ),
     "observers, mirrors: the owner decides": Fault(
         _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")

@@ -20,7 +20,6 @@ from dsmc.checker.plan import schedule
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Excuse, Result, Vacuous
 from dsmc.checker.review.excuses.half_transactions import find_half_transaction
-from dsmc.checker.review.excuses.saga_ends import SagaEndSearch
 from dsmc.checker.review.excuses.saga_steps import require_all_steps, write_requirement
 from dsmc.checker.review.excuses.search import Answer, ReadingSearch
 from dsmc.checker.review.excuses.stuck_readings import (
@@ -251,6 +250,8 @@ class _Review:
             self._excuses[result.name].append(excuse)
 
     def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
+        from dsmc.released.saga_starts.search import SagaEndSearch
+
         is_full = self._needs_full_search(result, STUCK)
         known = self._saga_ends.get(result.name)
         says_never_stuck = known is None

@@ -18,7 +18,6 @@ from collections.abc import Iterable, Mapping
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, list_kinds
-from dsmc.frontend.lower.saga_stages import IDLE, RECORDED, REQUESTED, SAGA_STAGE, STAGE_TYPE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -29,6 +28,7 @@ from dsmc.ir.protocol import Proc, Process, Program, RoleAction
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import Fairness, Purpose, Quiescent, Storage
 from dsmc.ir.traversal import rewrite_block, walk_with_calls
+from dsmc.released.saga_starts.stages import IDLE, RECORDED, REQUESTED, SAGA_STAGE, STAGE_TYPE
 
 #: The name of the only property of the rewritten program.
 SAGA_ENDS = "saga_ends"

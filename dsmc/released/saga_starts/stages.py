@@ -1,4 +1,4 @@
-"""Keeps track of how far a saga has got, for the reading of `frontend.saga_starts`.
+"""Keeps track of how far a saga has got, for the reading of `requests`.
 
 Requests arrive as marks, which add neither a step to a process nor a point at which a node can crash.
 The pass follows `transactions`, so an event counts only once it is committed.

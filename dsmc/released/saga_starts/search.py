@@ -18,11 +18,11 @@ from dsmc.checker.review.excuses.stuck_readings import NO_BUDGET, STUCK, StuckRe
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import require_saga_ends
-from dsmc.frontend.saga_starts import SAGA_ENDS, has_saga_request, require_saga_progress
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
 from dsmc.histories.naming import Breach
 from dsmc.ir.history import Promise
 from dsmc.ir.system import is_never_stuck
+from dsmc.released.saga_starts.requests import SAGA_ENDS, has_saga_request, require_saga_progress
 from dsmc.traces.model import Trace
 from dsmc.traces.record.data import Diagnosis
 
