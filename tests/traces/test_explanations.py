@@ -423,7 +423,8 @@ def test_the_effect_of_a_saga_is_labelled_at_the_node_that_acts():
     (job,) = (job for job in load(MODELS["trip_saga"]) if job.name == "bug")
     name = "all_or_compensated"
     trace = check(job, Options((name,), engine="python")).result(name).trace
-    assert {trace.lanes[tag.lane].name for tag in trace.tags} == {"Service"}
+    effects = [tag for tag in trace.tags if tag.text != "begin"]
+    assert {trace.lanes[tag.lane].name for tag in effects} == {"Service"}
 
 
 def test_a_quiescent_state_names_the_guard_that_holds_a_message_back(explain):

@@ -13,7 +13,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.evaluate import World
 from dsmc.ir.history import BEGIN_SAGA
 from dsmc.ir.names import SELF
-from dsmc.ir.system import SAVED, Action, Kind, Purpose, System
+from dsmc.ir.system import SAVED, Kind, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.waits import list_waits
 from dsmc.traces.explanation.why import decide, make_world
@@ -143,7 +143,7 @@ def _get_system(trace: TraceData) -> System:
 
 def _quote_some(texts: Iterable[str], conjunction: str) -> str:
     distinct = list(dict.fromkeys(texts))
-    named = [quote(text) for text in distinct[:_MOST_NAMED]]
+    named: list[str] = [quote(text) for text in distinct[:_MOST_NAMED]]
     if len(distinct) > _MOST_NAMED:
         named.append("others")
     return join(conjunction, named)
