@@ -90,26 +90,38 @@ class VerdictRows:
     def list_for_page(self) -> list[Row]:
         """Return a row for each guarantee, and below it the parts that have more to show."""
         system = self._report.system
+        by_name = {result.name: result for result in self._listed}
         parts = map_parts(system)
-        names = {result.name for result in self._listed}
         rows = []
         for result in self._listed:
-            name = name_property(result.prop, system)
-            if parts.get(result.name) in names:
-                if result.verdict is Verdict.HOLDS and not result.is_qualified:
-                    continue
-                name = f"  {AT_REST}"
-
-            own_rows = [(name, self._build_cell(result))]
-            own_rows += [*self._list_clause_rows(result), *list_kind_rows(result)]
-            if result.name in self._expected:
-                own_rows = _mark_expected(own_rows)
+            cell = self._build_cell(result)
             if failed := self._find_failed_part(result):
-                own_rows[0] = (name, self._mark_failed(own_rows[0][1], failed))
-            # The first of these runs is in the property's own row.
-            further_runs = _list_excused_runs(result)[1:]
-            rows += own_rows + [(f"  {UNDER_STRICT}", build_cell(run)) for run in further_runs]
+                cell = replace(cell, status=Verdict.VIOLATED.value, failed_part=failed)
+
+            guarantee = by_name.get(parts.get(result.name, ""))
+            own_rows = []
+            if guarantee is None:
+                own_rows.append((name_property(result.prop, system), cell))
+            elif self._adds_to(guarantee, result):
+                own_rows.append((f"  {AT_REST}", cell))
+            own_rows += [*self._list_clause_rows(result), *list_kind_rows(result)]
+            # The property's own row links to the first of these runs.
+            for run in _list_excused_runs(result)[1:]:
+                own_rows.append((f"  {UNDER_STRICT}", build_cell(run)))
+
+            evidence = failed.result if failed else result
+            is_expected = evidence is not None and evidence.name in self._expected
+            rows += _mark_expected(own_rows) if is_expected else own_rows
         return [*rows, *self._fold_assertions()]
+
+    def _adds_to(self, guarantee: Result, part: Result) -> bool:
+        """Return whether a part at rest has anything to show that the row of its guarantee lacks."""
+        if part.verdict is Verdict.HOLDS and not part.is_qualified:
+            return False
+        failed = self._find_failed_part(guarantee)
+        if failed is None or len(part.caveats) > 1:
+            return True
+        return all(failed.result is not run for run in (part, *_list_excused_runs(part)))
 
     def _build_cell(self, result: Result) -> Cell:
         cell = build_cell(result, expected=is_ruled_out(self._report.job, result))
@@ -123,12 +135,6 @@ class VerdictRows:
     def _find_failed_part(self, result: Result) -> FailedPart | None:
         report = self._report
         return find_failed_part(result, report.system, report.results, report.surprises)
-
-    def _mark_failed(self, cell: Cell, failed: FailedPart) -> Cell:
-        is_expected = failed.result is not None and failed.result.name in self._expected
-        return replace(
-            cell, status=Verdict.VIOLATED.value, is_expected=is_expected, failed_part=failed
-        )
 
     def _list_clause_rows(self, result: Result) -> list[Row]:
         clauses = judge_clauses(self._report.system, result)

@@ -142,7 +142,7 @@ def render_violation(
     excerpt = render_excerpt(violation.place) if violation.place else []
     if detail is Detail.BRIEF:
         story = text.cite_repeated_anomaly(trace, printed) or text.render(trace, detail)
-        return story + _join([*excerpt, *violation.advice])
+        return "\n".join(filter(None, [story, _join([*excerpt, *violation.advice])]))
 
     causes = list_cause_lines(trace, detail)
     earlier = text.find_same_run(trace, printed) if detail is Detail.NORMAL else None

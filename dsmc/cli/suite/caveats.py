@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 
 import click
 
@@ -12,7 +12,7 @@ from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.comparison.strict.suite import SuiteFindings
 from dsmc.checker.expectations import list_accepted_excuses
 from dsmc.checker.options import Report
-from dsmc.checker.results import Surprise
+from dsmc.checker.results import Result, Surprise
 from dsmc.cli.suite.failure_texts import add_comparison
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
@@ -35,7 +35,29 @@ def list_caveat_findings(report: Report) -> list[Finding]:
 
     failing = set(_find_failing_excuses(report))
     remarks = [caveat for caveat in report.caveats if caveat not in failing]
-    return list(_describe_caveats(job, remarks, map_parts(report.system), accepted))
+    parts = map_parts(report.system)
+    merged = _merge_assumptions(report.results)
+    findings = []
+    for finding in _describe_caveats(job, remarks, accepted):
+        summary = rename_parts(merged.get(finding.message, finding.message), parts)
+        findings.append(replace(finding, summary=summary))
+    return findings
+
+
+def _merge_assumptions(results: Iterable[Result]) -> dict[str, str]:
+    """Return one sentence for all properties that hold on the same assumption, by the caveat of each."""
+    groups: dict[str, list[Caveat]] = {}
+    for result in results:
+        caveats = [caveat for caveat in result.caveats if caveat.kind is CaveatKind.ASSUMPTION]
+        for assumption, caveat in zip(result.assumptions, caveats, strict=True):
+            groups.setdefault(assumption, []).append(caveat)
+
+    merged: dict[str, str] = {}
+    for assumption, caveats in groups.items():
+        if len(caveats) > 1:
+            names = ", ".join(caveat.property for caveat in caveats)
+            merged |= dict.fromkeys(caveats, f"{names} hold ({assumption})")
+    return merged
 
 
 def _find_failing_excuses(report: Report) -> Iterator[Caveat]:
@@ -48,7 +70,7 @@ def _find_failing_excuses(report: Report) -> Iterator[Caveat]:
 
 
 def _describe_caveats(
-    job: Job, caveats: Iterable[Caveat], parts: Mapping[str, str], accepted: Container[Caveat] = ()
+    job: Job, caveats: Iterable[Caveat], accepted: Container[Caveat] = ()
 ) -> Iterator[Finding]:
     for caveat in caveats:
         if caveat.warning:
@@ -58,9 +80,8 @@ def _describe_caveats(
             span = Span(job.files[-1].source, 0, 0)
         level = "warning" if caveat.kind.is_warning and caveat not in accepted else "note"
         text = str(caveat)
-        summary = rename_parts(text, parts)
         yield Finding(
-            caveat.kind.value, text, span, level, subject=text, is_caveat=True, summary=summary
+            caveat.kind.value, text, span, level, subject=text, is_caveat=True, summary=text
         )
 
 
@@ -81,7 +102,7 @@ def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
         findings = list(map(add_comparison, findings, found.failures))
     failing = {unmet.span for unmet in found.failures}
     remarks = [caveat for caveat in found.caveats if caveat.span not in failing]
-    findings += _describe_caveats(job, remarks, {})
+    findings += _describe_caveats(job, remarks)
 
     lines = [click.style(caveat, fg="yellow") for caveat in remarks]
     for unmet in found.failures:

@@ -30,6 +30,7 @@ from dsmc.reports.violations import (
 )
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
+from dsmc.traces.wording import words
 
 
 class FailureTexts:
@@ -49,22 +50,33 @@ class FailureTexts:
         self, finding: Finding, unmet: Surprise, violations: Sequence[Violation]
     ) -> Finding:
         """Return the finding of an unmet expectation with its text, which shows the `violations`."""
-        finding = replace(finding, summary=rename_parts(unmet.describe(), self._parts))
+        comparison, _, reason = rename_parts(unmet.describe(), self._parts).partition(", because ")
+        causes = (f"cause: {reason}",) if reason else ()
+        finding = replace(finding, summary=comparison, advice=causes)
+        if unmet.counterexamples and not is_excused_run(unmet):
+            violations = [other for other in violations if not self._is_printed(other)]
         if not violations:
+            if self._has_verdicts:
+                return finding
             result = find_evidence(self._report, unmet)
-            helps = _list_helps(result) if result else []
-            return finding if self._has_verdicts else add_comparison(finding, unmet, helps)
+            return add_comparison(finding, unmet, _list_helps(result) if result else [])
 
-        first = violations[0]
+        first, *others = violations
         heading = _state_verdict(first)
         if is_told_by_run(self._report, unmet):
             finding = replace(finding, summary=first.name)
         else:
-            heading += f" ({finding.summary})"
+            heading += f" ({comparison})"
+        advice = [*causes, *first.advice]
         if unmet.accepted_by and not is_excused_run(unmet):  # such a run has this line already
-            advice = (*first.advice, f"help: {unmet.describe_acceptance()}")
-            violations = [replace(first, advice=advice), *violations[1:]]
-        return self._add_runs(replace(finding, violated=first.name), heading, violations)
+            advice.append(f"help: {unmet.describe_acceptance()}")
+        first = replace(first, advice=tuple(advice))
+        return self._add_runs(replace(finding, violated=first.name), heading, [first, *others])
+
+    def _is_printed(self, violation: Violation) -> bool:
+        """Return whether another check's run only repeats a headline of the model's own check."""
+        headline = (violation.trace.name, words.title(violation.trace))
+        return any((trace.name, words.title(trace)) == headline for trace in self._printed)
 
     def add_to_uncovered(self, finding: Finding, result: Result) -> Finding:
         """Return the finding of a violation that no expectation covers with its text."""
@@ -103,7 +115,8 @@ class FailureTexts:
 
 def add_comparison(finding: Finding, unmet: Surprise, helps: Sequence[str] = ()) -> Finding:
     """Return the finding of a failure without a run, with the line that is not met as its text."""
-    advice = [f"help: {text}" for text in (*helps, unmet.describe_acceptance()) if text]
+    advice = list(finding.advice)
+    advice += [f"help: {text}" for text in (*helps, unmet.describe_acceptance()) if text]
     excerpt = render_excerpt(finding.span) if finding.span.text else []
     body = "".join(f"{line}\n" for line in (*excerpt, *advice))
     heading = finding.summary or unmet.describe()

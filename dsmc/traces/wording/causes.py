@@ -97,10 +97,14 @@ def list_all_causes(trace: TraceData) -> list[str]:
 
 def summarise_needs(trace: TraceData) -> str:
     """Return one line on the required faults, without the searches that have shown them."""
+    has_required = any(need.verdict == "holds" for need in trace.needs)
     claims = []
     for need in trace.needs:
-        claim, _, _ = need.text.partition("; ")
-        claims.append(claim if need.restriction else need.text)
+        if not need.restriction:
+            claims.append(need.text)
+        elif need.verdict != "violated" or not has_required:
+            claim, _, _ = need.text.partition("; ")
+            claims.append(claim)
     return "; ".join(claims)
 
 
