@@ -24,8 +24,8 @@ DETAIL = click.option(
     default=Detail.NORMAL.value,
     expose_value=False,
     callback=_store,
-    help="How much of a counterexample to show: brief for a design document, normal (default),"
-    " or full with every step.",
+    help="How much to show: brief runs for a design document, normal (default), or full with every"
+    " step, every cause and the details of the search.",
 )
 QUIET = click.option(
     "--quiet",

@@ -1,4 +1,4 @@
-"""Chooses a line of the spec that takes part in a violation, for an annotation. It need not be wrong."""
+"""Chooses a line of the spec that takes part in a violation, for a report to quote. It need not be wrong."""
 
 from __future__ import annotations
 
@@ -22,10 +22,11 @@ from dsmc.traces.selection.absences import select_absences
 
 def locate_cause(job: Job, result: Result) -> Cause | None:
     """Return the most telling place in the user's files for a violated property."""
-    for span, text in _list_candidates(result):
+    for cause in _list_candidates(result):
+        span = cause.span
         place = find_use(span, job.all_files) if is_prelude(span.source) else span
         if place is not None and place.source.name not in ("", COMMAND_LINE):
-            return Cause(place, str(text))
+            return cause._replace(span=place, text=str(cause.text))
     return None
 
 
@@ -40,7 +41,7 @@ def _list_candidates(result: Result) -> Iterator[Cause]:
     if trace := result.shown:
         yield from _list_tested_causes(trace)
         yield from _list_culprits(trace)
-        yield from _list_crash_losses(trace)
+        yield from (cause._replace(is_label=True) for cause in _list_crash_losses(trace))
         if not isinstance(result.prop, Assertion):  # its own line is more exact than its step's
             yield from _list_deciding_steps(trace)
     yield Cause(result.prop.span, f"`{result.name}` is stated here.")

@@ -9,7 +9,7 @@ import click
 from dsmc.analyses.views.dot import render_roles
 from dsmc.analyses.views.roles import find_architecture
 from dsmc.base import graphviz
-from dsmc.base.diagnostics.render import render_all, render_excerpt
+from dsmc.base.diagnostics.render import render_all
 from dsmc.base.frozen import replace
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
@@ -36,7 +36,7 @@ def render_section(
         if document.describe is None or result.verdict is not Verdict.VIOLATED:
             return view(trace)
         violation = document.describe(result)
-        source = "\n".join(render_excerpt(violation.place)) if violation.place else ""
+        source = "\n".join(violation.place.render_excerpt()) if violation.place else ""
         return view(violation.trace) | {"excerpt": source, "advice": violation.advice}
 
     def link(result: Result | None, *, is_good: bool) -> page.Data | None:

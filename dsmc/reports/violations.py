@@ -20,12 +20,11 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.base.defects import contain_defect
-from dsmc.base.diagnostics.render import render_excerpt
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.source import Span
 from dsmc.checker.results import Excuse, Result, Surprise
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
+from dsmc.reports.cases import Cause
 from dsmc.reports.cause_places import locate_cause
 from dsmc.reports.fixes import find_usual_fix
 from dsmc.reports.guarantees import is_excused_run, map_parts, name_guarantee, name_subject
@@ -43,7 +42,7 @@ class Violation(Frozen):
     #: The same run, in which the property has the name that the user wrote.
     trace: Trace
     #: The code that takes part in the violation.
-    place: Span | None
+    place: Cause | None
     #: The last lines, each with its label, such as `help:`.
     advice: tuple[str, ...]
 
@@ -99,7 +98,7 @@ def _describe(job: Job, system: System, result: Result, name: str, subject: str)
     if subject != trace.name:
         trace = _rename(trace, system, map_parts(system).get(name, name), subject)
     advice = tuple(f"help: {text}" for text in helps)
-    return Violation(result, trace, cause.span if cause else None, advice)
+    return Violation(result, trace, cause, advice)
 
 
 def _rename(trace: Trace, system: System, name: str, subject: str) -> Trace:
@@ -139,7 +138,7 @@ def render_violation(
     from dsmc.traces.render import text
 
     trace = violation.trace
-    excerpt = render_excerpt(violation.place) if violation.place else []
+    excerpt = violation.place.render_excerpt() if violation.place else []
     if detail is Detail.BRIEF:
         story = text.cite_repeated_anomaly(trace, printed) or text.render(trace, detail)
         return "\n".join(filter(None, [story, _join([*excerpt, *violation.advice])]))

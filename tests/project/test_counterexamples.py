@@ -10,6 +10,7 @@ from dsmc.traces.render import svg
 from tests.support import catalogue, golden
 from tests.support.common import MODELS, jobs_of, small_jobs
 from tests.support.geometry import find_collisions
+from tests.support.headlines import list_undeclared_names
 from tests.support.laws.causes import confirm_report
 from tests.support.pictures.facts import find_falsehoods
 
@@ -27,6 +28,7 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
             assert not find_collisions(picture), result.name
             assert not find_falsehoods(result.shown, picture), result.name
     assert not [outcome for outcome in confirm_report(job, report) if outcome.differences]
+    assert not list_undeclared_names(report)
     made = golden.counterexamples(report, f"{spec}/{name}")
     figures = made.keys() & golden.FIGURES.values()
     paths = [*golden.list_files(f"{spec}/{name}/*"), *figures]

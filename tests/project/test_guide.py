@@ -60,5 +60,6 @@ def test_the_later_change_fails_as_shown(run_dsmc, tmp_path, monkeypatch):
     summary = Path("summary.md").read_text(encoding="utf-8")
     assert find_blocks("guide", "text")[0] in summary
     assert re.search(
-        r"atomic_commit.dsm:\d+: The crash in step \d+ erases this volatile write", summary
+        r"atomic_commit.dsm:\d+:\d+\n.*\n *\^+ The crash in step \d+ erases this volatile write",
+        summary,
     )

@@ -21,19 +21,17 @@ DEMO = 'check specs/forgetful_voter.dsm --faults "restart Voter at most 1"'
 #: The pages whose `console` blocks are generated.
 GUIDES = [
     ROOT / f"docs/{name}.md"
-    for name in ("analyses", "brief", "faults", "properties", "tutorial", "wide-ranges")
+    for name in ("analyses", "brief", "faults", "properties", "results", "tutorial", "wide-ranges")
 ]
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
 _BLOCK = re.compile(r"^```(dsm|diff|console)\n((?:.*\n)*?)```$", re.MULTILINE)
-_TIME = re.compile(r"(, in| after) \d+\.\d\d s\b")
-#: The heading or a cell of the column `seconds` in the table of `dsmc test`.
-_SECONDS_CELL = re.compile(r"(?<=transitions)  seconds$|(?<=\d)  +\d+\.\d\d(?=  |$)", re.MULTILINE)
+_TIME = re.compile(r"(, in| after|,) \d+\.\d\d s\b")
 
 
 def remove_times(text: str) -> str:
     """Return the output of a command without its times, which differ from run to run."""
-    return _SECONDS_CELL.sub("", _TIME.sub("", text))
+    return _TIME.sub("", text)
 
 
 def output(arguments: str, *more: str, folder: Path = ROOT) -> str:

@@ -1,0 +1,181 @@
+"""A default report has three concepts: a guarantee, a failure and a note."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from dsmc.cli.shipped_examples import list_names
+from dsmc.reports.fixes import FIXES
+from dsmc.reports.guarantees import rename_parts
+from tests.support import golden
+from tests.support.pages import read_page
+
+STREAM = """spec stream
+const EAGER = true
+message Data(n: 1..2)
+history b: broadcast<1..2>
+role Sender { on start { for n in 1..2 { b.send(n); send Data(n) to Receiver } } }
+role Receiver {
+  var last: 0..2 = 0
+  on Data(n) { if n == last + 1 or EAGER { last := n; b.deliver(n) } }
+}
+guarantee fifo_order(b)
+faults { lose at most 1 }
+model ci { expect all hold }
+"""
+HALF_DONE = """spec shop
+enum Step { pay }
+history s: saga<Step>
+role Shop { on start { s.step(pay) } }
+guarantee all_or_compensated(s)
+model ci { expect all hold }
+"""
+UNANSWERED = """spec shop
+message Charge
+message Answer
+enum Step { pay }
+history s: saga<Step>
+role Shop {
+  var waiting: bool = true
+  timeout retry when waiting { send Charge to Bank }
+  on Answer { if waiting { waiting := false; s[self].end } }
+}
+role Bank {
+  var card_ok: bool in bool
+  var paid: bool
+  on Charge from o in Shop {
+    if card_ok and not paid { paid := true; s[o].step(pay) }
+    if card_ok { reply Answer }
+  }
+}
+guarantee all_or_compensated(s)
+model ci { expect all hold }
+"""
+
+
+@pytest.fixture
+def run(run_dsmc, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+    def run(text, command):
+        Path("a.dsm").write_text(text)
+        return run_dsmc(*command.split(), "a.dsm", "--threads", 1, catch_exceptions=False).stdout
+
+    return run
+
+
+def list_page_rows():
+    (section,) = read_page(Path("page.html"))["sections"]
+    return [(name["text"], verdict["text"], verdict["status"]) for name, verdict in section["rows"]]
+
+
+def test_a_failure_has_a_headline_a_line_a_run_a_cause_and_a_fix(run):
+    opening, steps, *_, ending, summary = run(STREAM, "test").split("\n\n")
+    heading, headline, place, line, carets = opening.splitlines()
+    assert heading == "FAILED stream: ci: fifo_order violated in 2 steps"
+    assert headline.startswith("FIFO violation: Receiver delivered 2 before 1")
+    assert place.startswith("  --> a.dsm:8:")
+    assert line[carets.index("^") : len(carets)] == "EAGER"
+    assert "on Data(n: 2) from Sender" in steps
+
+    cause, needs, fix = ending.splitlines()
+    assert re.fullmatch(r"cause: step 2 runs .*, because EAGER is true", cause)
+    assert needs == "needs no fault"
+    assert re.fullmatch(r"help: the usual fix is to number .*`dsmc examples \w+`", fix)
+    assert headline not in ending
+    assert summary.count(headline) == 1
+
+
+def test_only_the_full_level_has_the_search_and_every_cause(run):
+    short = run(STREAM, "check")
+    assert re.search(r"\n  \d+ states; [^\n]*\n\n\Z", short)
+    full = run(STREAM, "check --detail full")
+    for phrase in ("transitions", "depth", "Sender broadcasts 1", "with that decision reversed"):
+        assert phrase in full
+        assert phrase not in short
+    assert full.count("\ncause: ") > short.count("\ncause: ")
+
+
+@pytest.mark.slow
+def test_a_note_on_the_method_is_left_to_the_full_level_and_to_programs(run):
+    text = UNANSWERED.replace("if card_ok { reply Answer }", "reply Answer")
+    assert "abstraction" not in run(text, "check")
+    assert "abstraction" in run(text, "check --detail full")
+    assert "abstraction" in run(text, "check --json")
+
+
+def test_a_guarantee_has_not_passed_if_its_part_at_rest_fails(run):
+    checked = run(HALF_DONE, "check --html page.html")
+    assert re.search(r"\n  all_or_compensated +holds, but fails at rest\n", checked)
+    assert re.search(r"\n  all_or_compensated_at_rest +violated in 1 step\n", checked)
+    assert list_page_rows() == [("all_or_compensated", "fails at rest", "violated")]
+
+    tested = run(HALF_DONE, "test --markdown s.md --sarif s.sarif")
+    for text in (tested, Path("s.md").read_text()):
+        assert "all_or_compensated violated in 1 step" in text
+        assert "_at_rest" not in text
+        assert "holds" not in text
+    assert "expected: all_or_compensated_at_rest holds" in Path("s.sarif").read_text()
+
+
+def test_a_part_is_named_if_an_expect_line_covers_only_the_rest(run):
+    output = run(HALF_DONE.replace("all hold", "all_or_compensated holds"), "test")
+    assert "all_or_compensated (at rest) is violated" in output
+    assert "no `expect all_or_compensated_at_rest` line covers it" in output
+
+
+@pytest.mark.slow
+def test_an_excused_run_fails_its_guarantee_and_ends_with_the_line_that_accepts_it(run):
+    output = run(UNANSWERED, "test --strict --html page.html")
+    *_, ending, summary = output.split("\n\n")
+    *_, fix, acceptance = ending.splitlines()
+    assert fix.startswith("help: the usual fix is")
+    assert "`expect all_or_compensated_at_rest excuses stuck`" in acceptance
+    assert "all_or_compensated (under --strict): Unfinished saga" in summary
+    assert not re.search("saga_ends|stuck is violated|holds", output)
+
+    assert list_page_rows() == [("all_or_compensated", "fails under --strict", "violated")]
+    page = read_page(Path("page.html"))
+    view = page["views"][page["failures"][0]["view"]]
+    assert view["advice"] == [fix, acceptance]
+    assert "--> a.dsm:" in view["excerpt"]
+
+    (report,) = json.loads(run(UNANSWERED, "check --strict --json"))
+    assert report["surprises"][0]["counterexamples"][0]["name"] == "stuck"
+
+
+def test_a_green_model_states_its_instance_and_each_assumption_once(run):
+    text = """spec s
+    var n: 0..3 = 0
+    action up when n < 3 { n += 1 }
+    invariant low { n != 4 - 2 * n }
+    invariant lower { n * n != 2 }
+    model ci { explore by fingerprints; expect all hold }"""
+    row, note, total = run(text, "test").splitlines()
+    assert re.fullmatch(r"s: ci  as expected  4 states, exhaustive, [\d.]+ s", row)
+    assert note.startswith("note: low, lower hold (")
+    assert total == "1 model, 0 not as expected"
+
+
+def test_a_line_to_paste_keeps_the_name_of_a_part():
+    text = "p_at_rest, q: add `expect p_at_rest vacuous` for p_at_rest."
+    renamed = rename_parts(text, {"p_at_rest": "p"})
+    assert renamed == "p (at rest), q: add `expect p_at_rest vacuous` for p (at rest)."
+
+
+def test_each_anomaly_has_one_fix_with_an_example_that_shows_it():
+    shown_by = {}
+    for trace in golden.list_files("*/*/*.txt"):
+        if anomaly := re.match(r"([A-Z][\w -]*): ", trace.read_text(encoding="utf-8")):
+            shown_by.setdefault(anomaly[1].lower(), set()).add(trace.parents[1].name)
+    anomalies = [anomaly.lower() for fix in FIXES for anomaly in fix.anomalies]
+    assert len(anomalies) == len(set(anomalies))
+    assert shown_by.keys() <= set(anomalies)
+    assert len(shown_by) > 20
+
+    for fix in FIXES:
+        assert fix.example in list_names()
+        examples = set().union(*(shown_by.get(anomaly.lower(), ()) for anomaly in fix.anomalies))
+        assert fix.example in examples or not examples, fix.anomalies
