@@ -84,7 +84,9 @@ def list_main_causes(trace: TraceData) -> list[str]:
     reversals = [finding for finding in trace.findings if isinstance(finding, Reversal)]
     sentences = [_describe_decision(reversal) for reversal in reversals]
     omitted = {write_sentence(trace, reversal) for reversal in reversals}
-    sentences += [cause for cause in list_all_causes(trace) if cause not in omitted]
+    others = [cause for cause in list_all_causes(trace) if cause not in omitted]
+    # A change that avoids the violation says more than the step after which it is certain.
+    sentences += sorted(others, key=lambda cause: cause not in trace.causes)
     room = _MAIN_CAUSES - 1 if trace.needs else _MAIN_CAUSES
     return sentences[:room]
 
