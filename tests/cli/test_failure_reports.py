@@ -153,7 +153,7 @@ def test_a_green_model_states_its_instance_and_each_assumption_once(run):
     invariant low { n != 4 - 2 * n }
     invariant lower { n * n != 2 }
     model ci { explore by fingerprints; expect all hold }"""
-    row, note, total = run(text, "test").splitlines()
+    row, note, total = run(text, "test --engine c").splitlines()
     assert re.fullmatch(r"s: ci  as expected  4 states, exhaustive, [\d.]+ s", row)
     assert note.startswith("note: low, lower hold (")
     assert total == "1 model, 0 not as expected"

@@ -28,8 +28,9 @@ def list_undeclared_names(report):
     ]
     printed = _NAME.findall(_OFFERED.sub("", "\n".join(lines)))
 
-    sources = "\n".join(f"{file.source.name}\n{file.source.text}" for file in job.all_files)
+    sources = [job.span.source, *(file.source for file in job.all_files)]
+    written = re.findall(r"\w+", " ".join(f"{source.name} {source.text}" for source in sources))
     # `reliable(b, recovered)` is called `reliable_recovered`, and an assertion after its line.
     parts = {observer.properties[1] for observer in report.system.observers}
     properties = {result.name for result in report.results} - parts
-    return sorted(set(printed) - set(re.findall(r"\w+", sources)) - properties)
+    return sorted(set(printed) - set(written) - properties)
