@@ -17,7 +17,9 @@ from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Obstacle, Outdated, Reversal
 from dsmc.traces.record.graph import NEAR
 from dsmc.traces.record.locations import locate
+from dsmc.traces.record.phrases import Code, select
 from dsmc.traces.selection.absences import select_absences
+from dsmc.traces.selection.retries import find_last_test, find_testing_step
 
 
 def locate_cause(job: Job, result: Result) -> Cause | None:
@@ -42,6 +44,7 @@ def _list_candidates(result: Result) -> Iterator[Cause]:
         yield from _list_tested_causes(trace)
         yield from _list_culprits(trace)
         yield from (cause._replace(is_label=True) for cause in _list_crash_losses(trace))
+        yield from _list_loop_test(trace)
         if not isinstance(result.prop, Assertion):  # its own line is more exact than its step's
             yield from _list_deciding_steps(trace)
     yield Cause(result.prop.span, f"`{result.name}` is stated here.")
@@ -55,6 +58,14 @@ def _list_tested_causes(trace: TraceData) -> Iterator[Cause]:
             yield Cause(finding.switch.operand.span, text)
         elif isinstance(finding, Outdated):
             yield Cause(finding.code, f"Step {finding.step} runs this on an outdated message.")
+
+
+def _list_loop_test(trace: TraceData) -> Iterator[Cause]:
+    """Yield the condition that has the same outcome in each round of a loop."""
+    if step := find_testing_step(trace):
+        text = f"Step {step.number} tests this in each round of the loop."
+        for code in select(find_last_test(trace, step), Code)[:1]:
+            yield Cause(code.span, text)
 
 
 def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:

@@ -10,7 +10,7 @@ from dsmc.base.plurals import many
 from dsmc.checker.options import Growth, Report, SmallerInstance
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
-from dsmc.reports.document import Cell, Document, Table, build_cell, outcome
+from dsmc.reports.document import Cell, Document, Table, build_cell, is_listed, outcome
 from dsmc.reports.violations import describe_violation
 from dsmc.traces.model import Trace
 
@@ -20,7 +20,8 @@ _UNFINISHED = "the requested instance is still being checked; a smaller one prov
 
 def describe_instance(instance: SmallerInstance) -> list[str]:
     """Return a line for the instance, and more for its properties. Each verdict names its properties."""
-    known = [result for result in instance.results if result.verdict is not Verdict.UNKNOWN]
+    listed = filter(is_listed, instance.results)
+    known = [result for result in listed if result.verdict is not Verdict.UNKNOWN]
     unqualified = [result for result in known if not (result.vacuity or result.vacuity_doubt)]
     held = [result.name for result in unqualified if result.word == "holds"]
     holding = f"{', '.join(held)} {'holds' if len(held) == 1 else 'hold'}"

@@ -45,4 +45,10 @@ def test_the_names_are_those_of_a_finished_check(job, monkeypatch):
 def test_guarantees_are_listed_as_written_if_the_types_are_not_checked_in_time(job, monkeypatch):
     monkeypatch.setattr("dsmc.frontend.compile.check_spec", reach_limit)
     names = [result.name for result in dsmc.check(job).results]
-    assert names == ["trivial", "no_deadlock", "all_or_compensated", "serializable", "no_lost_update"]
+    assert names == [
+        "trivial",
+        "no_deadlock",
+        "all_or_compensated",
+        "serializable",
+        "no_lost_update",
+    ]

@@ -25,6 +25,7 @@ from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
+from dsmc.reports.smaller import describe_instance
 from tests.support.hunts import edit_share, run_at_once
 
 #: It has (TOP + 1) ** DIGITS * (SIDE + 1) states.
@@ -515,3 +516,13 @@ def test_a_range_error_that_the_requested_instance_has_too_is_shown(spec):
     text = DIGITS + f"var small: 0..1\naction spill when {TOTAL} >= 12 {{ small := side + 2 }}\n"
     report = check(*load(spec(text)), LIMITED)
     assert [result.name for result, _ in report.list_smaller_violations()] == ["no_range_error"]
+
+
+def test_the_assertions_of_components_are_not_listed(spec):
+    queue = 'import "std/queue.dsm"\nuse jobs: Queue<Worker, bool>\n'
+    worker = "role Worker { on start { jobs.publish(true) }; on jobs.deliver(_) { skip } }\n"
+    results = check(*load(spec(queue + worker))).results
+    assert any("assert_line" in result.name for result in results)
+
+    instance = replace(check(*load(spec(DIGITS + DEEP)), LIMITED).smaller[0], results=results)
+    assert describe_instance(instance) == ["no_deadlock holds with -D DIGITS=3  (375 states)"]

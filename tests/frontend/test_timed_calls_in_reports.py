@@ -23,12 +23,13 @@ def test_a_timeout_without_a_delay_bound_is_decided(spec):
     assert words(check(job, Options(limits=Limits(states=2000), threads=1)))["ran"] == "holds"
 
 
-def test_a_request_arrives_with_the_number_0_after_its_number_was_reused(checked):
+def test_a_request_has_one_label_although_its_number_is_reused(checked):
     text = CALLS % ("const TIMEOUT = 1", "rpc.call(Server, 1); rpc.call(Server, 2)")
     report = checked(text + "invariant ordered { Server.seen != [2, 1] }")
     shown = report.result("ordered").trace.render("text")
-    assert "sends rpc.Call(number: 1, request: 1)" in shown
-    assert "on rpc.Call(number: 0, request: 1)" in shown
+    assert "sends rpc.Call(request: 1)" in shown
+    assert "on rpc.Call(request: 1)" in shown
+    assert "number:" not in shown
 
 
 @pytest.mark.parametrize(

@@ -305,3 +305,22 @@ def test_the_law_rejects_a_moved_step_that_writes_another_row(monkeypatch):
     outcomes = confirm_causes(load_text(f"spec s\n{CLAIMS}"), explain(CLAIMS))
     kinds = [difference.kind for outcome in outcomes for difference in outcome.differences]
     assert kinds == ["Race: the moved step writes another place"]
+
+
+TWO_SENDERS = """network fifo
+message Item(n: 1..2)
+history b: broadcast<1..2>
+
+role Source {
+  var outbox: set<1..2> = {}
+  on start { b.send(1); b.send(2); outbox := {1, 2} }
+  timeout flush(n in 1..2) when n in outbox { outbox -= n; send Item(n) to Sink }
+}
+role Sink { on Item(n) { b.deliver(n) } }
+guarantee fifo_order(b)
+"""
+
+
+def test_pending_work_is_named_with_its_arguments(checked):
+    (cause,) = checked(TWO_SENDERS).result("fifo_order").trace.causes
+    assert cause.startswith("if `flush` (n = 1) at Source (enabled since step 1) had come before")

@@ -84,3 +84,9 @@ def test_a_statement_of_the_loop_is_shown_by_its_effect(find_trace):
     story = build_story(find_trace(OUT_OF_ORDER), Detail.BRIEF)
     assert "wanted = 2" in [tag.text for tag in story.tags]
     assert not [tag.text for tag in story.tags if tag.emphasis == ACTION]
+
+
+def test_the_report_quotes_the_test_as_its_line_and_its_cause(run_dsmc, spec):
+    output = run_dsmc("check", spec(OUT_OF_ORDER)).stdout
+    assert "| " + OUT_OF_ORDER.splitlines()[-3] in output
+    assert "of the loop, `first.entry == stored + 1` is false: 2 != 0 + 1" in output

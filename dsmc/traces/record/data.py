@@ -82,12 +82,13 @@ class Message(Frozen):
     replayed: bool = False
     #: Its text since a later remote call took its number; empty if none did.
     renumbered: str = ""
+    #: Always empty; earlier releases have this field.
     renumbered_label: str = ""
 
     @property
     def last_label(self) -> str:
-        """Its label when it ends, or at the end of the run. `label` is the one that it was sent with."""
-        return self.renumbered_label or self.label
+        """Another name for `label`."""
+        return self.label
 
     @property
     def forgery(self) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from dsmc.backends.python.events import Event, MessageEvent, Purged, Received, Renumbered, Sent
 from dsmc.backends.python.machine import TracedStep
@@ -10,7 +10,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.ir.show import show
 from dsmc.traces.record.data import Message
 from dsmc.traces.record.phrases import Phrase
-from dsmc.traces.record.terms import Shown
+from dsmc.traces.record.terms import Shown, expand
 
 
 class Traffic(Frozen):
@@ -27,9 +27,14 @@ _ENDS = {"receive": "received", "lose": "lost", "drop": "dropped"}
 
 
 class MessageLog:
-    """All messages of a run so far."""
+    """All messages of a run so far.
 
-    def __init__(self) -> None:
+    The labels of the `unnumbered` kinds omit their first field, the number of a remote call. Where
+    numbers are reused, one call has several in turn, and different calls have the same one.
+    """
+
+    def __init__(self, unnumbered: Container[str] = ()) -> None:
+        self._unnumbered = unnumbered
         self.messages: list[Message] = []
         self._in_flight: list[int] = []
         #: Those that are not told apart from one in flight: what becomes of it becomes of them.
@@ -37,7 +42,7 @@ class MessageLog:
 
     def copy(self) -> MessageLog:
         """Return an independent log with the same contents."""
-        other = MessageLog()
+        other = MessageLog(self._unnumbered)
         other.messages, other._in_flight = list(self.messages), list(self._in_flight)
         other._joined = {number: list(joined) for number, joined in self._joined.items()}
         return other
@@ -89,11 +94,10 @@ class MessageLog:
         content = event.new_envelope.content
         older = self.find_oldest(replace(event, values=event.new_envelope))
         text = Phrase(Shown(event.message_type, content))
-        label = Phrase(Shown(event.message_type, content, is_named=True))
         for number in self._alike(event):
             for one in (number, *self._joined.get(number, ())):
                 message = self.messages[one]
-                self.messages[one] = replace(message, renumbered=text, renumbered_label=label)
+                self.messages[one] = replace(message, renumbered=text)
             if joins and older is not None:
                 self._in_flight.remove(number)
                 self._joined.setdefault(older, []).extend((number, *self._joined.pop(number, ())))
@@ -112,11 +116,18 @@ class MessageLog:
         kinds = event.message_type
         message = Message(
             len(self.messages), event.name, Phrase(Shown(kinds, content)), sender,
-            receiver, step, None, "in flight", copy_of, Phrase(Shown(kinds, content, is_named=True)),
+            receiver, step, None, "in flight", copy_of, self._write_label(event),
         )  # fmt: skip
         self.messages.append(message)
         self._in_flight.append(message.number)
         return message.number
+
+    def _write_label(self, event: MessageEvent) -> str:
+        shown = Shown(event.message_type, event.content, is_named=True)
+        if event.name not in self._unnumbered:
+            return Phrase(shown)
+        term = expand(shown)
+        return Phrase(term._replace(items=term.items[1:]))
 
     def _met(self, step: int, event: MessageEvent, fate: str) -> list[int]:
         found = self.find_oldest(event)

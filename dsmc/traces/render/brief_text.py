@@ -9,10 +9,10 @@ from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import equate
 from dsmc.traces.record.timers import has_drifting_clocks
 from dsmc.traces.render.shown_values import list_shown_lines
+from dsmc.traces.selection.retries import find_last_test
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.captions import describe_crash, describe_losses
 from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, Marker, Story
-from dsmc.traces.story.retries import find_last_test
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate, spell
 

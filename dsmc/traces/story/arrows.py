@@ -9,8 +9,8 @@ from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.record.findings import Outdated
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import join
+from dsmc.traces.selection.retries import list_tested_messages
 from dsmc.traces.story.model import Arrow, Caption
-from dsmc.traces.story.retries import list_tested_messages
 from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, RED
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes

@@ -15,8 +15,9 @@ from dsmc.traces.formats import Detail
 from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import CULPRIT, STATE, WITNESS, Change, Step, Tag, TraceData
 from dsmc.traces.record.phrases import Phrase, StepRef, equate, join, list_parts, select
+from dsmc.traces.selection import retries
 from dsmc.traces.selection.picture import CLOSE, REMOTE
-from dsmc.traces.story import captions, retries
+from dsmc.traces.story import captions
 from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, TEST, Arrow, Caption, Row, Story
 from dsmc.traces.story.state_tags import LONGEST, find_tagged
 from dsmc.traces.story.texts import Texts

@@ -89,8 +89,7 @@ class DiagramTexts(Texts):
         self._shorten_replies()
         for message, simple in zip(trace.messages, self.messages, strict=True):
             if simple is not message:
-                for label in (message.label, message.last_label):
-                    self._labels[find_value(label)] = simple.label
+                self._labels[find_value(message.label)] = simple.label
 
     def _use_sources_as_titles(self) -> None:
         """Replace the statement in a title by the line that has it with its values."""

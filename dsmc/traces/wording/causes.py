@@ -32,9 +32,12 @@ from dsmc.traces.record.phrases import (
     quote,
     select,
 )
+from dsmc.traces.record.threads import find_thread
 from dsmc.traces.selection.picture import list_required
+from dsmc.traces.selection.retries import find_last_test, find_testing_step
 from dsmc.traces.wording.absences import state_absences
 from dsmc.traces.wording.evaluations import describe_reversal
+from dsmc.traces.wording.titles import list_arguments
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import list_causes, name_change, who
 
@@ -87,6 +90,11 @@ def list_main_causes(trace: TraceData) -> list[str]:
     others = [cause for cause in list_all_causes(trace) if cause not in omitted]
     # A change that avoids the violation says more than the step after which it is certain.
     sentences += sorted(others, key=lambda cause: cause not in trace.causes)
+    if step := find_testing_step(trace):
+        test = fill("in {} of the loop, {}", StepRef(step.number), find_last_test(trace, step))
+        # That the run is stuck from the start says less than the test does.
+        position = 0 if trace.decisive == 0 and not trace.causes else len(sentences)
+        sentences.insert(position, test)
     room = _MAIN_CAUSES - 1 if trace.needs else _MAIN_CAUSES
     return sentences[:room]
 
@@ -222,8 +230,13 @@ def _list_moved(race: Race | Outdated) -> str:
 
 
 def _name_work(trace: TraceData, one: Unfinished) -> str:
-    code, node = quote(write_statement(one.code)), who(trace, one.lane)
-    return fill("{} at {} (enabled since {})", code, node, StepRef(one.since))
+    code = quote(write_statement(one.code))
+    work = one.alternative.steps[0]
+    # The run may take the same code with other arguments. Those of a thread are only its number.
+    is_thread = find_thread(one.alternative.system, work) is not None
+    arguments = "" if is_thread else list_arguments(work)
+    node = who(trace, one.lane)
+    return fill("{}{} at {} (enabled since {})", code, arguments, node, StepRef(one.since))
 
 
 def _describe_stall(one: Stall) -> str:

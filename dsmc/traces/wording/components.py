@@ -135,11 +135,12 @@ def _simplify_message(message: Message) -> Message:
     if label is None or text is None:
         return message
     _, kind = split_qualified(message.kind)
-    fields = expand(label).items
+    fields = expand(label).items  # they lack a number that is reused
     has_serial_number = len(fields) > 1 and fields[0].name == "number"
+    kept = len(fields) - has_serial_number
 
     def simplify(term: Term) -> str:
-        items = term.items[1:] if has_serial_number else term.items
+        items = term.items[len(term.items) - kept :]
         return Phrase(term._replace(head=kind, items=items))
 
     return replace(
@@ -147,5 +148,4 @@ def _simplify_message(message: Message) -> Message:
         kind=kind,
         text=simplify(expand(text)),
         label=simplify(expand(label)),
-        renumbered_label="",
     )

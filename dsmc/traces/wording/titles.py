@@ -57,7 +57,7 @@ def add_title(
         return replace(step, title=join("; ", [done, thrown]))
     is_operation = origin.component_fault or origin.construct is Construct.ATOMIC
     if done and is_operation and not origin.fault:
-        text = Phrase(join(": ", [*origin.labels, done]), _list_arguments(traced))
+        text = Phrase(join(": ", [*origin.labels, done]), list_arguments(traced))
         return replace(step, title=join("; ", [text, thrown]))
     if title := _of_the_network(lanes, traced, step, messages):
         step = replace(step, title=title)
@@ -75,7 +75,7 @@ def _title_by_code(
     plain = replace(origin, text=text)
     origin = _of_a_node(lanes, traced, step, plain, messages)
     has_arguments = origin is plain or origin.construct is Construct.RECEIVE
-    arguments = _list_arguments(traced) if has_arguments else ""  # they qualify the last effect
+    arguments = list_arguments(traced) if has_arguments else ""  # they qualify the last effect
     title = Phrase(write_title(origin, origin.text), arguments)
     step = replace(step, title=title, stated=stated[:-1] if arguments else stated)
     if step.thread and not origin.labels:
@@ -212,7 +212,7 @@ def _of_a_node(
         return origin
     message = messages[step.received[0]]
     verb = "receive" if origin.construct is Construct.RECEIVE else "on"
-    text = fill("{} {} from {}", verb, message.last_label, lanes[message.sender].name)
+    text = fill("{} {} from {}", verb, message.label, lanes[message.sender].name)
     remark = _REMARKS.get(origin.fault)
     if message.source != message.sender:
         remark = fill("{} by {}", message.forgery, lanes[message.source].name)
@@ -221,7 +221,7 @@ def _of_a_node(
     return replace(origin, text=text)
 
 
-def _list_arguments(step: TracedStep) -> str:
+def list_arguments(step: TracedStep) -> str:
     """The parameters of the step that the title does not say."""
     origin = step.action.origin
     is_receive = origin.construct is Construct.RECEIVE

@@ -91,14 +91,14 @@ def drops(trace: TraceData, step: Step) -> list[str]:
 def drop(trace: TraceData, message: Message) -> str:
     """Why a dropped message ends."""
     if message.sent == message.ended:
-        return fill("{} to {} is undeliverable", message.last_label, who(trace, message.receiver))
+        return fill("{} to {} is undeliverable", message.label, who(trace, message.receiver))
     return Phrase(describe_route(trace.lanes, message), " is dropped")
 
 
 def describe_route(lanes: Sequence[Lane], message: Message) -> str:
     """Return `Ping from A to B`."""
     sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
-    return fill("{} from {} to {}", message.last_label, sender, receiver)
+    return fill("{} from {} to {}", message.label, sender, receiver)
 
 
 def change(trace: TraceData, one: Change, lane: int | None) -> str:

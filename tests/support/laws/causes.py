@@ -250,7 +250,7 @@ class Claim:
             require(not is_new, "the moved step writes another place")
 
     def confirm_unfinished(self):
-        node, since, before = self.read(r"` at (.*) \(enabled since step (\d+)\).* step (\d+),")
+        node, since, before = self.read(r"[`)] at (.*) \(enabled since step (\d+)\).* step (\d+),")
         moves = self.replay(before)
         step = moves[0].step
         require(

@@ -552,6 +552,6 @@ def _is_message(drawn, whole):
         return True
     if "." not in whole.head:
         return False
-    plain = whole._replace(head=whole.head.split(".")[-1])
+    plain = whole if "." in drawn.head else whole._replace(head=whole.head.split(".")[-1])
     has_number = whole.items[1:] and whole.items[0][0] == "number"
     return is_short_for(drawn, plain._replace(items=plain.items[1:]) if has_number else plain)

@@ -27,9 +27,9 @@ def is_race(scene, *parts):
     return any((one.step, one.late) == steps for one in list_findings(scene, f.Race))
 
 
-@CAPTION("race: comes before {code} at {node} (enabled since step {n})")
-def overtakes(scene, title, name, since):
-    return is_unfinished(scene, title, name, since, scene.number)
+@CAPTION("race: comes before {code}[ {value}] at {node} (enabled since step {n})")
+def overtakes(scene, title, arguments, name, since):
+    return is_unfinished(scene, title, arguments, name, since, scene.number)
 
 
 @CAPTION("trigger in step {n}: {rest}")

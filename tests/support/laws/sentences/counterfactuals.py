@@ -12,6 +12,8 @@ from itertools import product
 from dsmc.frontend.syntax import ast
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.names import written
+from dsmc.ir.show import show
 from dsmc.traces.record import findings as f
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.ticks import count_leaped
@@ -73,14 +75,28 @@ def is_race(scene, place, late, early, _):
     return are_users and any(map(history.may_change, steps))
 
 
-def _is_ready(run, name, title, number):
-    steps = run.list_moves(number)
-    return any(find_node(one) == name and is_titled(one.action.origin, title) for one in steps)
+def _is_ready(run, name, title, arguments, number):
+    steps = [one for one in run.list_moves(number) if find_node(one) == name]
+    return any(
+        is_titled(one.action.origin, title) and _has_arguments(one, arguments) for one in steps
+    )
 
 
-@CHANGE("if {code} at {node} (enabled since step {n}) had come before step {n}")
-def is_unfinished(scene, title, name, since, before):
-    return all(_is_ready(scene.run, name, title, number) for number in (since, before - 1))
+def _has_arguments(step, arguments):
+    """Does a step have the parameters of a text such as `(n = 1, k = 2)`, if there is one?"""
+    if arguments is None:
+        return True
+    rest = arguments
+    for name, value, of in step.labels:
+        rest = rest.replace(f"{written(name)} = {show(of, value)}", "", 1)
+    return not rest.strip("(), ")
+
+
+@CHANGE("if {code}[ {value}] at {node} (enabled since step {n}) had come before step {n}")
+def is_unfinished(scene, title, arguments, name, since, before):
+    return all(
+        _is_ready(scene.run, name, title, arguments, number) for number in (since, before - 1)
+    )
 
 
 # ---------------------------------------------------------------- outdated messages

@@ -49,7 +49,11 @@ def is_written_as(value, text):
     head, inside = re.fullmatch(r"([^(\[{]*)(.*)", text).groups()
     items = list(_list_items(inside[1:-1]))
     if isinstance(value, values.Variant):
-        return is_named(value.form.name, head) and _are_written_as(value[1:], items)
+        # The message of a remote call lacks its number where numbers are reused.
+        labels = [item[0] for item in items if len(item) == 2]
+        is_unnumbered = head.endswith((".Call", ".Reply")) and labels in (["request"], ["response"])
+        fields = value[2:] if is_unnumbered else value[1:]
+        return is_named(value.form.name, head) and _are_written_as(fields, items)
     if isinstance(value, values.Map):
         items = [[f"({', '.join(item)})"] for item in items]
     if isinstance(value, frozenset | values.Map | values.Bag):

@@ -32,6 +32,12 @@ def find_last_test(trace: TraceData, step: Step) -> str:
     return relevant[-1] if relevant else ""
 
 
+def find_testing_step(trace: TraceData) -> Step | None:
+    """Return the step whose test best explains a loop: the first that handles a message, if one does."""
+    steps = [step for step in trace.explained if find_last_test(trace, step)]
+    return min(steps, key=lambda step: not step.received, default=None)
+
+
 def list_tested_messages(trace: TraceData) -> set[int]:
     """Return the messages that a node receives in the loop, if it also has a test there."""
     steps = [step for step in trace.explained if is_in_loop(trace, step.number)]
