@@ -6,7 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from dsmc.base.frozen import replace
+from dsmc.checker.api import check, load
 from dsmc.cli.shipped_examples import list_names
+from dsmc.cli.suite.caveats import list_caveat_findings
+from dsmc.reports.cases import Case, Status, list_remarks
 from dsmc.reports.fixes import FIXES
 from dsmc.reports.guarantees import rename_parts
 from tests.support import golden
@@ -23,6 +27,12 @@ role Receiver {
 }
 guarantee fifo_order(b)
 faults { lose at most 1 }
+model ci { expect all hold }
+"""
+COUNTER = """spec counter
+role Counter { var n: 0..3 = 0; action up when n < 3 { n += 1 } }
+invariant low { 3 * Counter.n != 4 }
+invariant lower { Counter.n * Counter.n != 2 }
 model ci { expect all hold }
 """
 HALF_DONE = """spec shop
@@ -146,17 +156,21 @@ def test_an_excused_run_fails_its_guarantee_and_ends_with_the_line_that_accepts_
     assert report["surprises"][0]["counterexamples"][0]["name"] == "stuck"
 
 
-def test_a_green_model_states_its_instance_and_each_assumption_once(run):
-    text = """spec s
-    var n: 0..3 = 0
-    action up when n < 3 { n += 1 }
-    invariant low { n != 4 - 2 * n }
-    invariant lower { n * n != 2 }
-    model ci { explore by fingerprints; expect all hold }"""
-    row, note, total = run(text, "test --engine c").splitlines()
-    assert re.fullmatch(r"s: ci  as expected  4 states, exhaustive, [\d.]+ s", row)
-    assert note.startswith("note: low, lower hold (")
+def test_a_green_model_states_its_instance_and_its_search(run):
+    row, instance, total = run(COUNTER, "test").splitlines()
+    assert re.fullmatch(r"counter: ci  as expected  4 states, exhaustive, [\d.]+ s", row)
+    assert instance == "  for 1 Counter; faults: none"
     assert total == "1 model, 0 not as expected"
+
+
+def test_properties_with_the_same_assumption_share_a_note(spec):
+    (job,) = load(spec(COUNTER))
+    report = check(job)
+    results = tuple(replace(result, assumptions=("probably",)) for result in report.results)
+    findings = list_caveat_findings(replace(report, results=results))
+    case = Case(job.path, job.name, Status.PASSED, tuple(findings))
+    assert [note.message for note in list_remarks([case], "note")] == ["low, lower hold (probably)"]
+    assert findings[0].message == "low holds (probably)"
 
 
 def test_a_line_to_paste_keeps_the_name_of_a_part():
