@@ -34,6 +34,10 @@ CORRECTED = {
         "checker/test_last_copies.py::test_a_duplicate_keeps_a_violation[two processes]",
         Edit("frontend.lower.contested", "len(alternatives) > 1", "False"),
     ),
+    "0.11.0: every wait of `serve` is only slow": Fault(
+        "frontend/test_slow_timeouts.py::test_a_fault_may_hold_up_any_wait[receive]",
+        Skip("frontend.lower.slow_calls", "_SlownessTests._may_be_held_up", "x.FALSE"),
+    ),
     "0.10.0: the values of a pick are counted in 32 bits": Fault(
         "backends/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
         Skip("backends.choices", "may_exceed_32_bits", "False"),

@@ -221,6 +221,16 @@ class ComponentInstance(Node):
     switches: tuple[str, ...] = ()
 
 
+class ServeWaits(enum.IntEnum):
+    """When the `serve` of a remote call may be waiting for something that a fault holds up."""
+
+    NEVER = enum.auto()
+    #: As the next, but only a fault of a component can matter, such as a lost connection.
+    FOR_OWN_LOCKS = enum.auto()
+    WHEN_BLOCKED = enum.auto()
+    AT_ANY_TIME = enum.auto()
+
+
 class CallInstance(Frozen):
     """An instance of the standard component `RemoteCall`, by its qualified name."""
 
@@ -234,6 +244,8 @@ class CallInstance(Frozen):
     is_private: bool
     #: How many timeouts may hit calls that are only slow, or None for any number.
     slow_timeouts: int | None
+    #: Lowering finds this out if there is such a limit.
+    serve_waits: ServeWaits = ServeWaits.NEVER
 
     @property
     def request(self) -> str:
@@ -332,8 +344,9 @@ class HandledMessage(Frozen):
     kind: str
     sender: Variable
     first_field: Variable
-    #: The program counter of the threads.
+    #: The program counter of the threads, and its value while they are idle.
     counter: Variable
+    idle: int
 
 
 class Abstraction(Frozen):

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Mistakes
-from dsmc.checker.api import load
+from dsmc import Mistakes, Overrides
+from dsmc.checker.api import compile_job, load
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.checker.details.configuration import evaluate_configuration
 from dsmc.checker.explanations.smaller.dimensions import list_dimensions
 from tests.support.meaning.compare import compare
@@ -28,6 +29,42 @@ role Client { var failed: bool = false; process { failed := front.call(Proxy, tr
 role Proxy { on front.serve(_, _) { return back.call_and_wait(Server, true) } }
 role Server { var busy: bool = false; on back.serve(_, _) { busy := true; return true } }
 reachable fails { Client.failed }
+"""
+WAITING = """import "std/rpc.dsm"
+use rpc: RemoteCall<Client, Server, bool, bool> {{ const SLOW_TIMEOUTS = 0 }}
+message Copy
+message Copied
+message Hello synchronous
+var m: mutex
+var is_open: bool = false
+role Client {{ var failed: bool = false; process {{ failed := rpc.call(Server, true) == none }} }}
+role Server {{ on rpc.serve(_, _) {{ {serve}; return true }} }}
+role Backup {{
+  on Copy {{ reply Copied }}
+  on Hello {{ skip }}
+  process {{ lock m {{ is_open := true }} }}
+}}
+reachable fails {{ Client.failed }}
+"""
+REPLICATE = "send Copy to Backup; receive { Copied { skip } }"
+WAITS = {
+    "receive": REPLICATE,
+    "receive with a timeout": "send Copy to Backup; receive { Copied { skip } timeout { skip } }",
+    "await": "await is_open",
+    "lock": "lock m { skip }",
+    "poll": "await true; while not is_open { skip }",
+    "require in a thread": "await true; atomic { require is_open }",
+    "require in one step": "require is_open",
+    "synchronous": "send Hello to Backup",
+}
+#: A client calls until it has an answer. Abandoned runs of `serve` compete with the current one.
+CALL_LOOP = """import "std/rpc.dsm"
+import "std/database.dsm"
+use rpc: RemoteCall<Client, Server, bool, bool> {{ const SLOW_TIMEOUTS = 1 }}
+use db: Database<bool, bool>
+role Client {{ var done: bool; process {{ while not done {{ done := rpc.call(Server, true) != none }} }} }}
+role Server {{ var m: mutex; var n: 0..1; on rpc.serve(_, _) {{ {serve}; return true }} }}
+eventually finishes {{ Client.done }}
 """
 
 
@@ -65,6 +102,58 @@ def test_a_timeout_after_a_fault_is_free(checked, fault, failures):
 def test_a_fault_behind_the_server_frees_the_timeout(checked, fault):
     report = checked(NESTED, fault and f"{fault} at most 1")
     assert (report.result("fails").word == "reachable") == bool(fault)
+
+
+@pytest.mark.parametrize("wait", WAITS)
+def test_a_fault_may_hold_up_any_wait(checked, wait):
+    report = checked(WAITING.format(serve=WAITS[wait]), "crash Backup at most 1")
+    assert report.result("fails").word == "reachable"
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        "lose Copy",
+        "lose Copied at most 1",
+        "omit send Backup at most 1",
+        "restart Backup at most 1 between steps",
+        "pause Backup at most 1",
+        "slow Backup at most 1",
+        "byzantine Backup at most 1 from start",
+        "partition {Server} | {Backup} at most 1 heals",
+    ],
+)
+def test_any_fault_may_hold_up_a_wait(checked, fault):
+    assert checked(WAITING.format(serve=REPLICATE), fault).result("fails").word == "reachable"
+
+
+@pytest.mark.parametrize(
+    ("serve", "faults"),
+    [
+        (REPLICATE, None),
+        (REPLICATE, "crash Backup at most 1 when Client.failed"),
+        ("await true; if is_open { is_open := false }", "crash Backup at most 1"),
+    ],
+)
+def test_a_timeout_is_free_only_after_a_fault_and_during_a_wait(checked, serve, faults):
+    report = checked(WAITING.format(serve=serve), faults)
+    assert report.result("fails").word == "unreachable"
+
+
+@pytest.mark.parametrize("serve", ["lock m { n := 1 }", "db.write(true, true)"])
+def test_no_fault_holds_up_a_lock_that_only_serve_takes(checked, serve):
+    report = checked(CALL_LOOP.format(serve=serve), "lose at most 1")
+    assert report.result("finishes").word == "holds"
+
+
+@pytest.mark.parametrize(
+    ("serve", "faults", "is_affected"),
+    [(REPLICATE, "lose", True), (REPLICATE, None, False), ("skip", "lose", False)],
+)
+def test_saved_work_is_discarded_if_it_may_lack_timeouts(spec, serve, faults, is_affected):
+    (job,) = load(spec(WAITING.format(serve=serve)), Overrides(faults=faults))
+    names = [correction.name for correction in list_corrections(job, compile_job(job))]
+    assert ("held-up-handler" in names) == is_affected
 
 
 def test_the_report_states_the_budget(spec):

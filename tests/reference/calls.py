@@ -2,7 +2,7 @@
 
 from dsmc.frontend.syntax import ast
 from tests.reference import declarations, scopes
-from tests.reference.dispatch import Unsupported
+from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import evaluate
 
 
@@ -88,10 +88,19 @@ def _is_only_slow(run, request, reply, number):
     for server in servers:
         if any(server.group in run.spec.senders[form] for form in requests):
             raise Unsupported("`SLOW_TIMEOUTS` for a server that makes remote calls")
+        if run.spec.fault_blocks and _may_wait(server.group):
+            raise Unsupported("`SLOW_TIMEOUTS` under faults, for a server that waits")
         is_linked = state.cut.isdisjoint({(client, server), (server, client)})
         if is_linked and state.of(server).is_running and not state.of(server).is_slow:
             return True
     return False
+
+
+def _may_wait(role):
+    waits = (
+        ast.Receive | ast.AwaitStatement | ast.Require | ast.Lock | ast.WhileStatement | ast.Sleep
+    )
+    return any(isinstance(node, waits) for node in walk(role.node))
 
 
 def _list_handling_servers(run, request, number):

@@ -66,6 +66,10 @@ FAULTS = {
         f"{_BUDGET}a_timeout_after_a_fault_is_free[pause Server-2]",
         Skip(_SLOW, "_SlownessTests._works", "x.TRUE"),
     ),
+    "remote calls: no other thread takes the locks of `serve`": Fault(
+        f"{_BUDGET}a_fault_may_hold_up_any_wait[lock]",
+        Skip("frontend.lower.serve_waits", "_WaitAnalysis._may_others_hold", "False"),
+    ),
     "remote calls: a timeout behind a failed call is free": Fault(
         f"{_BUDGET}a_fault_behind_the_server_frees_the_timeout[lose back.Call]",
         Skip(_SLOW, "_SlownessTests._has_no_failed_call", "x.TRUE"),

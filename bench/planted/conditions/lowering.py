@@ -59,6 +59,10 @@ _EDITS: dict[str, Edit | Skip] = {
     "limit_slow_timeouts: every call is only slow": Skip(
         "slow_calls", "_SlownessTests.is_only_slow", "x.TRUE"
     ),
+    "note_serve_waits: no statement blocks": Skip(
+        "serve_waits", "_WaitAnalysis._may_block", "False"
+    ),
+    "record_faults: no fault is recorded": Skip("faults.occurred", "_record", "action"),
     "slow_receivers: the sender stays fair": Edit(
         "faults.slow", "elif action.origin.kind.is_work:", "elif False:"
     ),

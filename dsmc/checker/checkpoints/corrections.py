@@ -23,6 +23,7 @@ from dsmc.frontend.conditions import decide, fold_conditions
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
 from dsmc.frontend.lower.backlogs import may_miss_receipts
 from dsmc.frontend.lower.faults.fail import fail
+from dsmc.frontend.lower.faults.occurred import FAULT_OCCURRED
 from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual, list_punctual_threads
 from dsmc.frontend.lower.flow.waits import is_timed
 from dsmc.frontend.lower.procs import inline_procs, procs
@@ -401,6 +402,10 @@ def _matches_responses(_: Job, system: System) -> bool:
     return any(variable.name == f"{variable.subject}.pending" for variable in system.variables)
 
 
+def _may_hold_up_serve(_: Job, system: System) -> bool:
+    return any(variable.name == FAULT_OCCURRED.name for variable in system.variables)
+
+
 def _may_miss_last_copy(job: Job, system: System) -> bool:
     return _has(system, Temporal) and may_miss_receipts(unchosen(job), system)
 
@@ -685,6 +690,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "last-copy",
         "an unlimited `duplicate` could hide a fair run in which another step takes the last copy",
         _may_miss_last_copy,
+    ),
+    Correction(
+        "held-up-handler",
+        "`SLOW_TIMEOUTS` could exclude a timeout although a fault had held up a wait in `serve`",
+        _may_hold_up_serve,
     ),
 )
 

@@ -86,6 +86,11 @@ def has_component_state(program: Program) -> bool:
     return any(variable.is_hidden and variable.is_in_component for variable in program.variables)
 
 
+def limits_slow_timeouts(program: Program) -> bool:
+    """Return whether a `RemoteCall` has a budget of timeouts."""
+    return any(instance.slow_timeouts is not None for instance in program.call_instances)
+
+
 def loses_messages(program: Program) -> bool:
     """Return whether a fault or a lossy network can lose a message."""
     is_lossy = any(message.lossy for message in program.messages)

@@ -276,6 +276,7 @@ class _Lowered:
                         sender=self._stores[sender].variable,
                         first_field=self._stores[first].variable,
                         counter=self.pc.variable,
+                        idle=self._idle,
                     )
 
     def _with_opening(self, program: Program) -> Program:

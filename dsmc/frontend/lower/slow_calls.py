@@ -9,28 +9,43 @@ A call is *only slow* while its answer needs no retry and no recovery from a fau
 2. the request is in flight or being handled, no partition separates the two nodes, and the server *works*.
 
 A server works unless it is down, paused or `slow`, or waits for a call of its own that is not only slow.
+Once any fault has occurred, it also does not work while a run of `serve` waits for anything else, since
+that fault may be the reason (see `serve_waits`).
+
 Every other timeout is free. The budget only disables steps, so each run with it is a run without it.
 
-Needs: the channels. Leaves: no mark `CALL_TIMEOUT`, and a counter for each instance that had one.
+Needs: the channels. Leaves: no mark `CALL_TIMEOUT`, a counter for each instance that had one, and the flag
+`FAULT_OCCURRED` if a condition reads it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
+from itertools import count
+from typing import TypeAlias
 
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, between
+from dsmc.frontend.lower.enabled import Precondition, block_faults
+from dsmc.frontend.lower.faults.occurred import FAULT_OCCURRED
+from dsmc.frontend.lower.faults.unforced import can_reach_emit
 from dsmc.frontend.lower.remote_calls import get_bag
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
 from dsmc.ir.build import any_of, apply, assign, conj, fields_of, internal, read
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import CallInstance, HandledMessage, Program
-from dsmc.ir.system import Purpose, Variable
+from dsmc.ir.protocol import CallInstance, HandledMessage, Program, ServeWaits
+from dsmc.ir.system import Action, Pace, Purpose, Variable
 from dsmc.ir.traversal import rewrite_block
+
+#: What selects a thread: its node, and its number if the node has several.
+_Keys: TypeAlias = tuple[x.Expr, ...]
 
 
 def limit_slow_timeouts(program: Program) -> Program:
@@ -49,10 +64,11 @@ def limit_slow_timeouts(program: Program) -> Program:
         return (statement,)
 
     actions = tuple(replace(a, body=rewrite_block(a.body, charge)) for a in program.actions)
+    flags = (FAULT_OCCURRED,) if tests.reads_flag else ()
     return replace(
         program,
         actions=actions,
-        variables=(*program.variables, *counters.values()),
+        variables=(*program.variables, *counters.values(), *flags),
         watched=(*program.watched, *sorted(tests.inspected)),
     )
 
@@ -71,13 +87,25 @@ def _spend(counter: Variable) -> s.Block:
     return s.Require(is_allowed), assign(counter, one_more)
 
 
+def _find_start(action: Action, counter: Variable) -> x.Lit | None:
+    """Return the control point at which an action starts, if it is a step of the counter's threads."""
+    for test in x.conjuncts(action.guard):
+        match test:
+            case x.Apply(Op.EQ, (value, x.Lit() as point)):
+                if variables_in([value]) == {counter.name}:
+                    return point
+    return None
+
+
 class _SlownessTests:
     """Builds the conditions, and collects the channels that they read in `inspected`."""
 
     def __init__(self, program: Program) -> None:
         self._program = program
         self._fresh = Fresh(code_of(program))
+        self._numbers = count(1)
         self.inspected: set[str] = set()
+        self.reads_flag = False
 
     def is_only_slow(
         self, instance: CallInstance, client: x.Expr, number: x.Expr, chain: tuple[str, ...] = ()
@@ -97,14 +125,15 @@ class _SlownessTests:
                 return conj(is_this_call(sender, its_number), self._is_same_node(receiver, server))
 
             has_request = [self._has_message(instance.request, is_on_its_way)]
-            for handled in self._program.handled_messages:
-                if handled.kind == instance.request and handled.sender.owner == server.type:
-                    has_request.append(self._is_handling(handled, (server,), is_this_call))
+            for handled in self._list_handlers(instance, server):
+                is_handling = partial(self._is_handling, handled, is_this_call)
+                has_request.append(self._has_thread(handled, server, is_handling))
             return conj(
                 any_of(has_request),
                 self._is_linked(client, server),
                 self._is_linked(server, client),
                 self._works(server, (*chain, instance.name)),
+                x.negation(self._may_be_held_up(instance, server)),
             )
 
         receiver = self._program.message(instance.request).receiver
@@ -112,22 +141,24 @@ class _SlownessTests:
         served = [self._exists(role, x.whole(role), will_answer) for role in roles]
         return any_of((self._has_message(instance.reply, can_arrive), *served))
 
-    def _is_handling(
-        self,
-        handled: HandledMessage,
-        keys: tuple[x.Expr, ...],
-        is_this_call: Callable[[x.Expr, x.Expr], x.Expr],
-    ) -> x.Expr:
-        """Return the condition that a thread runs `serve` for a call. The `keys` begin with the server."""
-        number = read(handled.first_field, *keys)
-        if isinstance(number.type, t.Map):
-            threads = number.type.key
-            return self._exists(
-                threads,
-                x.whole(threads),
-                lambda thread: self._is_handling(handled, (*keys, thread), is_this_call),
-            )
+    def _list_handlers(self, instance: CallInstance, server: x.Local) -> list[HandledMessage]:
+        handlers = (one for one in self._program.handled_messages if one.kind == instance.request)
+        return [handled for handled in handlers if handled.sender.owner == server.type]
 
+    def _has_thread(
+        self, handled: HandledMessage, server: x.Local, test: Callable[[_Keys], x.Expr]
+    ) -> x.Expr:
+        """Return the condition that one of a server's threads for a handler passes a test."""
+        points = read(handled.counter, server).type
+        if not isinstance(points, t.Map):
+            return test((server,))
+        return self._exists(points.key, x.whole(points.key), lambda thread: test((server, thread)))
+
+    def _is_handling(
+        self, handled: HandledMessage, is_this_call: Callable[[x.Expr, x.Expr], x.Expr], keys: _Keys
+    ) -> x.Expr:
+        """Return the condition that a thread runs `serve` for a call."""
+        number = read(handled.first_field, *keys)
         is_held = is_this_call(read(handled.sender, *keys), number)
         if t.default(number.type) == 0:
             return is_held
@@ -151,6 +182,66 @@ class _SlownessTests:
                 if pending.owner == server.type:
                     conditions.append(self._has_no_failed_call(instance, pending, server, chain))
         return conj(*conditions)
+
+    def _may_be_held_up(self, instance: CallInstance, server: x.Local) -> x.Expr:
+        """Return the condition that a run of `serve` waits, and that a fault may be the reason."""
+        if not self._can_hold_up(instance.serve_waits):
+            return x.FALSE
+        self.reads_flag = True
+        handlers = self._list_handlers(instance, server)
+        if not handlers:
+            return read(FAULT_OCCURRED)
+
+        def is_waiting(handled: HandledMessage, keys: _Keys) -> x.Expr:
+            point = read(handled.counter, *keys)
+            is_busy = x.negation(x.equal(point, x.Lit(handled.idle, point.type)))
+            if instance.serve_waits is ServeWaits.AT_ANY_TIME:
+                return is_busy
+            return conj(is_busy, x.negation(self._can_go_on(handled.counter, keys)))
+
+        waits = (self._has_thread(one, server, partial(is_waiting, one)) for one in handlers)
+        return conj(read(FAULT_OCCURRED), any_of(waits))
+
+    def _can_hold_up(self, waits: ServeWaits) -> bool:
+        """Does the program have a fault that may matter to such waits?"""
+        if waits is ServeWaits.NEVER:
+            return False
+        program = self._program
+        has_faults = program.faults or any(message.lossy for message in program.messages)
+        if has_faults and waits is not ServeWaits.FOR_OWN_LOCKS:
+            return True
+        return any(can_reach_emit(action.body) for action in program.actions)
+
+    def _can_go_on(self, counter: Variable, keys: _Keys) -> x.Expr:
+        """Return the condition that a thread waits for a remote call, or can take a step by itself.
+
+        A step that needs a message, a plain timeout or a fault does not count.
+        """
+        replies = {instance.reply for instance in self._program.call_instances}
+        conditions = []
+        for action in self._program.actions:
+            point = _find_start(action, counter)
+            if point is None:
+                continue
+            if action.origin.receives in replies:
+                conditions.append(x.equal(read(counter, *keys), point))
+            elif action.origin.kind.is_work and action.origin.pace is not Pace.FREE:
+                thread = {param.name: key for param, key in zip(action.params, keys, strict=True)}
+                conditions.append(x.substitute(self._is_enabled(action), thread))
+        return any_of(conditions)
+
+    def _is_enabled(self, step: Action) -> x.Expr:
+        """Return a condition under which a step can run without a fault. In doubt, it is false."""
+        statements = list(s.walk(step.body))
+        if not any(isinstance(statement, s.Require | s.Pick) for statement in statements):
+            return step.guard
+        if any(isinstance(statement, s.SetLocal) for statement in statements):
+            return x.FALSE  # `Precondition` cannot follow a mutable local
+        try:
+            passes = Precondition(step.span, self._numbers).of_body(block_faults(step.body))
+        except Mistakes:
+            return x.FALSE
+        return conj(step.guard, passes)
 
     def _has_no_failed_call(
         self, instance: CallInstance, pending: Variable, node: x.Local, chain: tuple[str, ...]

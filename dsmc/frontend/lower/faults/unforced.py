@@ -146,10 +146,11 @@ def _has_faults_turned_off(action: Action, program: Program) -> bool:
     emitters = filter(None, map(s.find_faulty_instance, s.walk(action.body)))
     # An instance has the name in its `use` line, without that of an import or an outer instance.
     written_names = {split_qualified(emitter)[1] for emitter in emitters}
-    return of_user.isdisjoint(written_names) and not _can_reach_emit(action.body)
+    return of_user.isdisjoint(written_names) and not can_reach_emit(action.body)
 
 
-def _can_reach_emit(block: s.Block) -> bool:
+def can_reach_emit(block: s.Block) -> bool:
+    """Does the block have an `emit fault` that its constants do not turn off?"""
     for statement in block:
         if s.find_faulty_instance(statement):
             return True
@@ -158,7 +159,7 @@ def _can_reach_emit(block: s.Block) -> bool:
                 branches = [otherwise]
             case _:
                 branches = list(s.blocks_of(statement))
-        if any(map(_can_reach_emit, branches)):
+        if any(map(can_reach_emit, branches)):
             return True
     return False
 
