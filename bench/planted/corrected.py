@@ -38,6 +38,10 @@ CORRECTED = {
         "frontend/test_slow_timeouts.py::test_a_fault_may_hold_up_any_wait[receive]",
         Skip("frontend.lower.slow_calls", "_SlownessTests._may_be_held_up", "x.FALSE"),
     ),
+    "0.11.0: a fault condition reads no call number": Fault(
+        "checker/test_call_numbers.py::test_the_loss_of_the_second_reply_is_found",
+        Edit("frontend.call_numbers", "if part.message in self._kinds:", "if False:"),
+    ),
     "0.10.0: the values of a pick are counted in 32 bits": Fault(
         "backends/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
         Skip("backends.choices", "may_exceed_32_bits", "False"),

@@ -18,6 +18,7 @@ from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.checkpoints import lost_paths, lost_self_loops, overflows, spellings
 from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
 from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
+from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
@@ -406,6 +407,12 @@ def _may_hold_up_serve(_: Job, system: System) -> bool:
     return any(variable.name == FAULT_OCCURRED.name for variable in system.variables)
 
 
+def _reads_call_numbers(job: Job, _: System) -> bool:
+    program = unchosen(job)
+    with_fresh_numbers = (one for one in program.call_instances if not one.is_endless)
+    return any(is_number_visible(instance, program) for instance in with_fresh_numbers)
+
+
 def _may_miss_last_copy(job: Job, system: System) -> bool:
     return _has(system, Temporal) and may_miss_receipts(unchosen(job), system)
 
@@ -695,6 +702,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "held-up-handler",
         "`SLOW_TIMEOUTS` could exclude a timeout although a fault had held up a wait in `serve`",
         _may_hold_up_serve,
+    ),
+    Correction(
+        "visible-call-number",
+        "`ENDLESS` was turned on although the spec reads the numbers of calls",
+        _reads_call_numbers,
     ),
 )
 

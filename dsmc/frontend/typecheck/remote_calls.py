@@ -54,25 +54,6 @@ def read_budget(constant: Lit | None) -> int | None:
     return None
 
 
-def is_number_visible(
-    instance: CallInstance, files: Iterable[Parsed], faults: ast.Faults | None
-) -> bool:
-    """Return whether the user's text, such as a scenario, gives or binds the number of a call."""
-    declarations = [item for item in _list_own_items(files) if not isinstance(item, ast.Model)]
-    for declaration in filter(None, (*declarations, faults)):
-        for node in inside(declaration):
-            match node:
-                case ast.Pattern(_, (first, *_)) if first.span.text != "_":
-                    name = _read_name(node)
-                case ast.Call(function, (first, *_)) if first.span.text != "_":
-                    name = _read_name(function)
-                case _:
-                    continue
-            if name in _list_message_names(instance.name):
-                return True
-    return False
-
-
 def _list_own_items(files: Iterable[Parsed]) -> Iterator[Node]:
     for parsed in files:
         if not is_prelude(parsed.source):
