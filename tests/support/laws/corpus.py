@@ -15,6 +15,7 @@ from tests.support import generator
 from tests.support.common import MODELS, ROOT
 from tests.support.generator.shapes.amounts import write_spec
 from tests.support.generator.shapes.designs import write_design
+from tests.support.generator.shapes.inboxes import write_shared_inbox_with_goal
 from tests.support.generator.shapes.retries import write_retries_with_goal
 from tests.support.generator.shapes.sagas import write_saga_start
 from tests.support.generator.shapes.unmarked_ghosts import write_unmarked_ghost
@@ -36,6 +37,8 @@ _RARE_SHAPES = {
     31: "sleepers",
     81: "sleepers",
     99: "call loops",
+    9: "waiting servers",
+    59: "waiting servers",
 }
 
 
@@ -151,6 +154,8 @@ def generate(seed):
         return Spec(f"seed {seed}", write_design(rng))
     if seed % 25 == 23:  # its channels are unbounded, so its states cannot be counted
         return Spec(f"seed {seed}", write_retries_with_goal(rng))
+    if seed % 25 == 18:  # likewise
+        return Spec(f"seed {seed}", write_shared_inbox_with_goal(rng))
     if seed % 100 == 49:  # likewise
         return Spec(f"seed {seed}", write_saga_start(rng))
     while True:

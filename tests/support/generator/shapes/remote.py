@@ -105,6 +105,62 @@ on rpc.serve(client, request) {{ if ready {{ {serve} }}; return last }}
 """
 
 
+def write_waiting_servers(rng):
+    """A `serve` that waits for a backup, which a fault may hold up, and mostly a budget of timeouts."""
+    budget = rng.choice((-1, 0, 0, 0, 1))
+    workers = rng.choice(("", "; const WORKERS = 1", "; const WORKERS = 1"))
+    copy = "send Copy(request) to Backup.1"
+    serve = rng.choice(
+        (
+            f"{copy}; receive {{ Copied(request) {{ last := request }} }}",
+            f"{copy}; receive {{ Copied(n) {{ last := n }} timeout {{ skip }} }}",
+            f"{copy}; await copied == request",
+            f"{copy}; lock turn {{ await copied != 0; last := request }}",
+            f"{copy}; await true; atomic {{ require copied != 0; last := copied }}",
+            f"{copy}; sleep 1; last := copied",
+        )
+    )
+    handler = "" if "receive" in serve else "on Copied(n) { copied := n }"
+    first, second = (f"got := rpc.call(Store.1, {request})" for request in "12")
+    code = rng.choice((first, f"{first}; if got == none {{ failed := true; {second} }}"))
+    fault = rng.choice(
+        (
+            "",
+            "lose Copy",
+            f"lose Copied at most 1 when n == {rng.choice('12')}",
+            f"lose rpc.Reply at most 1 when number == {rng.choice('12')}",
+            "lose rpc.Call at most 1 when request == 1",
+            "duplicate Copy",
+            "crash Backup at most 1",
+            "restart Backup at most 1 between steps",
+            "pause Backup at most 1",
+            "partition {Store.1} | {Backup.1} at most 1 heals",
+        )
+    )
+    return f"""spec waiting_servers
+import "std/rpc.dsm"
+use rpc: RemoteCall<Holder, Store, 1..2, 0..2> {{ const SLOW_TIMEOUTS = {budget}{workers} }}
+message Copy(n: 1..2)
+message Copied(n: 1..2)
+role Holder {{
+var got: option<0..2> = none
+var failed: bool = false
+process {{ {code} }}
+}}
+role Store {{
+var last: 0..2 = 0
+var copied: 0..2 = 0
+var turn: mutex
+on rpc.serve(client, request) {{ {serve}; return last }}
+{handler}
+}}
+role Backup {{
+on Copy(n) {{ reply Copied(n) }}
+}}
+faults {{ {fault} }}
+"""
+
+
 def write_abandoned_calls(rng):
     """Calls that time out, by `RemoteCall` or by hand. Rare variations let a late number matter."""
     return (_write_library_calls if rng.random() < 0.4 else _write_own_calls)(rng)
