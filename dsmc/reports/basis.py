@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import textwrap
 from collections.abc import Callable, Container, Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -28,9 +28,11 @@ from dsmc.checker.review.punctuality import list_unexamined_waits
 from dsmc.checker.review.unseen_rows import list_unseen_rows
 from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.stop import stop_of
-from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import quote_span
+
+if TYPE_CHECKING:
+    from dsmc.frontend.lower.requests import Inference
 
 _WIDTH = 110
 _INDENT = "  "

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING
 
 from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, Span
-from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.lower.optional import has_threads
-from dsmc.frontend.lower.requests import Inference, is_majority, list_inferences
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.pitfalls.disks import describe_disk_assumptions
@@ -36,6 +35,9 @@ from dsmc.frontend.unpartitioned import list_unpartitioned
 from dsmc.ir.faults import PAUSE, SERVERS
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.show import show
+
+if TYPE_CHECKING:
+    from dsmc.frontend.lower.requests import Inference
 
 #: A constant with a longer value is given by its definition.
 _LONGEST_VALUE = 80
@@ -192,10 +194,14 @@ def evaluate_configuration(job: Job) -> Configuration:
             pausing_roles=frozenset(fault.role.name for fault in pauses if fault.role),
         )
         if has_threads(program):
+            from dsmc.frontend.lower.flow.punctual import list_punctual_threads
+
             threads = list_punctual_threads(program)
             punctual = tuple((thread.role.name, thread.name) for thread in threads)
             configuration = replace(configuration, punctual=punctual)
         if program.promises:
+            from dsmc.frontend.lower.requests import list_inferences
+
             inferences = list_inferences(program, program.promises)
             configuration = replace(configuration, inferences=inferences)
         if any(SERVERS in fault.flags for fault in program.faults):
@@ -255,6 +261,8 @@ def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
 
 def _list_majorities(program: Program) -> Iterator[MajorityNodes]:
     for promise in program.promises:
+        from dsmc.frontend.lower.requests import is_majority
+
         if is_majority(promise):
             nodes = find_topology(program, [promise.history]).name_nodes()
             yield MajorityNodes(promise.property, nodes)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.checker.coverage.probing import add_wait_witnesses, list_inferred_threads
@@ -18,9 +19,11 @@ from dsmc.checker.results import Result
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.lower.flow.punctual import PunctualThread
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import derive
+
+if TYPE_CHECKING:
+    from dsmc.frontend.lower.flow.punctual import PunctualThread
 
 #: The answer that is cached. Warnings are not, because they refer to places in the source.
 _ALL_REACHED = "all"

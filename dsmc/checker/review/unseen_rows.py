@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dsmc.base.caveats import Caveat, CaveatKind
-from dsmc.frontend.listed_keys import lists_all_keys
 from dsmc.ir.access import looked_at
 from dsmc.ir.history import RECOVER, RowsPromise
 from dsmc.ir.stmt import assigned
@@ -19,6 +18,8 @@ def list_unseen_rows(system: System) -> list[Caveat]:
         history = observer.history
         if not isinstance(promise, RowsPromise):
             continue
+        from dsmc.frontend.listed_keys import lists_all_keys
+
         key_type, _ = history.get_row_types()
         if not lists_all_keys(promise.rows, key_type):
             lines.append(

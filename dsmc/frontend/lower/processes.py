@@ -15,8 +15,6 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.flow import flow
 from dsmc.frontend.lower.flow.graph import DONE, Edge, Graph, Point
-from dsmc.frontend.lower.flow.repetition import build_recording_test
-from dsmc.frontend.lower.flow.spins import Spins
 from dsmc.frontend.lower.procs import map_all, redirect_returns
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -255,6 +253,8 @@ class _Lowered:
 
     def _check_spins(self, program: Program) -> dict[tuple[int, Edge], Pace]:
         """Reject a loop that never waits. Return the pace of the steps of loops that may take no time."""
+        from dsmc.frontend.lower.flow.spins import Spins
+
         points = range(len(self._graph.points))
         urgent = {n: [e for e in self._graph.edges(n) if self._is_urgent(n, e)] for n in points}
         spins = Spins(self._graph, urgent, program)
@@ -342,6 +342,8 @@ class _Lowered:
                 if _only_tells(edge.body):
                     yield conj(*guards)
                 elif number != self._idle and _records_unprompted(edge):
+                    from dsmc.frontend.lower.flow.repetition import build_recording_test
+
                     reads = {name: self._stores[name].value for name in point.live}
                     yield conj(*guards, build_recording_test(self._body(edge, point, reads, ())))
 

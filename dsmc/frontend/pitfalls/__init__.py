@@ -15,7 +15,6 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import (
-    aborts,
     constants,
     disks,
     effects,
@@ -24,7 +23,6 @@ from dsmc.frontend.pitfalls import (
     outages,
     quorums,
     scenarios,
-    sessions,
     shared_steps,
     threads,
 )
@@ -72,8 +70,12 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
     yield from map(Suspect, threads.check_sessions(inlined))
     yield from map(Suspect, threads.check_holders(inlined))
     if inlined.promises:
+        from dsmc.frontend.pitfalls import sessions
+
         yield from sessions.check_clients(inlined, inlined.promises)
     if has_partition(inlined):
+        from dsmc.frontend.pitfalls import aborts
+
         yield from map(Suspect, aborts.check_aborts(inlined, inlined.promises))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
@@ -127,6 +129,8 @@ def warn_of_guarantees(
     written: Program, promises: Sequence[Promise], *, is_partitioned: bool
 ) -> Iterator[Diagnostic]:
     """Yield the warnings that qualify some guarantees which an analysis has found to hold."""
+    from dsmc.frontend.pitfalls import aborts, sessions
+
     inlined = procs(written)
     yield from (suspect.warning for suspect in sessions.check_clients(inlined, promises))
     if is_partitioned:

@@ -10,8 +10,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.frontend.pitfalls.databases import list_running_code
-from dsmc.frontend.pitfalls.s3 import check_s3
 from dsmc.frontend.prelude.components import STORE
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import stmt as s
@@ -29,6 +27,8 @@ def check_stores(written: Program) -> Iterator[Diagnostic]:
         # Each instance has one `revision`, whose type tells whether it keeps versions.
         if variable.span.source.name != STORE.source_name or variable.span.text != "revision":
             continue
+        from dsmc.frontend.pitfalls.s3 import check_s3
+
         store = variable.subject
         if t.size(variable.type) == 1:
             yield from _check_version_reads(written, store)
@@ -42,6 +42,8 @@ def check_stores(written: Program) -> Iterator[Diagnostic]:
 
 def _check_direct_writes(written: Program, store: str) -> Iterator[Diagnostic]:
     """Warn of assignments to `values` after the initialisation."""
+    from dsmc.frontend.pitfalls.databases import list_running_code
+
     for statement in list_running_code(written):
         if not isinstance(statement, s.Assign) or is_prelude(statement.span.source):
             continue

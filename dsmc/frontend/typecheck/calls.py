@@ -11,7 +11,6 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     assumptions,
     defaults,
-    enabled,
     expressions,
     functions,
     in_flight,
@@ -77,6 +76,8 @@ def _call_built_in(scope: Scope, name: str, e: ast.Call, env: Env) -> x.Expr:
 
 
 def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | None) -> x.Expr:
+    from dsmc.frontend.typecheck import enabled
+
     name = ident.text
     if (Form.FUNCTION, name) in WRITTEN and names.is_in_prelude(ident):
         return _call_built_in(scope, name, e, env)

@@ -6,11 +6,11 @@ An object is checked for each set of type arguments that histories give it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, defaults, events, expressions, rules, types
-from dsmc.frontend.typecheck.generics import Bindings
 from dsmc.frontend.typecheck.objects import OBJECTS
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.ir import expr as x
@@ -18,6 +18,9 @@ from dsmc.ir import types as t
 from dsmc.ir.history import Definition, History, Rule
 from dsmc.ir.system import Function
 from dsmc.ir.types import Type
+
+if TYPE_CHECKING:
+    from dsmc.frontend.typecheck.generics import Bindings
 
 _FIRST = "the initial state of the object"
 

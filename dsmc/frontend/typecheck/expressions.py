@@ -15,8 +15,6 @@ from dsmc.frontend.typecheck import (
     alternatives,
     calls,
     collections,
-    folds,
-    matching,
     members,
     names,
     operators,
@@ -75,8 +73,12 @@ def _infer(scope: Scope, written: ast.Expr, env: Env, hint: Type | None) -> x.Ex
         case ast.SetComprehension() | ast.SeqComprehension() | ast.MapComprehension():
             return collections.infer(scope, written, env, hint)
         case ast.Fold():
+            from dsmc.frontend.typecheck import folds
+
             return folds.fold(scope, written, env)
         case ast.Quantified():
+            from dsmc.frontend.typecheck import folds
+
             return folds.quantified(scope, written, env)
         case ast.Conditional():
             return _conditional(scope, written, env, hint)
@@ -114,6 +116,8 @@ def _infer(scope: Scope, written: ast.Expr, env: Env, hint: Type | None) -> x.Ex
         case ast.OldValue(value):
             return _old(scope, value, env, hint, written.span)
         case ast.MatchValue():
+            from dsmc.frontend.typecheck import matching
+
             return matching.match(scope, written, env, hint)
         case ast.Alternatives():
             return alternatives.report_misplaced(scope, written)

@@ -4,7 +4,7 @@ looks at the state is written into each place that calls it, and means there wha
 
 from __future__ import annotations
 
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
@@ -12,12 +12,14 @@ from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
 from dsmc.frontend.typecheck.conversion import POISON, convert
-from dsmc.frontend.typecheck.generics import Bindings, fits
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.system import Function
 from dsmc.ir.types import Type
+
+if TYPE_CHECKING:
+    from dsmc.frontend.typecheck.generics import Bindings
 
 Arguments: TypeAlias = "tuple[ast.Expr | ast.NamedArgument, ...]"
 
@@ -76,6 +78,7 @@ def call(
     is given.
     """
     from dsmc.frontend.typecheck.calls import positional
+    from dsmc.frontend.typecheck.generics import fits
 
     written = positional(scope, arguments)
     at = at or env

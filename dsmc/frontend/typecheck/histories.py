@@ -6,7 +6,6 @@ from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_events
-from dsmc.frontend.mirrors import find_mirrors
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     constants,
@@ -18,7 +17,6 @@ from dsmc.frontend.typecheck import (
     types,
 )
 from dsmc.frontend.typecheck.conversion import POISON
-from dsmc.frontend.typecheck.guarantee_hints import explain_mismatch, suggest_argument
 from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarantees, kept_keys
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.histories.declarations import DECLARATIONS, expand_guarantee, judges_recoveries
@@ -159,6 +157,8 @@ def note_servers(program: Program) -> Program:
     def complete(of: History) -> History:
         if of.object != "transactions" or of.definition is not None:
             return of
+        from dsmc.frontend.mirrors import find_mirrors
+
         has_aborts = any(event.method == "abort" for event in list_events(program, of.name))
         mirrors = find_mirrors(program, of)
         return replace(of, has_late_events=of.delegated and has_aborts, mirrors=mirrors)
@@ -208,6 +208,8 @@ def _history(node: ast.Guarantee | ast.NoAnomaly) -> str:
 
 def _find_history(scope: Scope, node: ast.Guarantee | ast.NoAnomaly) -> History | None:
     """Return the history that a guarantee names. None means that an error has been reported."""
+    from dsmc.frontend.typecheck.guarantee_hints import suggest_argument
+
     history = _history(node)
     if not history:
         message = f"`{node.name}` needs a history as its argument"
@@ -262,6 +264,8 @@ def _is_known(
     scope: Scope, node: ast.Guarantee | ast.NoAnomaly, of: History, words: list[str]
 ) -> bool:
     """Can it be promised of such a history, in these words?"""
+    from dsmc.frontend.typecheck.guarantee_hints import explain_mismatch
+
     if isinstance(node, ast.NoAnomaly):
         names = anomalies(of)
         forms: tuple[str, ...] = ()

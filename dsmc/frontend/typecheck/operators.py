@@ -8,14 +8,7 @@ from decimal import Decimal
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import (
-    binding,
-    expressions,
-    extrema,
-    in_flight,
-    partial_maps,
-    sparse_sets,
-)
+from dsmc.frontend.typecheck import binding, expressions, in_flight, partial_maps, sparse_sets
 from dsmc.frontend.typecheck.conversion import (
     OPEN,
     POISON,
@@ -50,6 +43,8 @@ def apply(scope: Scope, spelling: tuple[Form, str], args: list[x.Expr], span: Sp
             return _bounded(scope, applied) if op in _ARITHMETIC else applied
     if any(map(t.is_sparse, given)) and (found := sparse_sets.apply(scope, spelling[1], args)):
         return found.at(span)
+    from dsmc.frontend.typecheck import extrema
+
     if spelling[1] in ("min", "max") and (found := extrema.select(scope, spelling[1], args, span)):
         return found
     if all(isinstance(of, t.Role) for of in given) and len(set(given)) > 1:

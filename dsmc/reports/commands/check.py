@@ -30,7 +30,6 @@ from dsmc.ir import types as t
 from dsmc.ir.system import NoError, System
 from dsmc.reduce.plan import SWITCHES
 from dsmc.reports.acid import describe_acid
-from dsmc.reports.action_counts import render_action_counts
 from dsmc.reports.basis import Basis, get_basis, list_analysis_caveats
 from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import (
@@ -312,6 +311,8 @@ def _measure(trace: Trace) -> tuple[int, int]:
 
 def build_simulation_document(simulation: Simulation, detail: Detail = Detail.NORMAL) -> Document:
     """Return the counterexamples, the verdicts, and how often each action was taken."""
+    from dsmc.reports.action_counts import render_action_counts
+
     plan, found = simulation.plan, simulation.simulated
     rate = found.steps / max(found.seconds, 1e-9)
     runs = f"{found.runs:,} run{'s' * (found.runs != 1)} of up to {plan.depth:,} steps"

@@ -11,7 +11,6 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Kind, Purpose, System, Variant
 from dsmc.ir.types import NodeId
-from dsmc.traces.explanation.holders import list_holders
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.waits import Attempt, Wait, find_cycle, list_blockers, list_waits
 from dsmc.traces.explanation.why import Names, Why
@@ -21,7 +20,6 @@ from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import name_holders
-from dsmc.traces.wording.awaited import awaited, count_collected
 from dsmc.traces.wording.blocked import blocked, explain_optional
 from dsmc.traces.wording.conditions import describe_inline, join_clauses
 from dsmc.traces.wording.impossible import list_obstacles
@@ -116,6 +114,9 @@ def describe_wait(system: System, world: World, wait: Wait) -> str:
 
 def _list_reasons(system: System, world: World, wait: Wait, attempt: Attempt) -> list[str]:
     """Return why a thread cannot take one of its next steps."""
+    from dsmc.traces.explanation.holders import list_holders
+    from dsmc.traces.wording.awaited import awaited, count_collected
+
     action, names = attempt.action, attempt.names
     if action.origin.kind is Kind.HANDLER:
         assert wait.counter.owner is not None

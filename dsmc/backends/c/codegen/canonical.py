@@ -10,7 +10,6 @@ from math import factorial, prod
 from dsmc.backends.c.codegen.access import Access
 from dsmc.backends.c.codegen.layout import WORD, Form, Layout, form
 from dsmc.backends.c.codegen.pool import Pool
-from dsmc.backends.c.codegen.ranking import generate_ranking
 from dsmc.backends.c.codegen.registers import Registers
 from dsmc.backends.c.codegen.renaming import Renaming
 from dsmc.backends.c.codegen.seeing import Seeing
@@ -55,6 +54,8 @@ class Canonical:
 
     def rank(self, header: str) -> list[str]:
         """Return the lines that redefine it with `ranking.h`, if that applies. They follow all others."""
+        from dsmc.backends.c.codegen.ranking import generate_ranking
+
         defined = len(self._pool.lines)
         observed = bool(find_permuted(self._system, self._types))
         lines = generate_ranking(

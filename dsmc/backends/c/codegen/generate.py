@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 from dsmc.backends.c.codegen.canonical import Canonical
 from dsmc.backends.c.codegen.deciders import Deciders
@@ -13,7 +14,6 @@ from dsmc.backends.c.codegen.functions import Functions
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.steps import Steps
-from dsmc.backends.c.codegen.stubborn import generate_selection
 from dsmc.backends.c.codegen.support import UnrepresentableError, find_obstacle
 from dsmc.backends.c.codegen.unused import drop_variables
 from dsmc.backends.c.headers import read_header
@@ -22,8 +22,10 @@ from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.properties import list_predicates
 from dsmc.ir import expr as x
 from dsmc.ir.system import Fires, Invariant, NoDeadlock, NoError, Quiescent, Reachable, System
-from dsmc.reduce.partial_order.sets import StubbornSets
 from dsmc.reduce.symmetry.permute import Symmetric
+
+if TYPE_CHECKING:
+    from dsmc.reduce.partial_order.sets import StubbornSets
 
 #: The number of what `runtime/model/model.h` says.
 ABI = 7
@@ -123,6 +125,8 @@ class _Module:
     def _selection(self) -> list[str]:
         if self._stubborn is None:
             return []
+        from dsmc.backends.c.codegen.stubborn import generate_selection
+
         return generate_selection(self._stubborn, self._deciders, read_header("model/stubborn.h"))
 
     def _ranking(self) -> list[str]:
