@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.support.laws import (
+    added_faults,
     asking,
     assumptions,
     availability,
@@ -42,6 +43,7 @@ from tests.support.laws.respelling import comparison as respelling
 from tests.support.laws.respelling import details, warnings
 
 _MODULES = (
+    added_faults,
     asking,
     assumptions,
     availability,
