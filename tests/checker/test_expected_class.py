@@ -5,12 +5,24 @@ import json
 import pytest
 
 from dsmc import Mistakes, Options, Overrides, check, load
+from dsmc.analyses.cap import cap
 from dsmc.analyses.mutation.run import Fate, mutate
 from tests.support.common import ROOT
 
 STORE = (ROOT / "tests/data/laws/availability/any_replica.dsm").read_text()
 #: The constants that give the store each class.
 DESIGNS = {"AP": "", "CP": "const ACKS = 2", "neither": "const GIVES_UP = true"}
+#: The greeting always comes in time, unless a partition holds it up. Only then does the node read.
+READS_WHEN_CUT_OFF = """
+history x: register<0..1> = 0
+network unordered delay at most 1
+message Hello
+role A {
+  punctual process { receive { Hello { } timeout after 3 { begin x.read; end x.read -> 0 } } }
+}
+role B { start { send Hello to A } }
+guarantee linearizable(x)
+"""
 
 
 def write_model(design, expected):
@@ -23,6 +35,19 @@ def test_the_right_class_is_met(spec, design):
     assert not report.surprises
     assert not report.warnings
     assert f"the CAP class is {design}, as expected" in report.notes
+
+
+def test_the_class_needs_no_check_without_a_partition(spec):
+    report = check(*load(spec(write_model("CP", "CP"))))
+    assert [entry.prepared for entry in report.attempts if entry.reason == "cap"] == ["2 checks"]
+
+
+def test_a_guarantee_that_only_a_partition_exercises_is_vacuous_without_one(spec):
+    (job,) = load(spec(READS_WHEN_CUT_OFF))
+    row = next(row for row in cap(job, Options()).rows if row.name == "linearizable")
+    assert (row.without.word, row.during.word) == ("holds", "holds")
+    assert row.without.vacuity.whole
+    assert row.during.vacuity is None
 
 
 @pytest.mark.parametrize(

@@ -35,7 +35,7 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
         return replace(report, notes=(*report.notes, note))
 
     began = time.perf_counter()
-    search = ClassSearch(report.job, options, check)
+    search = ClassSearch(report.job, options, check, own_check=report)
     with catch_stop() as caught:
         if report.interrupted:
             raise KeyboardInterrupt

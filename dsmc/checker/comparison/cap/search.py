@@ -3,6 +3,9 @@
 Consistency is checked under partitions that heal, because a stale value may need the link to return
 before anyone sees it. Availability is checked under partitions that last, because waiting for one to heal
 is no response.
+
+A partition only adds runs, since it never has to occur. So what holds with one also holds without, and
+that search is left out. Only its vacuity may differ.
 """
 
 from __future__ import annotations
@@ -14,10 +17,14 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.comparison.cap.classes import Class, Classification, Finding, Row, find_class
+from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.checker.inputs.partitions import NO_FAULTS, Faults, Partitions, Scope, find_partitions
-from dsmc.checker.limited import report_unknown
+from dsmc.checker.limited import report_unknown, run_limited
+from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
-from dsmc.checker.results import Vacuous
+from dsmc.checker.results import Result, Vacuous
+from dsmc.checker.review.table import review_guarantees
+from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED
@@ -26,9 +33,11 @@ from dsmc.frontend.cap_requirements import Requirement, list_requirements
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.project import Job
+from dsmc.frontend.quoting import describe_clause, list_fault_clauses
 from dsmc.frontend.syntax.ast import FaultClause
 from dsmc.frontend.variants import JobVariant, Rewrite, derive
 from dsmc.histories.declarations import Subject
+from dsmc.ir.system import Temporal
 
 VariantChecker: TypeAlias = Callable[[JobVariant, Options], Report]
 #: Properties that share a search.
@@ -51,12 +60,22 @@ class _OneWay(Frozen):
 
 
 class ClassSearch:
-    """Runs the checks of one model. Each gets half of the remaining time, as their number is not known."""
+    """Runs the checks of one model. Each gets half of the remaining time, as their number is not known.
+
+    `expect cap` passes the report of the model's `own_check`, and needs only the class. A row then
+    repeats the finding with a partition in place of one without, unless that could change the class.
+    """
 
     def __init__(
-        self, job: Job, options: Options, check: VariantChecker, rewrite: Rewrite | None = None
+        self,
+        job: Job,
+        options: Options,
+        check: VariantChecker,
+        rewrite: Rewrite | None = None,
+        own_check: Report | None = None,
     ) -> None:
         self._job = job
+        self._own_check = own_check
         self._options = options
         self._check_variant = check
         self._rewrite = rewrite
@@ -80,7 +99,8 @@ class ClassSearch:
         partitions = find_partitions(self._job, program, topology)
         groups = _group(requirements)
         for group in groups:
-            self._check(group, Faults(partitions.others))
+            if not (self._own_check or _are_consistency_guarantees(group)):
+                self._check(group, Faults(partitions.others))
         if self.is_interrupted:
             raise KeyboardInterrupt(INTERRUPTED)
 
@@ -128,16 +148,39 @@ class ClassSearch:
     def _build_rows(self, groups: Sequence[_Group], partitions: Partitions) -> list[Row]:
         rows = []
         for group in groups:
-            for required in group:
-                baseline = self._find(required, group, Faults(partitions.others))
-                may_be_lost = baseline.result.verdict is not Verdict.HOLDS
-                decides_availability = required.is_availability and required.is_decisive
-                alone = None
-                if may_be_lost and decides_availability and partitions.others:
-                    alone = self._find_partitioned(required, group, replace(partitions, others=()))
-                partitioned = self._find_partitioned(required, group, partitions)
-                rows.append(Row(required, baseline, partitioned, alone))
+            rows += [self._build_row(required, group, partitions) for required in group]
         return rows
+
+    def _build_row(self, required: Requirement, group: _Group, partitions: Partitions) -> Row:
+        partitioned = self._find_partitioned(required, group, partitions)
+        verdict = partitioned.result.verdict
+        decides_availability = required.is_availability and required.is_decisive
+        loses_availability = decides_availability and verdict is Verdict.VIOLATED
+        is_only_fault = not partitions.others
+        if self._own_check and (verdict is Verdict.HOLDS or (loses_availability and is_only_fault)):
+            return Row(required, partitioned, partitioned)
+
+        baseline = self._find_baseline(required, group, partitions)
+        may_be_lost = baseline.result.verdict is not Verdict.HOLDS
+        alone = None
+        if may_be_lost and decides_availability and partitions.others:
+            alone = self._find_partitioned(required, group, replace(partitions, others=()))
+        return Row(required, baseline, partitioned, alone)
+
+    def _find_baseline(
+        self, required: Requirement, group: _Group, partitions: Partitions
+    ) -> Finding:
+        """Return the finding without a partition, if possible without a search."""
+        faults = Faults(partitions.others)
+        if _are_consistency_guarantees(group):
+            widest = self._check(group, partitions.build_widest(heals=True))
+            results = [find_named_result(widest, member.name) for member in group]
+            is_known = (group, faults.text) in self.reports or self.is_interrupted
+            if all(map(_holds_plainly, results)) and not is_known:
+                variant = self._derive_variant(group, faults)
+                reviewed = _review_vacuity(variant, self.share_time(), widest)
+                self._record(group, faults, reviewed)
+        return self._find(required, group, faults)
 
     def _find_partitioned(
         self, required: Requirement, group: _Group, partitions: Partitions
@@ -147,8 +190,10 @@ class ClassSearch:
 
         # Consistency should survive any partition, so the report says if cutting off clients costs it.
         widest = self._find(required, group, partitions.build_widest(heals=True))
-        baseline = self._find(required, group, Faults(partitions.others))
-        if widest.result.verdict in (Verdict.HOLDS, baseline.result.verdict):
+        if widest.result.verdict is Verdict.HOLDS:
+            return widest
+        baseline = self._find_baseline(required, group, partitions)
+        if widest.result.verdict is baseline.result.verdict:
             return widest
         return self._find(required, group, partitions.build_faults(heals=True))
 
@@ -161,19 +206,63 @@ class ClassSearch:
         key = group, faults.text
         if key in self.reports:
             return self.reports[key]
+        if self._own_check and _has_decided(self._own_check, group, faults):
+            return self._own_check
         if self.is_interrupted:
             return report_unknown(self._job, self._options, INTERRUPTED)
 
+        report = self._check_variant(self._derive_variant(group, faults), self.share_time())
+        self._record(group, faults, report)
+        return report
+
+    def _record(self, group: _Group, faults: Faults, report: Report) -> None:
+        self.reports[group, faults.text] = report
+        self.is_interrupted = report.interrupted
+
+    def _derive_variant(self, group: _Group, faults: Faults) -> JobVariant:
         undeclared = [required for required in group if not required.is_declared]
-        variant = derive(
+        return derive(
             self.derive_job(faults),
             properties=[required.name for required in group],
             guarantees=[required.promise for required in undeclared if required.promise],
             rewrite=self._rewrite,
         )
-        report = self.reports[key] = self._check_variant(variant, self.share_time())
-        self.is_interrupted = report.interrupted
-        return report
+
+
+def _are_consistency_guarantees(group: _Group) -> bool:
+    return all(required.promise and not required.is_availability for required in group)
+
+
+def _holds_plainly(result: Result) -> bool:
+    """A temporal guarantee has antecedents, and only its own search shows whether they are reached."""
+    is_exercised = result.vacuity is None and not result.vacuity_doubt
+    is_temporal = isinstance(result.prop, Temporal)
+    return result.verdict is Verdict.HOLDS and is_exercised and not is_temporal
+
+
+def _review_vacuity(variant: JobVariant, options: Options, wider: Report) -> Report:
+    """Return the report on a variant whose guarantees hold even with further faults, as in `wider`."""
+
+    def review() -> Report:
+        job = infer_endless_calls(variant.job)
+        program = replace(variant, job=job).program
+        check = Check(job, options, Runner(options.limits), program=program)
+        return review_guarantees(check, replace(wider, job=job, attempts=(), warnings=()))
+
+    return run_limited(
+        review,
+        options.limits,
+        lambda stop, seconds: report_unknown(variant.job, options, stop, seconds=seconds),
+    )
+
+
+def _has_decided(report: Report, group: _Group, faults: Faults) -> bool:
+    """Return whether a model's own check has had these faults, and has decided these properties."""
+    declared = map(describe_clause, list_fault_clauses(report.job))
+    if sorted(declared) != sorted(faults.lines):
+        return False
+    decided = {result.name for result in report.results if result.verdict is not Verdict.UNKNOWN}
+    return all(required.is_declared and required.name in decided for required in group)
 
 
 def _group(requirements: Sequence[Requirement]) -> list[_Group]:
