@@ -124,6 +124,12 @@ MECHANISMS = (
         Case("causal", _BENCH / "growth/causal.dsm", body="const N = 4; expect all hold"),
     ),
     Mechanism(
+        "one search for all reviews",
+        {"dsmc.checker.review.shared_search.answer_reviews": lambda *_: None},
+        Case("percolator", _BENCH / "side_work/percolator.dsm", body="expect all hold"),
+        states=100_000,
+    ),
+    Mechanism(
         "observers paid in advance",
         {"dsmc.checker.run.engines.estimate_observing": lambda _: 0},
         Case("wide_transfer", _BENCH / "side_work/wide_transfer.dsm", body="expect all hold"),

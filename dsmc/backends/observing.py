@@ -27,6 +27,7 @@ from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.completeness import (
     HalfTransactions,
     KnownShapes,
+    LearntShapes,
     Readiness,
     WithReadiness,
 )
@@ -69,6 +70,7 @@ from dsmc.ir.history import (
     GLOBAL,
     INITIAL,
     LATEST,
+    LEARNT_SHAPES,
     MOST,
     MUST_END,
     PER_KEY,
@@ -407,6 +409,8 @@ def _observe_atomicity(observer: Observer) -> Remembers:
     methods = {occasion.method for occasion in observer.occasions}
     if observer.promise.compares_shapes():
         word, *shapes = observer.promise.words
+        if word == LEARNT_SHAPES:
+            return LearntShapes(initial, methods, is_delegated=history.delegated)
         search = HalfTransactions if word == WHOLE else KnownShapes
         return search(initial, methods, shapes, is_delegated=history.delegated)
 

@@ -51,6 +51,8 @@ BEGIN, BEGIN_SAGA = "begin", "begin_saga"
 #: The words of `atomicity` for the two searches of `checker/review/excuses/half_transactions.py`. The further
 #: words are the shapes of transactions, and each `begin` has its place in the spec as an argument.
 WHOLE, KNOWN_SHAPES = "whole", "known shapes"
+#: Like `WHOLE`, but with the shapes that its own search commits.
+LEARNT_SHAPES = "learnt shapes"
 #: The word with which atomicity and durability judge each recovery alone, as release 0.8.0 did. No spec
 #: can write it: it serves only to compare the counts in `expect` lines.
 ALONE = "alone"
@@ -200,7 +202,7 @@ class Promise(Node):
 
     def compares_shapes(self) -> bool:
         """Return whether it is one of the searches for a half transaction."""
-        return WHOLE in self.words or KNOWN_SHAPES in self.words
+        return not {WHOLE, KNOWN_SHAPES, LEARNT_SHAPES}.isdisjoint(self.words)
 
     def name_quiescent_part(self) -> str:
         """Return the name of the property for what the guarantee requires of quiescent states."""

@@ -31,6 +31,8 @@ def exhausts(*purposes):
 @pytest.fixture
 def exhaust(request, monkeypatch):
     stopped = set()
+    # It would answer some questions before any nested check is asked.
+    monkeypatch.setattr("dsmc.checker.review.shared_search.answer_reviews", lambda *_: None)
 
     def choose(asked, purpose):
         options = choose_options(asked, purpose)

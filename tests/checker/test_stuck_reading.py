@@ -9,6 +9,7 @@ from dsmc import Options, Overrides, check, load
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.plan import schedule
 from dsmc.checker.results import Vacuous
+from dsmc.checker.review import shared_search
 from dsmc.checker.review.warnings import find_warnings
 from tests.support.common import ROOT
 
@@ -125,6 +126,13 @@ def test_a_design_that_never_rests_is_still_vacuous_for_other_reasons(run):
     assert "n == 2" in run(text + "quiescent q { n == 2 implies lit }").result("q").vacuity.text
 
 
+@pytest.fixture
+def without_shared_search(monkeypatch):
+    """The graph that all reviews share would decide a small spec first."""
+    monkeypatch.setattr(shared_search, "answer_reviews", lambda *_: None)
+
+
+@pytest.mark.usefixtures("without_shared_search")
 def test_the_end_of_the_budget_is_reported(run, monkeypatch):
     assert not run(LONG, engine="python").result("back").is_qualified
     monkeypatch.setattr(schedule, "LEAST_STUCK_WORK", 0)
@@ -132,6 +140,7 @@ def test_the_end_of_the_budget_is_reported(run, monkeypatch):
     assert doubt == "the search for stuck states was cut short: it needs a longer search"
 
 
+@pytest.mark.usefixtures("without_shared_search")
 @pytest.mark.parametrize(("engine", "outcome"), [("python", "proved"), ("c", "complete")])
 def test_a_proof_that_work_ends_comes_first_unless_the_graph_is_cheap(run, engine, outcome):
     countdown = LONG.replace("(5 * n + 1) mod 4096", "n - 1").replace("= 1", "= 4095")

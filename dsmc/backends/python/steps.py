@@ -301,7 +301,13 @@ class Steps:
         w.line(self.unpack("s"))
         if w.logs:
             w.line("evs = []")
-        self._instance(w, action, lambda: w.line(f"a(({label}, {self._result(w)}))"))
+
+        def end() -> None:
+            if not self._system.has_backlogs:  # otherwise the log also has the flows
+                self._failed(w, "err")
+            w.line(f"a(({label}, {self._result(w)}))")
+
+        self._instance(w, action, end)
         body = w.lines
         if not _certain(action):
             body = ["    try:", *("    " + line for line in body), *self._caught("err")]

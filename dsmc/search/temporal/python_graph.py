@@ -114,7 +114,8 @@ class _GraphSpace(StateSpace):
         self.is_bounded = machine.is_within is not None or only is not None
         self.requested = time.perf_counter()
 
-        initial, _violated = machine.initial()
+        initial, violated = machine.initial()
+        self._violated = set(violated)
         self._initial_count = len(initial)
         #: The state of each node, in the order of discovery. This is also the queue.
         self._states = list(initial)
@@ -196,6 +197,7 @@ class _GraphSpace(StateSpace):
         violated: list[int] = []
         for append_steps in self._actions:
             append_steps(state, steps, violated)
+        self._violated.update(violated)
         return steps, self.error in violated
 
     def _list_labels(self, description: Any) -> list[Label]:
@@ -268,4 +270,5 @@ class _GraphSpace(StateSpace):
             flows=table.flows,
             stopped=stopped,
             has_range_error=self._has_range_error,
+            violated=frozenset(self._violated),
         )

@@ -8,7 +8,7 @@ excuse. Otherwise a second search either finds a further committed shape, or sho
 from __future__ import annotations
 
 from collections.abc import Collection
-from itertools import islice
+from itertools import count, islice
 
 from dsmc.backends.python.machine import PythonMachine, numbered
 from dsmc.base.frozen import replace
@@ -16,12 +16,13 @@ from dsmc.checker.review.excuses.search import Answer, ReadingSearch
 from dsmc.checker.review.walks import walk_by_action
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import JobVariant, derive
-from dsmc.histories.observing.completeness import HalfTransactions
+from dsmc.histories.observing.completeness import LearntShapes
 from dsmc.histories.observing.endings import unwrap_endings
-from dsmc.ir.history import KNOWN_SHAPES, WHOLE, Promise
+from dsmc.ir.history import KNOWN_SHAPES, LEARNT_SHAPES, WHOLE, Promise
 from dsmc.ir.width import list_wide_choices
 
 _SAMPLED_STATES = 2000
+_serial_numbers = count()
 
 
 def find_half_transaction(
@@ -44,21 +45,28 @@ def find_half_transaction(
         shapes.add(further.clause)
 
 
+def learn_shapes(with_rows: Promise) -> Promise:
+    """Return the reading for a search that finds all commits first, and only then judges the rows."""
+    # All searches of a process share equal observers, so this one is made unlike any other.
+    return replace(with_rows, words=(LEARNT_SHAPES, str(next(_serial_numbers))))
+
+
 def _derive(job: Job, promise: Promise, word: str, shapes: Collection[str]) -> JobVariant:
     stated = replace(promise, words=(word, *sorted(shapes)))
     return derive(job, properties=[promise.property], guarantees=[stated])
 
 
 def _sample_shapes(job: Job, promise: Promise) -> set[str]:
-    system = _derive(job, promise, WHOLE, ()).system
+    learner = learn_shapes(promise)
+    system = derive(job, properties=[promise.property], guarantees=[learner]).system
     if list_wide_choices(system):
         return set()  # a walk would enumerate them, so the searches find all shapes
-    observer = next(observer for observer in system.observers if WHOLE in observer.promise.words)
+    observer = next(observer for observer in system.observers if observer.promise == learner)
     numbering = numbered(observer)
     walks = walk_by_action(PythonMachine(system), range(len(system.actions)))
     for _ in islice(walks, _SAMPLED_STATES):
         pass  # the observer notes each commit
 
     checker, _ = unwrap_endings(numbering.remembers, numbering.remembers.initial)
-    assert isinstance(checker, HalfTransactions)
+    assert isinstance(checker, LearntShapes)
     return set(checker.seen)

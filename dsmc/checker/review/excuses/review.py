@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 
 from dsmc.base.caching import cached_property
@@ -20,6 +20,7 @@ from dsmc.checker.plan import schedule
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Excuse, Result, Vacuous
 from dsmc.checker.review.excuses.half_transactions import find_half_transaction
+from dsmc.checker.review.excuses.questions import BreaksReading, GetsStuck, StaysBusy
 from dsmc.checker.review.excuses.saga_steps import require_all_steps, write_requirement
 from dsmc.checker.review.excuses.search import Answer, ReadingSearch
 from dsmc.checker.review.excuses.stuck_readings import (
@@ -151,6 +152,18 @@ class _Review:
             )
         return [Caveat(CaveatKind.ASSUMPTION, note) for note in notes]
 
+    def _is_ruled_out(self, question: Hashable) -> bool:
+        """Has the shared search proved that no run does this?"""
+        survey = self._check.survey
+        return survey is not None and survey.answers.get(question) is False
+
+    def _recall_stuck_readings(self, names: list[str]) -> dict[str, StuckReading]:
+        """Return the readings with saga ends of some properties, if the shared search has all of them."""
+        if not all(self._is_ruled_out(GetsStuck(name)) for name in names):
+            return {}
+        busy = [name for name in names if not self._is_ruled_out(StaysBusy(name))]
+        return {name: StuckReading(is_endless=name in busy) for name in names}
+
     def _has_stuck_run(self, name: str) -> bool:
         return any(excuse.name == STUCK for excuse in self._excuses.get(name, ()))
 
@@ -159,8 +172,10 @@ class _Review:
 
         A saga that can always end is never stuck, so one search usually answers both questions.
         """
-        stricter = derive(self._job, properties=names, rewrite=require_saga_ends)
-        readings = self._read_stuck(stricter, is_full=is_full)
+        readings = self._recall_stuck_readings(names)
+        if not readings:
+            stricter = derive(self._job, properties=names, rewrite=require_saga_ends)
+            readings = self._read_stuck(stricter, is_full=is_full)
 
         unproved = []
         for saga in list_sagas(self._program):
@@ -263,7 +278,7 @@ class _Review:
             check_at_rest=partial(self._search.decide, is_full=is_full),
         )
 
-        finding = search.run(known)
+        finding = search.run(known or self._recall_stuck_readings([result.name]).get(result.name))
         if finding.assumption:
             self._assumptions.append(f"{result.name}: {finding.assumption}")
         if finding.doubt:
@@ -313,6 +328,14 @@ class _Review:
         self, promise: Promise, stated: StatedReading, result: Result
     ) -> Excuse | None:
         """Return the excuse that a reading shows. If it is undecided, record the doubt."""
+        warning = self._find_warning(promise, stated.reading)
+        if self._is_ruled_out(BreaksReading.from_reading(stated)):
+            if stated.reading.premise is Premise.UNNAMED_KEYS:
+                self._drop_suspected_half_transactions(promise)
+            if warning:
+                self.warnings.remove(warning)
+            return None
+
         name = _name_reading(stated)
         is_full = self._needs_full_search(result, name)
         variant, statement = self._derive_variant(stated)
@@ -322,7 +345,6 @@ class _Review:
         elif key not in self._answers:
             self._answers[key] = self._search.decide(variant, is_full=is_full)
         answer = self._answers[key]
-        warning = self._find_warning(promise, stated.reading)
 
         if answer.is_violated:
             violation = answer.counterexample
@@ -352,13 +374,12 @@ class _Review:
         """Check that reading. Either answer replaces the warnings that only suspect the same."""
         answer = find_half_transaction(self._job, promise, self._search, is_full=is_full)
         if not answer.doubt:
-            refuted = {
-                ("D865", event.span) for event in list_events(self._program, promise.history)
-            }
-            self.warnings = [
-                kept for kept in self.warnings if (kept.code, kept.span) not in refuted
-            ]
+            self._drop_suspected_half_transactions(promise)
         return answer
+
+    def _drop_suspected_half_transactions(self, promise: Promise) -> None:
+        refuted = {("D865", event.span) for event in list_events(self._program, promise.history)}
+        self.warnings = [kept for kept in self.warnings if (kept.code, kept.span) not in refuted]
 
     def _is_strict(self, result: Result) -> bool:
         """Would an excuse of this property fail the check?"""
