@@ -1,1 +1,1 @@
-"""The last stage of a check: details that change neither a verdict nor the exit code."""
+"""Details that change no verdict, such as advice on an unknown result. `stage` adds them to a report."""

@@ -19,7 +19,8 @@ _NO_ADVICE = "advice may be missing, because the time or memory for it ran out"
 
 def explain(check: Check, report: Report, clock: PhaseClock) -> Report:
     """Add advice on unknown results, and the details that the options ask for."""
-    options, watch = check.options, check.runner.watch
+    options = check.options
+    watch = check.runner.watch
     with contain_defect("the search for advice"):
         report = _add_advice(report, options)
     if options.counterexamples > 1 and options.explores_states:

@@ -1,6 +1,6 @@
 """Properties that ask whether some run contains the events that a guarantee needs.
 
-Only the search for vacuity lowers them (`checker.review.needs`), in a system of its own.
+Only the review of vacuity asks for them (`checker.review.needs`). The search for the verdicts has none.
 
 Example: `read_your_writes` says nothing unless a session reads after it has written. The write sets the
 flag `earlier` of its session, and a read then sets `occurred`. The added code never blocks, and the
