@@ -5,6 +5,8 @@ the first command builds its own tables and caches them.
 
 A spec needs a fifth of the parser's states and rules. Lark would make objects of all of them, which
 takes a third of the time of a small check. So each is pickled separately, and loaded on first use.
+
+`store` also keeps the other files that depend only on the installation: see `_NAMES`.
 """
 
 from __future__ import annotations
