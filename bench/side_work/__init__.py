@@ -130,6 +130,12 @@ MECHANISMS = (
         states=100_000,
     ),
     Mechanism(
+        "walks in C for the reviews",
+        {"dsmc.checker.coverage.walks._C_MILESTONES": ()},
+        Case("twopc", _BENCH / "growth/twopc.dsm", "fault"),
+        states=1_000_000,
+    ),
+    Mechanism(
         "observers paid in advance",
         {"dsmc.checker.run.engines.estimate_observing": lambda _: 0},
         Case("wide_transfer", _BENCH / "side_work/wide_transfer.dsm", body="expect all hold"),

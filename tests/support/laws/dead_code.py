@@ -23,7 +23,7 @@ def compare_with_coverage(job, engine):
     counted = coverage(program, Limits(MAX_STATES))
     if not counted.statistics.complete:
         return skip("too large")
-    # The random runs are taken by the engine that has searched the model.
+    # The random runs are taken in C if that has searched the model.
     statistics = replace(counted.statistics, engine=Engine(engine))
     model = CheckedModel(job, Options(threads=1), statistics)
     dead = {found.point.span for found in find_dead_code([model], list_own_files(job))}
