@@ -151,8 +151,8 @@ def title(report: Subject) -> str:
 def outcome(result: Result, *, expected: bool = False) -> str:
     """A verdict in words; green if it is `expected`."""
     text = click.style(result.word, fg=_COLOURS[Verdict.HOLDS if expected else result.verdict])
-    if result.steps is not None:
-        text += " in 1 step" if result.steps == 1 else f" in {result.steps} steps"
+    if (steps := result.shown_steps) is not None:
+        text += " in 1 step" if steps == 1 else f" in {steps} steps"
     if result.vacuity:
         text += f", {click.style(result.vacuity.text, fg='yellow')}"
     if result.vacuity_doubt:

@@ -6,6 +6,7 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 
+import click
 import pytest
 from click.testing import CliRunner
 
@@ -16,6 +17,7 @@ from dsmc.checker.strategies import explicit as checking
 from dsmc.cli import main
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Overrides
+from dsmc.reports.document import outcome
 from dsmc.traces.model import Need, Trace
 from dsmc.traces.render import RENDERERS
 from tests.support.common import ROOT
@@ -141,6 +143,7 @@ def test_the_run_without_faults_is_shown(spec):
     assert result.steps == result.trace.length == 2
     assert [step.title for step in result.shown.steps[1:]] == ["b", "c", "d"]
     assert texts(result.shown) == ["needs no fault; low is also violated in 2 steps with a crash"]
+    assert click.unstyle(outcome(result)) == "violated in 3 steps"
 
 
 def test_a_run_without_faults_may_have_handlers(spec):
