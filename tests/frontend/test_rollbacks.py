@@ -111,7 +111,10 @@ guarantee all_or_compensated(s)
     unmarked = run_dsmc("check", spec(text % "s[self].step(1)"), "--strict")
     assert unmarked.exit_code == 0
     assert "warning[D857]" in unmarked.output
-    assert "`atomic { s[self].step(1) }`" in unmarked.output
+    advice = " ".join(unmarked.output.split())
+    assert advice.index("record it where that happens") < advice.index(
+        "`atomic { s[self].step(1) }`"
+    )
     assert run_dsmc("check", spec(text % "atomic { s[self].step(1) }"), "--strict").exit_code == 1
 
 

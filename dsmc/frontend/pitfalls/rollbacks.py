@@ -16,20 +16,19 @@ from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Span
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.transactions.analysis import Transactions, analyse, list_marks
-from dsmc.frontend.pitfalls.database_calls import WRITES, find_call, mark_calls
+from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call, mark_calls
 from dsmc.frontend.pitfalls.transactions import add_failures
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import stmt as s
 from dsmc.ir.flow import Flow
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Storage
+from dsmc.ir.system import SAVED
 
 #: The events that stand for an effect. If the `end` of a saga is lost, its guarantee notices that.
 _EFFECT_EVENTS = ("step", "compensate", "deliver")
 _ENDINGS = (s.Transact.COMMIT, s.Transact.ABORT, s.Transact.DETACH)
 _STORE = "prelude/std/store.dsm"
-_LASTING = (Storage.SHARED, Storage.STABLE, Storage.BUFFERED)
 #: The fact that is true on every path. Each other fact is the `id` of an event or an outside effect.
 _REACHED = 0
 
@@ -68,7 +67,7 @@ def _list_outside_variables(program: Program, instances: set[str]) -> set[str]:
     for variable in program.variables:
         # Even a read of a `Store` changes its hidden variables, such as the budget of stale reads.
         is_bookkeeping = variable.is_hidden and variable.span.source.name == _STORE
-        if variable.storage in _LASTING and variable.span not in undone and not is_bookkeeping:
+        if variable.storage in SAVED and variable.span not in undone and not is_bookkeeping:
             outside.add(variable.name)
     return outside
 
@@ -125,7 +124,7 @@ class _TransactionReview(Flow[int]):
 
     def _is_outside_effect(self, statement: s.Statement) -> bool:
         if call := find_call(statement):
-            is_write = call.operation in (*WRITES, "update_if")
+            is_write = call.operation in MAY_WRITE
             return is_write and call.database != self._analysis.instance
         if isinstance(statement, s.Assign):
             return statement.place.base.name in self._outside_variables
@@ -145,7 +144,8 @@ def _warn(event: Span, effect: Span, instance: str, *, is_named: bool) -> Diagno
         "a rollback erases this event, but not everything that its transaction did",
         event,
         f"it waits for the commit of `{instance}`",
-        f"write `atomic {{ {event.text} }}` if it stands for the effect that stays, or"
-        f" `{deferring} {{ {event.text} }}` if it stands for the rows",
+        "if it stands for the effect that stays, record it where that happens, such as in the handler"
+        f" of a call; write `atomic {{ {event.text} }}` only if the effect is certain here, which it is"
+        f" not after a timeout; if it stands for the rows, write `{deferring} {{ {event.text} }}`",
         (Note(effect, "this effect stays after a rollback"),),
     )

@@ -16,7 +16,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.routines import is_wait
 from dsmc.frontend.pitfalls.database_calls import (
-    WRITES,
+    MAY_WRITE,
     Call,
     find_call,
     hide_database_code,
@@ -78,7 +78,7 @@ class _Path(NamedTuple):
         """Return the path after a call of a database. `D851` reports an event that follows a commit."""
         if call.operation in ("begin", "commit", "rollback"):
             return self._replace(is_in_transaction=call.operation == "begin")
-        is_saved = call.operation in (*WRITES, "update_if") and not self.is_in_transaction
+        is_saved = call.operation in MAY_WRITE and not self.is_in_transaction
         return self.save(call.place) if is_saved else self
 
 
