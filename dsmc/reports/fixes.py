@@ -38,7 +38,8 @@ FIXES = (
     ),
     UsualFix(
         (_STUCK_RUN,),
-        "bound the retries, or to set aside the work that fails every time",
+        "give each retry a way to end: answer a repeated request too, and bound or set aside work"
+        " that fails every time",
         "stuck_consumer",
     ),
     # Atomic commit
@@ -102,7 +103,8 @@ FIXES = (
             "step during compensation",
             "step after the end",
         ),
-        "let a compensation leave a marker, and to refuse a step that finds the marker",
+        "let a compensation leave a marker, to refuse a step that finds the marker, and to end the"
+        " saga only when each compensation is confirmed",
         "saga_barrier",
     ),
     UsualFix(
@@ -112,7 +114,8 @@ FIXES = (
     ),
     UsualFix(
         ("missing compensation",),
-        "compensate every step that may have run, and to retry until that is confirmed",
+        "keep a saga going, also after a crash or a repeated request, until every step has taken"
+        " effect, or every step that may have run is compensated",
         "order_saga",
     ),
     UsualFix(
@@ -128,7 +131,7 @@ FIXES = (
     UsualFix(
         ("unfinished saga",),
         "save each request with the saga, to retry it until it is answered or given up,"
-        " and then to record the end",
+        " to answer a repeat too, and then to record the end",
         "stuck_refund",
     ),
     # Replicated objects

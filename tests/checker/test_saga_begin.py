@@ -3,8 +3,10 @@
 import pytest
 
 from dsmc import Options, check, load
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.reduce.plan import Reductions
+from dsmc.reports.fixes import find_usual_fix
 from tests.support.generator.shapes.sagas import HEARTBEAT, STYLES, write_saga
 from tests.support.laws.stuck import decide_by_interpreter
 from tests.support.laws.subject import Spec
@@ -90,6 +92,15 @@ DESIGNS = {
     "outbox": (write_outbox(f"atomic {{ {SAVE}; s.begin }}"), "holds"),
     "lost row": (write_outbox("atomic { placed := true; s.begin }; row := true"), "violated"),
     "early begin": (write_outbox(f"s.begin; atomic {{ {SAVE} }}"), "violated"),
+    "begin after a saved write": (
+        write(
+            """role Shop { stable placed: bool; var is_active: bool
+              action place when not placed { atomic { placed := true; is_active := true } }
+              timeout relay when is_active { s.begin; is_active := false; s.end } }""",
+            faults="restart Shop at most 1",
+        ),
+        "violated",
+    ),
     "crash for good": (write_outbox(f"atomic {{ {SAVE}; s.begin }}", "crash Shop"), "violated"),
     "rolled back": (
         DATABASE + write("role Shop { process { db.begin(); s.begin; db.rollback() } }"),
@@ -174,15 +185,89 @@ def test_the_headline_says_what_the_saga_waits_for(report_on, text, clause):
     assert sentence == f"Unfinished saga: the saga of Shop has begun, but can never end; {clause}."
 
 
+@pytest.mark.parametrize(
+    ("code", "remedy"),
+    [
+        ("s.begin", "answer a repeat"),
+        ("s.begin; s.step(1)", "until every step has taken effect, or"),
+        ("s[self].end; s[self].step(1)", "only when each compensation is confirmed"),
+    ],
+    ids=["unfinished", "half done", "late step"],
+)
+def test_the_usual_fix_covers_each_way_to_the_anomaly(report_on, code, remedy):
+    report = report_on(write(f"role Shop {{ on start {{ {code} }} }}"))
+    violated = next(result for result in report.results if result.trace)
+    assert remedy in find_usual_fix(violated.prop, violated.trace).remedy
+
+
+def test_a_loop_says_that_a_saga_stays_unfinished(report_on):
+    trace = report_on(DESIGNS["kept lock"][0]).result(AT_REST).trace
+    assert trace.turning_point == "at least one saga of `s` stays unfinished, whatever work is done"
+
+
 def test_the_headline_names_the_saga_that_cannot_end(report_on):
     trace = report_on(write(ONE_OF_TWO)).result(AT_REST).trace
     assert "saga 2 of Shop has begun" in trace.diagnosis.sentence
 
 
-@pytest.mark.parametrize(("name", "is_advised"), [("early begin", True), ("lost row", False)])
+@pytest.mark.parametrize(
+    ("name", "is_advised"),
+    [("early begin", True), ("lost row", False), ("begin after a saved write", False)],
+)
 def test_a_begin_before_the_first_write_gets_advice(report_on, name, is_advised):
     trace = report_on(DESIGNS[name][0]).result(AT_REST).trace
     assert ("Record `begin` in the `atomic`" in trace.render("text")) == is_advised
+
+
+@pytest.mark.parametrize(
+    ("roles", "events"),
+    [
+        ("role Shop { on start { s.begin } }", ["begins the saga"]),
+        (
+            "role Shop { on start { s[self].begin; s[(self, 1)].step(1); s[(self, 1)].end(true) } }",
+            [
+                "begins the saga of Shop",
+                "performs step 1 in saga 1 of Shop",
+                "ends saga 1 of Shop in success",
+            ],
+        ),
+        (
+            "role Customer { on start { s[self].begin } }\nrole Shop { on start { s[self].end } }",
+            ["begins the saga of Customer", "ends the saga of Shop"],
+        ),
+        (
+            "role Shop { process web { s[self].end }; process job { s[(self, 1)].begin } }",
+            ["begins the saga of Shop (job)", "ends the saga of Shop (web)"],
+        ),
+    ],
+    ids=["one", "numbers", "nodes", "threads"],
+)
+def test_steps_name_their_saga_if_there_are_several(report_on, roles, events):
+    trace = report_on(write(roles)).result(AT_REST).trace
+    assert sorted(text for step in trace.steps for text in step.said) == sorted(events)
+    if len(events) > 1:
+        assert events[0].removeprefix("begins ") in trace.diagnosis.sentence
+
+
+@pytest.mark.parametrize(
+    ("statement", "repaired"),
+    [
+        ("begin s[self]", "s[self].begin"),
+        ("end s[(self, 1)](true)", "s[(self, 1)].end"),
+        ("end s[owners[1]]", "s[owners[1]].end"),
+    ],
+)
+def test_a_leading_keyword_is_moved_behind_the_saga(report_on, statement, repaired):
+    with pytest.raises(Mistakes) as caught:
+        report_on(write(f"role Shop {{ on start {{ atomic {{ skip; {statement} }} }} }}"))
+    assert [error.help for error in caught.value.diagnostics] == [f"write `{repaired}`"]
+
+
+def test_the_warning_of_a_late_begin_fails_no_strict_check(spec, run_dsmc):
+    text = write_outbox(f"{SAVE}; s.begin").replace("s.end", "s.step(1); s.end")
+    result = run_dsmc("check", spec(text), "--strict")
+    assert "warning[D819]" in result.output
+    assert result.exit_code == 0, result.output
 
 
 @pytest.mark.parametrize(
@@ -217,6 +302,11 @@ def test_a_begin_belongs_inside_the_transaction(report_on, code, warnings):
     shop = f"role Shop {{ process {{ {code}; s.end }} }}"
     report = report_on(DATABASE + write(shop, faults="restart Shop at most 1"))
     assert [warning.code for warning in report.warnings] == warnings
+
+
+def test_the_note_on_a_missing_begin_names_both_places(report_on):
+    report = report_on(write("role Shop { on start { s.step(1); s.end } }"))
+    assert "record `s.begin` in the `atomic` or the transaction" in " ".join(report.notes)
 
 
 def test_a_step_may_be_named_begin(report_on):

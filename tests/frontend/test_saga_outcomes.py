@@ -59,7 +59,7 @@ def test_observers_and_monitors_follow_the_definition(spec, saga, rewrite):
     [
         (".step(a); .end(true)", None, ""),
         (".step(a); .compensate(a); .step(b); .end(true, {b})", None, ""),
-        (".step(a); .end", "missing compensation", "end(true, required_steps)"),
+        (".step(a); .end", "missing compensation", "meant to succeed without step b"),
         (".step(a); .step(b); .end(false)", "missing compensation", ""),
         (".step(a); .compensate(a); .step(b); .end(true)", "false success", "end(true, steps)"),
         (".step(a); .end(true, Step)", "false success", ""),

@@ -207,6 +207,10 @@ _HABITS = (
     (r"\b(0[xX]\w*[g-zG-Z]\w*|0[xX])\b", "the digits after `0x` are 0 to 9 and a to f"),
     (r"^[^{]*(?:\{[^{]*)?[\w)] *(\|) *[\w(](?!.*(?: in |=>))", INSTEAD_OF_BAR),
     # dsmc's own forms, incomplete
+    (
+        r"\b((?P<event>begin|end) +(?P<owner>[\w.]+\[(?:[^\[\]]|\[[^\[\]]*\])*\]))(?! *\.)",
+        "write `{owner}.{event}`",
+    ),
     (rf"{_START}(never +stuck) *\{{.*", _UNNAMED_GOAL),
     (rf"{_START}(never +stuck(?: +\w+)?)\b(?! *\w)(?:(?<= stuck)|(?! *\{{)).*", _NEVER_STUCK),
     (
@@ -354,7 +358,9 @@ def _find_habit(error: Diagnostic, line: str) -> Diagnostic | None:
             if _is_at(match, index):
                 span = Span(source, line_start + match.start(1), line_start + match.end(1))
                 problem = "needs a name" if help == _UNNAMED_GOAL else "is not valid syntax"
-                return Diagnostic("D102", f"`{span.text}` {problem}", span, help=help)
+                parts = match.groupdict()  # the help may quote the named groups of its pattern
+                advice = help.format(**parts) if parts else help
+                return Diagnostic("D102", f"`{span.text}` {problem}", span, help=advice)
     return None
 
 

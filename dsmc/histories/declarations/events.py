@@ -72,7 +72,7 @@ _DELIVERIES = Unchecked(
 )
 _SAGA_ENDS = Unchecked(
     "every accepted saga ends",
-    "record `{recorder}.begin` in the `atomic` that first saves it",
+    "record `{recorder}.begin` in the `atomic` or the transaction that first saves it",
     event="begin",
 )
 

@@ -260,7 +260,11 @@ class AllOrCompensated:
         """Return how to record a saga that does on purpose what a violating event shows, or ""."""
         saga = self._find_saga(state, event)
         if event.method == "end" and event.value in _NO_ARGUMENTS and not saga.has_failed:
-            return f"If a step is optional, {_STATE_OUTCOME}"
+            missing = _name_steps(*self._list_missing(saga))
+            return (
+                "At `end`, every step must be in effect, or none."
+                f" Only if the saga is meant to succeed without {missing}, {_STATE_OUTCOME}"
+            )
         if event.method == "end" and event.value is True:
             return "If success does not need it, name the steps that it needs: `end(true, steps)`."
         breach = self._check(saga, event)

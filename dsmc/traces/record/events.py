@@ -110,6 +110,12 @@ class Entry(Frozen):
         """Is it a step or a compensation of a saga?"""
         return self.kind == DOES and self.method in ("step", "compensate", "cancel")
 
+    def describe_in(self, saga: str) -> str:
+        """Return the `phrase` of a saga's event with the name of that saga: `ends saga 2 of Shop`."""
+        if self.is_effect:
+            return fill("{} in {}", self.phrase, saga)
+        return self.phrase.replace("the saga", saga)
+
     def find_lane(self, trace: TraceData) -> int | None:
         """Return the lane of its label. The effect of a saga belongs to the node that records it."""
         actor = trace.steps[self.step].lane if self.is_effect else None

@@ -10,7 +10,7 @@ from dsmc.ir.goals import find_saga_observer
 from dsmc.ir.history import BROKEN
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import AnyTrace
-from dsmc.traces.record.phrases import Phrase, quote
+from dsmc.traces.record.phrases import Phrase, fill, quote
 from dsmc.traces.record.threads import name_node
 from dsmc.traces.runs.lasso import States
 from dsmc.traces.runs.steps import steps_of
@@ -48,11 +48,12 @@ def explain_stuck_run(
     return replace(trace, steps=tuple(steps), decisive=point.step, turning_point=claim)
 
 
-def _describe_lost_goal(machine: PythonMachine, prop: y.Quiescent, run: Run) -> Phrase:
+def _describe_lost_goal(machine: PythonMachine, prop: y.Quiescent, run: Run) -> str:
     """Return what work cannot achieve after the point of no return."""
     sagas = find_saga_observer(machine.system, prop)
     if sagas and machine.decode(run.states[-1])[sagas.variable] != BROKEN:
-        return Phrase("no work can end every saga of ", quote(sagas.history.name))
+        template = "at least one saga of {} stays unfinished, whatever work is done"
+        return fill(template, quote(sagas.history.name))
 
     claim = Phrase("no work can make ", quote(prop.name), " true")
     node = get_work_explorer(machine, prop).find_lost_goal(run).node

@@ -18,7 +18,7 @@ from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.data import AnyTrace, Tag
 from dsmc.traces.record.events import DOES, Entry, Story, list_entries
 from dsmc.traces.record.operations import Recording, list_transactions
-from dsmc.traces.wording.diagnosis.clients import name_clients
+from dsmc.traces.wording.diagnosis.clients import Actor, name_clients
 from dsmc.traces.wording.diagnosis.of_database import diagnose_database
 from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
 from dsmc.traces.wording.diagnosis.of_liveness import (
@@ -40,7 +40,8 @@ def diagnose(
     trace: AnyTrace, system: System, prop: Property, story: Story, claims: Sequence[Claim]
 ) -> AnyTrace:
     """Return the trace with the operations and events of its histories, and their anomaly if any."""
-    story = name_clients(trace, system, story)
+    actors = [Actor(step.lane, step.thread) for step in trace.steps]
+    story = name_clients(system, actors, story)
     observers = [observer for observer in system.observers if observer.refines is None]
     for observer in observers:
         if trace.name in observer.properties and not isinstance(prop, Temporal):

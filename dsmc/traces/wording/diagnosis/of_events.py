@@ -14,7 +14,6 @@ from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated, Saga
 from dsmc.histories.observing.uncommitted import UncommittedReads
-from dsmc.ir.history import BEGIN_SAGA
 from dsmc.ir.system import Observer
 from dsmc.traces.explanation.whereabouts import find_whereabouts
 from dsmc.traces.explanation.why import make_world
@@ -151,12 +150,7 @@ def _describe_effect(trace: TraceData, entry: Entry) -> str:
     actor = str(entry.node) if lane is None else trace.lanes[lane].name
     if actor == str(entry.node) and not entry.thread:
         return fill("{} {}", actor, entry.phrase)
-    saga = Saga(entry.node, entry.thread).name
-    if entry.method == BEGIN_SAGA:
-        return fill("{} begins {}", actor, saga)
-    if entry.method == "end":
-        return fill("{} ends {}", actor, saga)
-    return fill("{} {} in {}", actor, entry.phrase, saga)
+    return fill("{} {}", actor, entry.describe_in(Saga(entry.node, entry.thread).name))
 
 
 def _find_timeout(trace: TraceData, late: Entry) -> tuple[str, ...]:

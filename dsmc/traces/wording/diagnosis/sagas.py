@@ -105,7 +105,7 @@ def _list_blocked_statements(system: System, world: World, node: str) -> list[st
 def explain_early_begin(
     trace: TraceData, cited: Sequence[Entry], entries: Sequence[Entry]
 ) -> list[str]:
-    """Return where to record a cited `begin`, if its node has crashed after it without saving anything."""
+    """Return where to record a cited `begin`, if its node then crashed while nothing was saved yet."""
     ended = {(entry.node, entry.thread) for entry in entries if entry.method == "end"}
     begins = (entry for entry in cited if entry.method == BEGIN_SAGA)
     begin = next((entry for entry in begins if (entry.node, entry.thread) not in ended), None)
@@ -116,13 +116,12 @@ def explain_early_begin(
     if lane is None or crash is None or begin.step == 0:
         return []
 
-    before = trace.states[begin.step - 1]
-    after = trace.states[crash.number]
-    for variable in Purpose.DECLARED.select(_get_system(trace).variables).values():
-        is_own = variable.owner is None or variable.owner.name == trace.lanes[lane].role
-        is_saved = is_own and variable.storage in SAVED
-        if is_saved and before[variable.name] != after[variable.name]:
-            return []
+    # Any earlier write may be the one that saved the saga, even one by another node.
+    variables = Purpose.DECLARED.select(_get_system(trace).variables).values()
+    saved = [variable.name for variable in variables if variable.storage in SAVED]
+    first, *later = trace.states[: crash.number + 1]
+    if any(state[name] != first[name] for state in later for name in saved):
+        return []
 
     template = (
         "{} crashed in {}, after `begin` but before it had saved anything."

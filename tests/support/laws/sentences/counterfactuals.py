@@ -297,13 +297,16 @@ def is_stuck_at_first(scene, name, node):
     return is_point_of_no_return(scene, 0, name, node)
 
 
-@CAUSE("after step {n}, no work can end every saga of {code}[ (perhaps already earlier)]")
+@CAUSE(
+    "after step {n}, at least one saga of {code} stays unfinished, whatever work is done"
+    "[ (perhaps already earlier)]"
+)
 def dooms_saga(scene, number, history):
     is_own = History(scene.run).declaration.name == history
     return is_own and not can_recover(scene.run, number)
 
 
-@CAUSE("from the start, no work can end every saga of {code}")
+@CAUSE("from the start, at least one saga of {code} stays unfinished, whatever work is done")
 def dooms_saga_at_first(scene, history):
     return dooms_saga(scene, 0, history)
 

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from dsmc.backends.observing import plain
 from dsmc.histories import words
+from dsmc.ir.system import SAVED, Purpose
 from dsmc.traces.record.threads import name_node
 from tests.support.laws.evidence import is_failing
 from tests.support.laws.sentences.clients import number_thread
@@ -296,7 +297,7 @@ def contradicts_outcome(history, saga, outcome, steps):
 
 
 @REASON(
-    "If <a step is optional|the saga may go on after a compensation>, state success with"
+    "If <the saga may go on after a compensation>, state success with"
     " `end(true, required_steps)` and failure with `end(false)`.",
     "If <success does not need it>, name the steps that it needs: `end(true, steps)`.",
 )
@@ -304,9 +305,21 @@ def fits_advice(scene, case):
     return History(scene.run).find(None, "compensate" if "compensation" in case else "end")
 
 
-@REASON("{node} <begins|ends> {saga}")
-def delimits_saga(scene, actor, verb, saga):
-    events = History(scene.run).find(saga(), _METHODS[f"{verb} the saga"])
+@REASON(
+    "At `end`, every step must be in effect, or none. Only if the saga is meant to succeed without"
+    " {steps}, state success with `end(true, required_steps)` and failure with `end(false)`."
+)
+def ends_without(scene, steps):
+    history = History(scene.run)
+    end = max(history.find(None, "end"))
+    saga = (end.node, end.thread) if history.declaration.delegated else end.node
+    return steps().isdisjoint(_list_in_effect(history, saga, end))
+
+
+@REASON("{node} <begins|ends> {saga}[ in <success|failure>]")
+def delimits_saga(scene, actor, verb, saga, outcome):
+    texts = [write(outcome == "success")] if outcome else []
+    events = History(scene.run).find(saga(), _METHODS[f"{verb} the saga"], *texts)
     return any(actor == (scene.run.find_actor(one.step) or one.node) for one in events)
 
 
@@ -458,6 +471,9 @@ def crashes_after_begin(scene, node, number):
     run = scene.run
     begins = History(run).find(None, "begin_saga")
     has_crash = any(event.kind == "crash" for event in run.events[number])
-    return has_crash and any(
-        begin.step <= number and run.find_actor(begin.step) == node for begin in begins
-    )
+    has_begun = any(one.step <= number and run.find_actor(one.step) == node for one in begins)
+    variables = Purpose.DECLARED.select(run.system.variables).values()
+    saved = [variable.name for variable in variables if variable.storage in SAVED]
+    first, *later = run.trace.states[: number + 1]
+    has_saved = any(state[name] != first[name] for state in later for name in saved)
+    return has_crash and has_begun and not has_saved
