@@ -146,7 +146,9 @@ def render_violation(
     causes = list_cause_lines(trace, detail)
     earlier = text.find_same_run(trace, printed) if detail is Detail.NORMAL else None
     if earlier and causes and causes == list_cause_lines(earlier, detail):
-        excerpt, causes = [], []  # the same bug, seen by another property
+        # It is the same bug, seen by another property.
+        excerpt = []
+        causes = []
 
     opening = _list_headlines(trace, has_heading=has_heading)
     run = [*text.render_run(trace, detail, earlier), *_list_final_facts(trace, detail)]

@@ -56,7 +56,7 @@ def test_the_verdicts_survive_a_bug_unless_the_check_is_strict(stage, spec, monk
     [
         "replay.add_title",
         "replay._explain_steps",
-        "render.text.render_for_terminal",
+        "render.text.render_run",
         "render.svg.render",
     ],
 )

@@ -193,9 +193,7 @@ def test_reports_say_it(spec: Callable[[str], Path]) -> None:
     path = str(spec(COUNTER + "model m { expect all hold }\n"))
     told = CliRunner().invoke(main, ["check", path]).output
     assert f"implied          holds, {NEVER_3}" in told
-    assert (
-        f"counter: m: implied holds, {NEVER_3}" in CliRunner().invoke(main, ["test", path]).output
-    )
+    assert f"\nimplied holds, {NEVER_3}" in CliRunner().invoke(main, ["test", path]).output
     data = CliRunner().invoke(main, ["check", "--json", path]).output
     assert '"reasons": [\n      "`x == 3` was never true"' in data
 

@@ -55,7 +55,7 @@ def test_verdicts_survive_a_crash(spec):
     assert (process.returncode, "error[D750]" in err) == (4, True)
     assert "shallow  violated" in out
     assert "deep     unknown (crashed)" in out
-    assert out.count("right") == 2
+    assert out.count("right   [line") == 2
 
 
 @linux

@@ -133,8 +133,7 @@ def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
     [
         ("depth 4; exhaustive, in 12.34 s", "depth 4; exhaustive"),
         ("stopped after 0.02 s: all are decided", "stopped: all are decided"),
-        ("states  transitions  seconds", "states  transitions"),
-        ("39           76     0.21  faults: none", "39           76  faults: none"),
+        ("39 states, exhaustive, 0.21 s", "39 states, exhaustive"),
         ("a fee of 0.25, in 3 steps", "a fee of 0.25, in 3 steps"),
     ],
 )

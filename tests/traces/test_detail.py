@@ -124,7 +124,7 @@ def test_five_lanes_fit_into_1000_pixels_and_arrows_keep_their_clocks():
 def test_the_option_selects_the_level_of_every_output(run, detail, spec, tmp_path):
     page = tmp_path / "page.html"
     result = run(spec(COUNTER), "--detail", detail, "--out", tmp_path / "out", "--html", page)
-    assert ("noise := true" in result.stdout) == (detail is not Detail.BRIEF)
+    assert ("A  noise := true" in result.stdout) == (detail is not Detail.BRIEF)
     texts = list_texts((tmp_path / "out/counter/p.svg").read_text("utf-8"))
     assert ("noise := true" in texts) == (detail is Detail.FULL)
     assert ("n := 1" in texts) == (detail is not Detail.BRIEF)

@@ -45,7 +45,7 @@ def test_a_forgotten_sync_is_visible_and_its_write_is_marked(spec, parts, loss):
     assert f"unsynced {loss}" in result.shown.render()
     assert "loses an unsynced write to log" in result.shown.render("text", "brief")
     assert "loses an unsynced write" in result.shown.render("svg", "brief")
-    span, _ = locate_cause(job, result)
+    span = locate_cause(job, result).span
     assert span.text == parts[1].split("; ")[-1]
 
 
@@ -90,7 +90,7 @@ invariant kept { W.stage == 1 implies %s }
 )
 def test_a_write_that_survives_is_not_marked(spec, writes, fault):
     job, result = find_violation(spec(WRITER % (writes, fault, "W.x[0] <= W.x[1]")))
-    span, _ = locate_cause(job, result)
+    span = locate_cause(job, result).span
     assert span.text == "x[1] := 8"
     assert result.shown.render().count(" is lost") == 1
 

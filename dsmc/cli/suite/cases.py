@@ -59,6 +59,7 @@ from dsmc.reports.commands.check import (
     report_text,
 )
 from dsmc.reports.document import title
+from dsmc.reports.guarantees import map_parts
 from dsmc.reports.json import as_data
 from dsmc.reports.library_places import find_use, locate_diagnostic
 from dsmc.reports.stale_traces import (
@@ -188,6 +189,7 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         summary=summarise_model(report),
         verdict_text=verdict_text,
         sizes=describe_sizes(report.system),
+        parts=tuple(map_parts(report.system).items()),
         basis=get_basis(report),
         settled_class=find_settled_class(report),
         settled_excuses=find_settled_excuses(report),

@@ -80,9 +80,7 @@ def _describe_caveats(
             span = Span(job.files[-1].source, 0, 0)
         level = "warning" if caveat.kind.is_warning and caveat not in accepted else "note"
         text = str(caveat)
-        yield Finding(
-            caveat.kind.value, text, span, level, subject=text, is_caveat=True, summary=text
-        )
+        yield Finding(caveat.kind.value, text, span, level, subject=text, is_caveat=True)
 
 
 def describe_failure(job: Job, unmet: Surprise, span: Span) -> Finding:
@@ -97,12 +95,16 @@ def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
     if case.basis is None or not (found.caveats or found.failures):
         return case
     basis = case.basis.add_caveats(found.caveats)
-    findings = [describe_failure(job, unmet, unmet.span) for unmet in found.failures]
-    if not case.verdict_text:
-        findings = list(map(add_comparison, findings, found.failures))
+    parts = dict(case.parts)
+    findings = []
+    for unmet in found.failures:
+        finding = describe_failure(job, unmet, unmet.span)
+        finding = replace(finding, summary=rename_parts(unmet.describe(), parts))
+        findings.append(finding if case.verdict_text else add_comparison(finding, unmet))
     failing = {unmet.span for unmet in found.failures}
     remarks = [caveat for caveat in found.caveats if caveat.span not in failing]
-    findings += _describe_caveats(job, remarks)
+    for finding in _describe_caveats(job, remarks):
+        findings.append(replace(finding, summary=rename_parts(finding.message, parts)))
 
     lines = [click.style(caveat, fg="yellow") for caveat in remarks]
     for unmet in found.failures:

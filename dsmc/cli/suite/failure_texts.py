@@ -92,7 +92,8 @@ class FailureTexts:
 
     def _add_runs(self, finding: Finding, heading: str, violations: Sequence[Violation]) -> Finding:
         first, *others = violations
-        finding = replace(finding, advice=(*list_cause_lines(first.trace), *first.advice))
+        with contain_defect("printing a trace"):
+            finding = replace(finding, advice=(*list_cause_lines(first.trace), *first.advice))
         if self._detail is Detail.FULL:
             return finding  # the whole report is printed
         if any(first.result is consequence for consequence in list_consequences(self._report)):
@@ -119,8 +120,7 @@ def add_comparison(finding: Finding, unmet: Surprise, helps: Sequence[str] = ())
     advice += [f"help: {text}" for text in (*helps, unmet.describe_acceptance()) if text]
     excerpt = render_excerpt(finding.span) if finding.span.text else []
     body = "".join(f"{line}\n" for line in (*excerpt, *advice))
-    heading = finding.summary or unmet.describe()
-    return replace(finding, heading=heading, body=body, advice=tuple(advice))
+    return replace(finding, heading=finding.summary, body=body, advice=tuple(advice))
 
 
 def _list_helps(result: Result) -> list[str]:
