@@ -455,8 +455,11 @@ def test_check_and_test(spec: Callable[[str], Path], searches: list[int]) -> Non
     assert len(searches) == 3
 
 
-def test_the_cache_itself(spec: Callable[[str], Path], folder: Path) -> None:
+def test_the_cache_itself(
+    spec: Callable[[str], Path], folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """It removes what is its own, and nothing else."""
+    monkeypatch.setattr(key, "tool", lambda: "any")  # or the first check would store that hash too
     run("check", spec(SPEC))
     stranger = folder / "answers" / "letter.txt"
     stranger.write_text("not ours")

@@ -6,6 +6,7 @@ import time
 import pytest
 
 from dsmc.checker.cache import package
+from dsmc.frontend.syntax import tables
 
 
 @pytest.fixture
@@ -29,6 +30,14 @@ def test_unchanged_files_are_read_once(module, reads, monkeypatch):
     monkeypatch.setattr(package, "_TIME_RESOLUTION", -60)
     assert package.hash_folder(str(module.parent)) == package.hash_folder(str(module.parent))
     assert reads == [str(module)]
+
+
+def test_clearing_the_cache_removes_the_hash(module, tmp_path, monkeypatch):
+    monkeypatch.setattr(package, "_TIME_RESOLUTION", -60)
+    package.hash_folder(str(module.parent))
+    (stored,) = (tmp_path / "cache").iterdir()
+    tables.clear()
+    assert not stored.exists()
 
 
 def test_a_file_that_could_change_unnoticed_is_read_again(module, reads, monkeypatch):
