@@ -157,7 +157,8 @@ class ClassSearch:
         decides_availability = required.is_availability and required.is_decisive
         loses_availability = decides_availability and verdict is Verdict.VIOLATED
         is_only_fault = not partitions.others
-        if self._own_check and (verdict is Verdict.HOLDS or (loses_availability and is_only_fault)):
+        settles_class = verdict is Verdict.HOLDS or (loses_availability and is_only_fault)
+        if self._own_check and settles_class:
             return Row(required, partitioned, partitioned)
 
         baseline = self._find_baseline(required, group, partitions)
