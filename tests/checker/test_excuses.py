@@ -93,6 +93,7 @@ def test_a_warning_is_an_excuse_and_gets_no_second_line(run, code):
 def test_only_a_finished_search_refutes_a_warning(run, monkeypatch):
     catches_up = CODES["D807"].wrong.replace("role P {", "role P { on restart { k.decide(false) };")
     assert not run(catches_up).warnings
+    monkeypatch.setattr("dsmc.checker.review.shared_search.answer_reviews", lambda *_: None)
     monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="no budget"))
     assert [warning.code for warning in run(catches_up).warnings] == ["D807"]
 
