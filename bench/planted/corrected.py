@@ -38,6 +38,15 @@ CORRECTED = {
         "frontend/test_slow_timeouts.py::test_a_fault_may_hold_up_any_wait[receive]",
         Skip("frontend.lower.slow_calls", "_SlownessTests._may_be_held_up", "x.FALSE"),
     ),
+    "0.11.0: the `serve` of a call without a budget never waits": Fault(
+        "frontend/test_slow_timeouts.py"
+        "::test_a_fault_may_hold_up_the_handler_of_a_call_without_a_budget[lose Copied at most 1]",
+        Edit(
+            "frontend.lower.serve_waits",
+            "serve_waits=waits)",
+            "serve_waits=waits) if instance.slow_timeouts is not None else instance",
+        ),
+    ),
     "0.11.0: a fault condition reads no call number": Fault(
         "checker/test_call_numbers.py::test_the_loss_of_the_second_reply_is_found",
         Edit("frontend.call_numbers", "if part.message in self._kinds:", "if False:"),

@@ -244,7 +244,7 @@ class CallInstance(Frozen):
     is_private: bool
     #: How many timeouts may hit calls that are only slow, or None for any number.
     slow_timeouts: int | None
-    #: Lowering finds this out if there is such a limit.
+    #: Lowering finds this out if any instance has such a limit.
     serve_waits: ServeWaits = ServeWaits.NEVER
 
     @property

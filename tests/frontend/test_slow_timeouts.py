@@ -104,6 +104,13 @@ def test_a_fault_behind_the_server_frees_the_timeout(checked, fault):
     assert (report.result("fails").word == "reachable") == bool(fault)
 
 
+@pytest.mark.parametrize("fault", ["", "lose Copied at most 1", "crash Backup at most 1"])
+def test_a_fault_may_hold_up_the_handler_of_a_call_without_a_budget(checked, fault):
+    backup = "message Copy\nmessage Copied\nrole Backup { on Copy { reply Copied } }"
+    report = checked(NESTED.replace("busy := true", REPLICATE) + backup, fault)
+    assert (report.result("fails").word == "reachable") == bool(fault)
+
+
 @pytest.mark.parametrize("wait", WAITS)
 def test_a_fault_may_hold_up_any_wait(checked, wait):
     report = checked(WAITING.format(serve=WAITS[wait]), "crash Backup at most 1")

@@ -23,14 +23,13 @@ from dsmc.ir.traversal import walk_with_calls
 
 
 def note_serve_waits(program: Program) -> Program:
-    """Record how the handlers of each instance with a budget of timeouts may wait."""
-    if all(instance.slow_timeouts is None for instance in program.call_instances):
-        return program
+    """Record how the handlers of each instance may wait.
+
+    This includes the instances without a budget of timeouts, since a `serve` with one may call them.
+    """
     analysis = _WaitAnalysis(program)
 
     def note(instance: CallInstance) -> CallInstance:
-        if instance.slow_timeouts is None:
-            return instance
         waits = max(analysis.classify_handlers(instance.request), default=ServeWaits.NEVER)
         return replace(instance, serve_waits=waits)
 
