@@ -57,6 +57,23 @@ def test_a_selection_of_models_does_not_concern_other_specs(run_dsmc):
     assert run_dsmc("test", "--strict", "--model", "other").exit_code == 0
 
 
+def test_the_other_specs_are_still_judged(run_dsmc):
+    Path("orphan.dsm").write_text(PROPERTIES[0])
+    Path("lamp.dsm").write_text(LAMP + "role A { action idle when not lit { skip } }")
+    result = run_dsmc("test", "--strict")
+    assert "it never runs" in result.output
+    assert "not judged" not in result.output
+
+
+def test_a_file_that_does_not_load_may_have_the_missing_model(run_dsmc):
+    Path("orphan.dsm").write_text(PROPERTIES[0])
+    Path("broken.dsm").write_text('import "orphan.dsm"\nmodel m { expect }')
+    result = run_dsmc("test", "--strict")
+    assert result.exit_code == 2
+    assert "D726" not in result.output
+    assert "not judged" in result.output
+
+
 def test_pytest_fails_as_well(pytester):
     Path("orphan.dsm").write_text(PROPERTIES[0])
     pytester.runpytest().assert_outcomes(passed=1)

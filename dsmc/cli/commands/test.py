@@ -137,9 +137,12 @@ def test(
     except Mistakes as mistakes:
         complain(mistakes)
         sys.exit(MISTAKE)
-    if strict and not left_out:
-        items, skipped = fail_unmodelled(items, skipped)
-    cluster = stay_connected(cluster, workers, (one for one in items if isinstance(one, Job)))
+    jobs = [item for item in items if isinstance(item, Job)]
+    if len(jobs) < len(items):
+        left_out = jobs  # a file that did not load may have models of any spec
+    elif strict and jobs and not left_out:
+        items, skipped = fail_unmodelled(jobs, skipped)
+    cluster = stay_connected(cluster, workers, jobs)
     limits = Limits(max_states, max_time, max_memory)
     options = Options(
         limits=limits, engine=engine, threads=threads, reductions=reductions,

@@ -58,13 +58,9 @@ def collect(
 
 
 def fail_unmodelled(
-    items: Sequence[Job | Case], skipped: Sequence[Skipped]
+    jobs: Sequence[Job], skipped: Sequence[Skipped]
 ) -> tuple[list[Job | Case], list[Skipped]]:
     """Turn each skipped spec with properties into a failed case, as `--strict` asks."""
-    if not items or any(isinstance(item, Case) for item in items):
-        # The run fails anyway, and a file that did not load may have the missing model.
-        return list(items), list(skipped)
-
     failed = []
     still_skipped = []
     for entry in skipped:
@@ -72,7 +68,7 @@ def fail_unmodelled(
             failed.append(make_error_case(entry.path, Mistakes((error,))))
         else:
             still_skipped.append(entry)
-    return [*items, *failed], still_skipped
+    return [*jobs, *failed], still_skipped
 
 
 def select(

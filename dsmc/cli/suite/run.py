@@ -119,8 +119,6 @@ def _run_cases(
     """Return one case for each item, even after an interrupt."""
     jobs = [item for item in items if isinstance(item, Job)]
     options = replace(settings.options, workers=min(settings.options.workers, len(jobs)))
-    if len(jobs) < len(items):  # a file that did not load may have models of any spec
-        left_out = jobs
     review = SuiteReview(jobs, options, known_answers() if settings.use_cache else None, left_out)
     cases: list[Case] = []
     bar = ProgressBar(len(jobs), enabled=is_parallel(options))

@@ -9,23 +9,12 @@ from pathlib import Path
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Source
+from dsmc.checker.expectations import PropertyNode
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.traffic import inside
 
-_PROPERTIES = (
-    ast.Formula,
-    ast.Law,
-    ast.LeadsTo,
-    ast.Witness,
-    ast.WitnessAction,
-    ast.Scenario,
-    ast.NoDeadlock,
-    ast.NoAnomaly,
-    ast.Guarantee,
-    ast.Refines,
-    ast.AssertStatement,
-)
+_Checked = PropertyNode | ast.NoDeadlock | ast.NoAnomaly | ast.Guarantee | ast.AssertStatement
 _HELP = "add `model default { expect all hold }`, or also name the folder with its models"
 
 
@@ -42,7 +31,7 @@ def diagnose_unmodelled(path: Path) -> Diagnostic | None:
         if isinstance(item, ast.Component):
             continue  # its properties belong to the specs that use it
         for node in inside(item):
-            if isinstance(node, _PROPERTIES):
+            if isinstance(node, _Checked):
                 message = f"no model checks the properties of {path.as_posix()}"
                 return Diagnostic("D726", message, node.span, "never checked", _HELP)
     return None
