@@ -12,6 +12,7 @@ import pytest
 import dsmc
 from dsmc.base.frozen import replace
 from dsmc.checker.verdicts import build_results
+from dsmc.engine.stop import states_limit
 from tests.support.common import ROOT
 
 DATA = ROOT / "tests/data/strict"
@@ -179,10 +180,21 @@ def test_a_strict_reading_has_no_budget(run, monkeypatch):
     assert run("test free_refund.dsm --strict").exit_code == 1
 
 
+def test_a_line_accepts_a_reading_that_no_limit_can_decide(run, monkeypatch):
+    from dsmc.checker.review.excuses.search import Answer, ReadingSearch
+
+    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="it is not supported"))
+    result = run("test free_refund.dsm --strict")
+    assert result.exit_code == 3
+    assert "raise the limit" not in result.output
+    add_to_last_model("free_refund.dsm", list_advice(result.output))
+    assert run("test free_refund.dsm --strict").exit_code == 0
+
+
 def test_an_undecided_reading_is_unknown(run, monkeypatch):
     from dsmc.checker.review.excuses.search import Answer, ReadingSearch
 
-    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="a limit"))
+    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt=states_limit(5)))
     assert run("test free_refund.dsm").exit_code == 0
     result = run("test free_refund.dsm --strict")
     assert result.exit_code == 3
@@ -347,6 +359,7 @@ def test_code_beyond_the_random_walks_is_found_by_a_search(run):
     assert limited.exit_code == 3
     assert "expected: reset (spec.dsm:4) runs; found: that is unknown" in limited.output
     assert list_advice(limited.output) == []
+    assert list_advice(run("test spec.dsm --strict --max-states 50").output) == []  # from the cache
 
 
 @pytest.mark.parametrize("command", ["check", "test"])

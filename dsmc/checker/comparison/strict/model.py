@@ -50,13 +50,15 @@ def _judge_excuses(report: Report, result: Result) -> Iterator[Surprise]:
             )
     for name, doubt in result.undecided_readings:
         if name not in accepted:
+            is_limited = name in result.limited_readings
             yield Surprise(
                 expected,
                 doubt,
                 result.name,
                 unknown=True,
+                accepted_by="" if is_limited else f"expect {result.name} excuses {name}",
                 kind=CaveatKind.INCOMPLETE_REVIEW,
-                is_cut_short=True,
+                is_cut_short=is_limited,
             )
     for caveat in report.missing_reviews:
         yield Surprise(expected, str(caveat), result.name, unknown=True, kind=caveat.kind)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
+from typing import NamedTuple
 
 from dsmc.base.caching import cached_property
 from dsmc.base.caveats import Caveat, CaveatKind
@@ -37,7 +38,7 @@ from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.strategies.stuck.search import LABEL, StuckQuestion
 from dsmc.checker.verdicts import add_details, adopt_vacuity, find_named_result, rename_result
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import catch_stop
+from dsmc.engine.stop import RESUMABLE, catch_stop, cause_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import (
     find_parts,
@@ -87,6 +88,22 @@ def add_excuses(check: Check, report: Report) -> Report:
     )
 
 
+class _Doubt(NamedTuple):
+    """Why a stricter reading is undecided."""
+
+    summary: str
+    reason: str
+
+    @property
+    def is_limited(self) -> bool:
+        """Could a longer search decide it?"""
+        return self.reason == NO_BUDGET or cause_of(self.reason) in RESUMABLE
+
+    def describe(self) -> str:
+        """Return the note of a report."""
+        return f"{self.summary}: {self.reason}"
+
+
 class _Review:
     """Collects the excuses of one report."""
 
@@ -111,7 +128,7 @@ class _Review:
         #: By the name of the property.
         self._excuses: dict[str, list[Excuse]] = {result.name: [] for result in report.results}
         #: By the name of the property, and then of the reading.
-        self._doubts: dict[str, dict[str, str]] = {result.name: {} for result in report.results}
+        self._doubts: dict[str, dict[str, _Doubt]] = {result.name: {} for result in report.results}
 
     @cached_property
     def _program(self) -> Program:
@@ -135,7 +152,7 @@ class _Review:
             elif reading.loop:
                 self.warnings.append(warn_of_endless_run(result.prop, reading, statement))
             elif reading.doubt:
-                doubt = f"the search for stuck states was cut short: {reading.doubt}"
+                doubt = _Doubt("the search for stuck states was cut short", reading.doubt)
                 self._doubts[result.name][STUCK] = doubt
             elif reading.is_endless or _never_rests(result):
                 self._recovering.append(result.name)
@@ -282,7 +299,7 @@ class _Review:
         if finding.assumption:
             self._assumptions.append(f"{result.name}: {finding.assumption}")
         if finding.doubt:
-            doubt = f"the search for a saga that never ends was cut short: {finding.doubt}"
+            doubt = _Doubt("the search for a saga that never ends was cut short", finding.doubt)
             self._doubts[result.name][STUCK] = doubt
         return self._select_trace(result, finding.excuse) if finding.excuse else None
 
@@ -364,7 +381,7 @@ class _Review:
                 return self._excuse_stuck(result, stuck, f"{statement} never stuck", name)
             reason = stuck.doubt
         if reason:
-            doubt = f"the stricter check with `{statement}` was cut short: {reason}"
+            doubt = _Doubt(f"the stricter check with `{statement}` was cut short", reason)
             self._doubts[result.name][name] = doubt
         elif warning:
             self.warnings.remove(warning)  # the search has refuted it
@@ -402,7 +419,8 @@ class _Review:
         ):
             runner.raise_if_stopped()
             return check_reading()
-        self._doubts[result.name][reading] = f"the stricter checks were cut short: {caught.reason}"
+        doubt = _Doubt("the stricter checks were cut short", caught.reason)
+        self._doubts[result.name][reading] = doubt
         return None
 
     def _may_get_stuck(self, promise: Promise, stated: StatedReading) -> bool:
@@ -455,11 +473,13 @@ class _Review:
         """Return a result with its excuses."""
         excuses = tuple(self._excuses[result.name])
         doubts = self._doubts[result.name]
+        notes = {name: doubt.describe() for name, doubt in doubts.items()}
         return replace(
             result,
             excuses=excuses,
-            excuse_doubt=next(iter(doubts.values()), ""),
-            undecided_readings=tuple(doubts.items()),
+            excuse_doubt=next(iter(notes.values()), ""),
+            undecided_readings=tuple(notes.items()),
+            limited_readings=tuple(name for name, doubt in doubts.items() if doubt.is_limited),
         )
 
 
