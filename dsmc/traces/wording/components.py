@@ -137,7 +137,7 @@ def _simplify_message(message: Message) -> Message:
     _, kind = split_qualified(message.kind)
     fields = expand(label).items  # they lack a number that is reused
     has_serial_number = len(fields) > 1 and fields[0].name == "number"
-    kept = len(fields) - has_serial_number
+    kept = len(fields) - 1 if has_serial_number else len(fields)
 
     def simplify(term: Term) -> str:
         items = term.items[len(term.items) - kept :]
