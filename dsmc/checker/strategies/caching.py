@@ -37,11 +37,12 @@ class VariantCache:
 
     def recall(self) -> Findings | None:
         """Return the findings of an earlier check of the same system."""
-        found = self._memory.recalled() if self._memory else None
-        if found:
-            self._work = found.work
-            self._runner.cached_work += found.work
-        return found
+        return self._memory.recalled() if self._memory else None
+
+    def count_saved_work(self, found: Findings) -> None:
+        """Count the work behind recalled findings, once they are valid and so replace a search."""
+        self._work = found.work
+        self._runner.cached_work += found.work
 
     def replay_previous(self) -> dict[int, Run]:
         """Return the counterexamples of the last check that still replay, even if the spec was edited."""
