@@ -84,6 +84,20 @@ def test_the_check_starts_again_if_only_the_search_exceeds_the_default(spec, mon
 
 
 @pytest.mark.slow
+def test_the_check_starts_again_before_the_search_ends_without_a_listener(spec, monkeypatch):
+    """With fresh numbers, the abandoned requests of this loop give more states than the limit."""
+    monkeypatch.setattr(api, "infer_endless_calls", lambda job, _: job)
+    client = "process { while not done { done := rpc.call(Server, true) != none } }"
+    text = write(client, "const SLOW_TIMEOUTS = 0", "faults { lose at most 1 }")
+    text = text.replace("return ready", "await ready; return true")
+    counts = []
+    options = replace(OPTIONS, limits=Limits(states=300_000))
+    report = check(*load(spec(text)), options, watch=lambda now: counts.append(now.states))
+    assert is_endless(report.job)
+    assert max(counts) < options.limits.states / 2
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("was_inferred", [False, True])
 def test_a_checkpoint_keeps_its_numbering(spec, tmp_path, monkeypatch, was_inferred):
     (job,) = load(spec(write(LOOP)))

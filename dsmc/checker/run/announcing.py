@@ -26,6 +26,7 @@ from dsmc.checker.verdicts import Evidence, build_results
 from dsmc.engine.outcome import NOT_TOLD, Run
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import catch_stop
+from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.ir import system as y
 from dsmc.traces.runs.steps import ReplayError
 
@@ -38,6 +39,9 @@ class Announcer:
     It announces the results for which `is_valid` says that they carry over to the original program.
     A side check announces proofs only together with one that it has no range error. Otherwise an
     error that the main search finds later could void them.
+
+    Without a listener, it takes from a running search only the runs that exceed `CALLS`. Such a run
+    restarts the check (see `endless_calls`), and the search that has found it might never end.
     """
 
     def __init__(
@@ -56,6 +60,12 @@ class Announcer:
         self._notice = notice
         self._is_valid = is_valid
         self._properties = target.system.properties  # without the probes
+        #: The properties whose runs are announced while the searches go on.
+        self.followed = {
+            number
+            for number, prop in enumerate(self._properties)
+            if known.has_listener or limits_calls(prop)
+        }
         self._ledger = Ledger()
         #: The properties whose runs were already fetched from a search.
         self._seen: set[int] = set()
@@ -69,14 +79,16 @@ class Announcer:
         """Record the runs of a search. Its proofs may still be retracted."""
         self._ledger += ledger.select(ledger.runs)
         self._seen.update(ledger.runs)
-        self._pending |= {n: run for n, run in ledger.runs.items() if run is not NOT_TOLD}
+        for number, run in ledger.runs.items():
+            if number in self.followed and run is not NOT_TOLD:
+                self._pending[number] = run
 
     @meter_apart()  # it is no work of the search
     def watch(self, now: Progress) -> None:
         """Announce what a running search has found so far."""
         if now.find_run is not None:
             for number in sorted(now.decided - self._seen):
-                if number < len(self._properties) and (run := now.find_run(number)):
+                if number in self.followed and (run := now.find_run(number)):
                     self._pending[number] = run
                 self._seen.add(number)
         self.announce_runs()
@@ -107,7 +119,7 @@ class Announcer:
         with catch_stop(self._notice):  # a stop must not discard the results of the plan
             for number in sorted(self._pending):
                 run = self._pending.pop(number)
-                if number in self._explained or number >= len(self._properties):
+                if number in self._explained:
                     continue
                 with phase("replaying a counterexample"), no_overtime(), suppress(ReplayError):
                     if self._options.minimise and not is_witness(self._properties[number]):
@@ -128,6 +140,8 @@ class Announcer:
 
     def announce_proofs(self, found: Outcome) -> None:
         """Announce the safety properties that an outcome proves for good."""
+        if not self._known.has_listener:
+            return
         self.add(found.ledger)
         found = found.add(self._ledger)
         if self._is_side_check and self._target.machine.error not in found.ledger.proved:
