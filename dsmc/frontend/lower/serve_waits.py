@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.optional import limits_slow_timeouts
 from dsmc.frontend.prelude.components import REMOTE_CALL
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
@@ -27,6 +28,8 @@ def note_serve_waits(program: Program) -> Program:
 
     This includes the instances without a budget of timeouts, since a `serve` with one may call them.
     """
+    if not limits_slow_timeouts(program):
+        return program
     analysis = _WaitAnalysis(program)
 
     def note(instance: CallInstance) -> CallInstance:
