@@ -177,6 +177,16 @@ def test_outside_a_transaction_a_block_runs_at_once(failed, spec):
     assert [one.code for one in list_warnings(spec, BOOK + text)] == ["D850"]
 
 
+def test_an_instance_in_an_imported_file_gets_its_warnings(spec, tmp_path):
+    text = """const ON = false
+    role R { process { if ON { db.start() }; on commit { g += 1 } } }"""
+    library = tmp_path / "library.dsm"
+    library.write_text(spec(BOOK + text).read_text())
+    importer = tmp_path / "importer.dsm"
+    importer.write_text('spec importer\nimport "library.dsm"\n')
+    assert [warning.code for warning in warnings(*load(importer))].count("D850") == 1
+
+
 @pytest.mark.parametrize("update", ["g += 1", "on commit { g += 1 }"])
 def test_a_transaction_spans_the_runs_of_a_handler(checked, update):
     text = f"""message Do(command: 0..2) fifo

@@ -48,7 +48,7 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
     yield from map(Suspect, effects.check_histories(inlined))
     yield from map(Suspect, effects.check_labels(inlined))
     yield from map(Suspect, constants.check_conditions(inlined))
-    if _has_components(written):
+    if written.instances:
         from dsmc.frontend.pitfalls import transactions
 
         yield from map(Suspect, transactions.check_transactions(written))
@@ -59,7 +59,7 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
         yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, disks.check_torn_writes(written))
     yield from map(Suspect, outages.check_outages(written))
-    if _has_components(written):
+    if written.instances:
         from dsmc.frontend.pitfalls import stores
 
         yield from map(Suspect, stores.check_stores(written))
@@ -106,11 +106,6 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from map(Suspect, sagas.check_placement(program))
         yield from map(Suspect, saga_begins.check_begins(written))
     yield from map(Suspect, scenarios.check_partitions(program))
-
-
-def _has_components(program: Program) -> bool:
-    """`instances` lacks those of imported files, whose variables show them."""
-    return bool(program.instances) or any(v.is_in_component for v in program.variables)
 
 
 def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
