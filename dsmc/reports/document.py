@@ -104,7 +104,7 @@ class Document(Frozen):
     failures: Sequence[Cell] = ()
     #: Returns how the page presents the run of a violated result.
     describe: Callable[[Result], Violation] | None = None
-    #: The guarantee of each part at rest. The page has no row that would explain such a name.
+    #: The guarantee of each generated part. The page has no row that would explain such a name.
     parts: Mapping[str, str] | None = None
 
     def list_stated_caveats(self) -> set[Caveat]:

@@ -1,8 +1,9 @@
 """Presents a guarantee as one thing, under the name that the user wrote.
 
 The checker turns `guarantee all_or_compensated(s)` into two properties: `all_or_compensated` for every
-state, and `all_or_compensated_at_rest` for quiescent states. A strict check adds stricter readings, which
-have names of their own. Programs see all these names, but a headline or a summary shows only the first.
+state, and `all_or_compensated_at_rest` for quiescent states. Likewise, `durability(tx, rows)` has the part
+`durability_on_recovery`. A strict check adds stricter readings, which have names of their own. Programs see
+all these names, but a headline or a summary shows only the one that the user wrote.
 """
 
 from __future__ import annotations
@@ -18,7 +19,6 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir.system import System
 
-AT_REST = "at rest"
 UNDER_STRICT = "under --strict"
 #: A name, or quoted code, in which names must stay as they are.
 _WORD = re.compile(r"`[^`]*`|[\w.']+(?<!\.)")
@@ -34,16 +34,28 @@ class FailedPart(NamedTuple):
 
 
 def map_parts(system: System) -> dict[str, str]:
-    """Return the name of the guarantee for the name of each part at rest."""
-    names = (observer.properties for observer in system.observers)
-    return {at_rest: guarantee for guarantee, at_rest in names}
+    """Return the name of the guarantee for the generated name of each part."""
+    parts = {}
+    for observer in system.observers:
+        guarantee = observer.promise.property
+        parts |= {name: guarantee for name in observer.properties if name != guarantee}
+    return parts
+
+
+def describe_part(part: str, guarantee: str) -> str:
+    """Return what a generated name adds to that of its guarantee: `at rest` or `on recovery`."""
+    suffix = part.removeprefix(f"{guarantee}_").rstrip("'")
+    return suffix.replace("_", " ")
 
 
 def rename_parts(text: str, parts: Mapping[str, str]) -> str:
     """Write `reliable (at rest)` for `reliable_at_rest`, except in a line that is to be pasted."""
 
-    def rename(word: re.Match[str]) -> str:
-        return f"{parts[word[0]]} ({AT_REST})" if word[0] in parts else word[0]
+    def rename(match: re.Match[str]) -> str:
+        word = match[0]
+        if guarantee := parts.get(word):
+            return f"{guarantee} ({describe_part(word, guarantee)})"
+        return word
 
     return _WORD.sub(rename, text)
 
@@ -62,12 +74,12 @@ def is_plain_violation(unmet: Surprise) -> bool:
 def name_guarantee(job: Job, system: System, name: str) -> str:
     """Return what a headline calls a property.
 
-    An `expect` line for a guarantee does not cover its part at rest, so it makes the part worth naming.
+    An `expect` line for a guarantee does not cover its part, so it makes the part worth naming.
     """
     guarantee = map_parts(system).get(name, name)
     expected = {line.name for line in job.expectations if isinstance(line, ExpectProperty)}
     if guarantee != name and guarantee in expected:
-        return f"{guarantee} ({AT_REST})"
+        return f"{guarantee} ({describe_part(name, guarantee)})"
     return guarantee
 
 
@@ -87,7 +99,7 @@ def find_failed_part(
     parts = [part for part, guarantee in map_parts(system).items() if guarantee == result.name]
     for other in results:
         if other.name in parts and other.verdict is Verdict.VIOLATED:
-            return FailedPart(f"fails {AT_REST}", other)
+            return FailedPart(f"fails {describe_part(other.name, result.name)}", other)
     for unmet in filter(is_excused_run, surprises):
         if unmet.property in (result.name, *parts):
             return FailedPart(f"fails {UNDER_STRICT}", next(iter(unmet.counterexamples), None))

@@ -6,7 +6,7 @@ guarantee. Neither shows a guarantee as passed while one of its parts has failed
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import click
@@ -22,9 +22,9 @@ from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
 from dsmc.reports.document import Cell, build_cell, is_internal, is_listed, name_property
 from dsmc.reports.guarantees import (
-    AT_REST,
     UNDER_STRICT,
     FailedPart,
+    describe_part,
     find_failed_part,
     is_excused_run,
     map_parts,
@@ -93,7 +93,7 @@ class VerdictRows:
         by_name = {result.name: result for result in self._listed}
         parts = map_parts(system)
         rows = []
-        for result in self._listed:
+        for result in _put_parts_below(self._listed, parts):
             cell = self._build_cell(result)
             if failed := self._find_failed_part(result):
                 cell = replace(cell, status=Verdict.VIOLATED.value, failed_part=failed)
@@ -103,7 +103,7 @@ class VerdictRows:
             if guarantee is None:
                 own_rows.append((name_property(result.prop, system), cell))
             elif self._adds_to(guarantee, result):
-                own_rows.append((f"  {AT_REST}", cell))
+                own_rows.append((f"  {describe_part(result.name, guarantee.name)}", cell))
             own_rows += [*self._list_clause_rows(result), *list_kind_rows(result)]
             # The property's own row links to the first of these runs.
             for run in _list_excused_runs(result)[1:]:
@@ -115,7 +115,7 @@ class VerdictRows:
         return [*rows, *self._fold_assertions()]
 
     def _adds_to(self, guarantee: Result, part: Result) -> bool:
-        """Return whether a part at rest has anything to show that the row of its guarantee lacks."""
+        """Return whether a part has anything to show that the row of its guarantee lacks."""
         if part.verdict is Verdict.HOLDS and not part.is_qualified:
             return False
         failed = self._find_failed_part(guarantee)
@@ -149,6 +149,19 @@ class VerdictRows:
             groups.setdefault(build_cell(result).text, []).append(result)
         for group in groups.values():
             yield f"{many(len(group), 'assertion')} in components", build_cell(group[0])
+
+
+def _put_parts_below(results: Sequence[Result], parts: Mapping[str, str]) -> list[Result]:
+    """Return the results with each part right after its guarantee. The checker may list it first."""
+    positions = {result.name: position for position, result in enumerate(results)}
+
+    def rank(result: Result) -> tuple[int, bool]:
+        guarantee = parts.get(result.name, "")
+        if guarantee in positions:
+            return positions[guarantee], True
+        return positions[result.name], False
+
+    return sorted(results, key=rank)
 
 
 def _list_excused_runs(result: Result) -> list[Result]:

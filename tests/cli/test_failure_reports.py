@@ -42,6 +42,17 @@ role Shop { on start { s.step(pay) } }
 guarantee all_or_compensated(s)
 model ci { expect all hold }
 """
+UNSYNCED = """spec journal
+history tx: transactions<1..1, 0..1> = 0
+role Store {
+  buffered rows: map<1..1, 0..1>
+  on start { tx.begin; tx.write(1, 1); rows[1] := 1; tx.commit; sync rows }
+  on restart { RECOVERY }
+}
+faults { restart Store at most 1 }
+guarantee durability(tx, Store.rows)
+model ci { expect all hold }
+"""
 UNANSWERED = """spec shop
 message Charge
 message Answer
@@ -128,6 +139,17 @@ def test_a_guarantee_has_not_passed_if_its_part_at_rest_fails(run):
         assert "_at_rest" not in text
         assert "holds" not in text
     assert "expected: all_or_compensated_at_rest holds" in Path("s.sarif").read_text()
+
+
+@pytest.mark.parametrize("recovery", ["skip", "tx.recover(rows)"])
+def test_a_guarantee_with_rows_fails_under_its_own_name(run, recovery):
+    output = run(UNSYNCED.replace("RECOVERY", recovery), "test --html page.html")
+    assert output.startswith("FAILED journal: ci: durability violated in 2 steps\n")
+    assert "_on_recovery" not in output
+    assert "at rest" not in output
+
+    names = [name for name, _, _ in list_page_rows()]
+    assert names == (["durability"] if recovery == "skip" else ["durability", "  on recovery"])
 
 
 def test_a_part_is_named_if_an_expect_line_covers_only_the_rest(run):

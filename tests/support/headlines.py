@@ -31,6 +31,6 @@ def list_undeclared_names(report):
     sources = [job.span.source, *(file.source for file in job.all_files)]
     written = re.findall(r"\w+", " ".join(f"{source.name} {source.text}" for source in sources))
     # `reliable(b, recovered)` is called `reliable_recovered`, and an assertion after its line.
-    parts = {observer.properties[1] for observer in report.system.observers}
-    properties = {result.name for result in report.results} - parts
+    names = (result.name for result in report.results)
+    properties = {name for name in names if not name.endswith(("_at_rest", "_on_recovery"))}
     return sorted(set(printed) - set(written) - properties)
