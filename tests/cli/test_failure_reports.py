@@ -42,6 +42,13 @@ role Shop { on start { s.step(pay) } }
 guarantee all_or_compensated(s)
 model ci { expect all hold }
 """
+UNDELIVERED = """spec mail
+history b: broadcast<1..1>
+role Sender { on start { b.send(1) } }
+role Receiver { var is_ready: bool; action take when is_ready { b.deliver(1) } }
+guarantee exactly_once(b)
+model ci { expect all hold }
+"""
 UNSYNCED = """spec journal
 history tx: transactions<1..1, 0..1> = 0
 role Store {
@@ -150,6 +157,14 @@ def test_a_guarantee_with_rows_fails_under_its_own_name(run, recovery):
 
     names = [name for name, _, _ in list_page_rows()]
     assert names == (["durability"] if recovery == "skip" else ["durability", "  on recovery"])
+
+
+def test_a_warning_does_not_say_that_a_failed_guarantee_holds(run):
+    output = run(UNDELIVERED, "test --markdown s.md --sarif s.sarif")
+    for text in (output, Path("s.md").read_text()):
+        assert "exactly_once fails at rest; otherwise it holds, but vacuously" in text
+        assert "exactly_once holds" not in text
+    assert "exactly_once holds, but vacuously" in Path("s.sarif").read_text()
 
 
 def test_a_part_is_named_if_an_expect_line_covers_only_the_rest(run):

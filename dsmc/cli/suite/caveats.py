@@ -18,7 +18,7 @@ from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
 from dsmc.reports.cases import UNDECIDED, UNMET, Case, Finding, Status
-from dsmc.reports.guarantees import map_parts, rename_parts
+from dsmc.reports.guarantees import find_failed_part, map_parts, rename_parts
 from dsmc.reports.json import describe_surprise
 from dsmc.traces.page.document import Cell
 
@@ -36,12 +36,26 @@ def list_caveat_findings(report: Report) -> list[Finding]:
     failing = set(_find_failing_excuses(report))
     remarks = [caveat for caveat in report.caveats if caveat not in failing]
     parts = map_parts(report.system)
-    merged = _merge_assumptions(report.results)
+    reworded = _reword_caveats(report)
     findings = []
     for finding in _describe_caveats(job, remarks, accepted):
-        summary = rename_parts(merged.get(finding.message, finding.message), parts)
+        summary = rename_parts(reworded.get(finding.message, finding.message), parts)
         findings.append(replace(finding, summary=summary))
     return findings
+
+
+def _reword_caveats(report: Report) -> dict[str, str]:
+    """Return what a summary says in place of some caveats. None may say of a failed guarantee that it holds."""
+    reworded: dict[str, str] = {}
+    others = []
+    for result in report.results:
+        if failed := find_failed_part(result, report.system, report.results, report.surprises):
+            opening = f"{result.name} {failed.text}; otherwise it holds"
+            for caveat in result.caveats:
+                reworded[caveat] = caveat.replace(f"{result.name} holds", opening, 1)
+        else:
+            others.append(result)
+    return reworded | _merge_assumptions(others)
 
 
 def _merge_assumptions(results: Iterable[Result]) -> dict[str, str]:
