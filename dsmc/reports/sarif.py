@@ -26,8 +26,8 @@ from dsmc.reports.cases import (
     Skipped,
     Status,
     list_causes,
+    list_caveats_by_spec,
     list_findings,
-    list_remarks,
 )
 from dsmc.reports.github import relate_to_workspace
 
@@ -106,8 +106,8 @@ def _render_log(
     notifications = [
         {"level": "note", "message": _to_message(f"skipped: {entry}")} for entry in skipped
     ]
-    for note in list_remarks(cases, "note"):
-        notifications.append({"level": "note", "message": _to_message(note.message)})
+    for scope, note in list_caveats_by_spec(cases, "note"):
+        notifications.append({"level": "note", "message": _to_message(f"{scope}: {note.message}")})
     if omitted > 0:
         text = f"{omitted:,} results are omitted to stay within GitHub's limits"
         notifications.append({"level": "warning", "message": _to_message(text)})

@@ -13,6 +13,7 @@ from dsmc.cli.suite.caveats import list_caveat_findings
 from dsmc.reports.cases import Case, Status, list_remarks
 from dsmc.reports.fixes import FIXES
 from dsmc.reports.guarantees import rename_parts
+from dsmc.reports.sarif import render_sarif
 from tests.support import golden
 from tests.support.pages import read_page
 
@@ -207,7 +208,18 @@ def test_properties_with_the_same_assumption_share_a_note(spec):
     findings = list_caveat_findings(replace(report, results=results))
     case = Case(job.path, job.name, Status.PASSED, tuple(findings))
     assert [note.message for note in list_remarks([case], "note")] == ["low, lower hold (probably)"]
-    assert findings[0].message == "low holds (probably)"
+
+    case = replace(case, title="counter: ci")
+    other = Case(job.path, "other", Status.PASSED, (), title="counter: other")
+    (note,) = list_remarks([case, other], "note")
+    assert note.message == "counter: ci: low, lower hold (probably)"
+
+    (sarif,) = json.loads(render_sarif([case]))["runs"]
+    notices = sarif["invocations"][0]["toolExecutionNotifications"]
+    assert [notice["message"]["text"] for notice in notices] == [
+        "counter: ci: low holds (probably)",
+        "counter: ci: lower holds (probably)",
+    ]
 
 
 def test_a_line_to_paste_keeps_the_name_of_a_part():
