@@ -45,7 +45,7 @@ def list_caveat_findings(report: Report) -> list[Finding]:
 
 
 def _reword_caveats(report: Report) -> dict[str, str]:
-    """Return what a summary says in place of some caveats. None may say of a failed guarantee that it holds."""
+    """Return what a summary says in place of some caveats, so that no failed guarantee seems to hold."""
     reworded: dict[str, str] = {}
     others = []
     for result in report.results:
