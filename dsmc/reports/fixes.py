@@ -44,7 +44,7 @@ FIXES = (
     ),
     # Atomic commit
     UsualFix(
-        ("split decision", "reversed decision", "conflicting outcomes"),
+        ("split decision", "reversed decision", "conflicting outcomes", "split outcome"),
         "store the one decision durably before anyone learns it, and never to change it",
         "atomic_commit",
     ),
