@@ -191,6 +191,8 @@ def _list_final_facts(trace: Trace, detail: Detail) -> list[str]:
             facts = []
         facts += [fact for fact in diagnosis.details if fact not in facts]
         facts = [fact for fact in facts if fact != diagnosis.sentence]
+    elif trace.witness and facts == [words.describe_witness(trace)]:
+        facts = []  # such as the message of a range error
     if not facts:
         return []
     return [f"  {words.outcome(trace)}:", *(f"    {fact}" for fact in facts)]

@@ -117,6 +117,12 @@ def test_a_failure_has_a_headline_a_line_a_run_a_cause_and_a_fix(run):
     assert summary.count(headline) == 1
 
 
+def test_a_range_error_does_not_repeat_its_headline_below_the_run(run):
+    output = run(COUNTER.replace(" when n < 3", ""), "check")
+    assert output.count("step 4: 4 is not in 0..3") == 1
+    assert "no_range_error is violated:" not in output
+
+
 def test_only_the_full_level_has_the_search_and_every_cause(run):
     short = run(STREAM, "check")
     assert re.search(r"\n  \d+ states; [^\n]*\n\n\Z", short)
