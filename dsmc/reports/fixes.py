@@ -132,7 +132,7 @@ FIXES = (
         ("unfinished saga",),
         "save each request with the saga, to retry it until it is answered or given up,"
         " to answer a repeat too, and then to record the end",
-        "stuck_refund",
+        "order_saga",
     ),
     # Replicated objects
     UsualFix(
