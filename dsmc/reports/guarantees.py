@@ -35,7 +35,7 @@ class FailedPart(NamedTuple):
 
 def map_parts(system: System) -> dict[str, str]:
     """Return the name of the guarantee for the generated name of each part."""
-    parts = {}
+    parts: dict[str, str] = {}
     for observer in system.observers:
         guarantee = observer.promise.property
         parts |= {name: guarantee for name in observer.properties if name != guarantee}
