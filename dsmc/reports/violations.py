@@ -23,7 +23,7 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.results import Excuse, Result, Surprise
 from dsmc.frontend.project import Job
-from dsmc.ir.system import System
+from dsmc.ir.system import Quiescent, System
 from dsmc.reports.cases import Cause
 from dsmc.reports.cause_places import locate_cause
 from dsmc.reports.fixes import find_usual_fix
@@ -150,7 +150,7 @@ def render_violation(
         excerpt = []
         causes = []
 
-    opening = _list_headlines(trace, has_heading=has_heading)
+    opening = _list_headlines(violation, has_heading=has_heading)
     run = [*text.render_run(trace, detail, earlier), *_list_final_facts(trace, detail)]
     while run and not run[-1]:
         run.pop()
@@ -172,10 +172,13 @@ def list_cause_lines(trace: TraceData, detail: Detail = Detail.NORMAL) -> list[s
     return [*(f"cause: {sentence}" for sentence in sentences), *needs, *rules]
 
 
-def _list_headlines(trace: Trace, *, has_heading: bool) -> list[str]:
+def _list_headlines(violation: Violation, *, has_heading: bool) -> list[str]:
+    trace = violation.trace
     verdict = [] if has_heading else [trace.headline]
     if trace.diagnosis is None and trace.witness:
-        return [*verdict, words.describe_witness(trace)]  # it quotes the doc comment
+        facts = words.describe_witness(trace)  # it quotes the doc comment
+        is_stuck = trace.loop is not None and isinstance(violation.result.prop, Quiescent)
+        return [*verdict, f"{facts} {trace.witness.context}" if is_stuck else facts]
     anomaly = [trace.diagnosis.sentence] if trace.diagnosis else []
     claim = [f"  ({words.summarise(trace.doc)})"] if trace.doc else []
     return [*anomaly, *verdict, *claim]

@@ -90,3 +90,4 @@ def test_the_report_quotes_the_test_as_its_line_and_its_cause(run_dsmc, spec):
     output = run_dsmc("check", spec(OUT_OF_ORDER)).stdout
     assert "| " + OUT_OF_ORDER.splitlines()[-3] in output
     assert "of the loop, `first.entry == stored + 1` is false: 2 != 0 + 1" in output
+    assert "Log.stored is 0, not 2 while the system is stuck in a loop" in output
