@@ -20,6 +20,8 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import CallInstance, Fault, Handler, Proc, Process, Program
 from dsmc.ir.system import Function, Take
 
+#: The local name by which the condition of a fault reads the field `number` of its message.
+_NUMBER_IN_FAULT = own("field.number")
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE, Op.IN, Op.BAG_HAS, Op.CONTAINS)
 
 
@@ -72,7 +74,7 @@ class _NumberSearch:
             case s.Pattern(kind, bound, equal) if kind in self._kinds:
                 return bound[0] is not None or equal[0] is not None
             case Fault() if part.message in self._kinds:
-                return own("field.number") in x.free_names(part.when)
+                return _NUMBER_IN_FAULT in x.free_names(part.when)
             case Take(_, name, _, labels):
                 given = dict(labels)
                 return ".number" in given and given.get("message", name) in self._kinds

@@ -396,4 +396,7 @@ def test_mistakes(text: str, code: str, message: str) -> None:
 def test_what_can_be_promised_is_named() -> None:
     text = f"object o {{ {CELL} }}\nhistory h: o\nguarantee pram(h)\n"
     (problem,) = check_spec((parse(Source("objects", text)),), Instance()).problems
-    assert problem.help == "`o` supports `linearizable`, `sequential`, `available`"
+    assert (
+        problem.help
+        == "`o` supports `strict_linearizable`, `linearizable`, `sequential`, `available`"
+    )

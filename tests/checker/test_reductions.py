@@ -233,7 +233,8 @@ SLICED = "variables sliced away"
 
 
 def dsmc(*arguments: str) -> str:
-    return CliRunner().invoke(main, arguments).output
+    """Return the output at the level of detail that names the reductions."""
+    return CliRunner().invoke(main, [*arguments, "--detail", "full"]).output
 
 
 def test_of_what_is_large_only(spec: Write) -> None:

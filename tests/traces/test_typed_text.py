@@ -54,6 +54,9 @@ READERS = {
         "wording/words.py:_quote_claim",
         "wording/words.py:summarise",
     },
+    "It shortens a sentence that the cache and checkpoints store as plain text": {
+        "record/data.py:claim",
+    },
     "They read a whole source file, to highlight it or to save a scenario": {
         "page/document.py:highlight",
         "scenarios/export.py:_compile",
@@ -342,7 +345,7 @@ invariant p { A.n == 0 }
         ("rollback", "rollback"),
         ("defer {word}", "defer 0"),
         ("look up a rather long key → {word}", "look up → 0"),
-        ("set {word} := a rather long value", "set 0"),
+        ("set {word} := a rather long value", "set 0 := …"),
         ("{word} returns a rather long value", "returns"),
     ],
 )

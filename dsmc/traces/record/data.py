@@ -380,6 +380,11 @@ class Need(Frozen):
     #: lack it, so it takes no part in equality.
     restriction: str = ""
 
+    @property
+    def claim(self) -> str:
+        """The first half of `text`, without the search that has shown it: `needs: a crash`."""
+        return self.text.partition("; ")[0]
+
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Need) and self._key(self)[:-1] == self._key(other)[:-1]
 

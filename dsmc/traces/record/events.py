@@ -56,6 +56,13 @@ _WORDS = {
     ("decide", True): ("decides to commit", "COMMIT"),
     ("decide", False): ("decides to abort", "ABORT"),
 }
+#: The phrases of the events that mention their saga, for a run with several sagas.
+_OF_NAMED_SAGA: dict[object, str] = {
+    BEGIN_SAGA: "begins {}",
+    "end": "ends {}",
+    ("end", True): "ends {} in success",
+    ("end", False): "ends {} in failure",
+}
 _MULTICAST = ("multicasts {} to {}", "send {} to {}")
 _READY_WITH_KEYS = ("has issued the writes of {}", "ready {}")
 #: The events whose first argument is a key.
@@ -114,7 +121,8 @@ class Entry(Frozen):
         """Return the `phrase` of a saga's event with the name of that saga: `ends saga 2 of Shop`."""
         if self.is_effect:
             return fill("{} in {}", self.phrase, saga)
-        return self.phrase.replace("the saga", saga)
+        key = ("end", bool(self.args[0])) if self.method == "end" and self.texts else self.method
+        return fill(_OF_NAMED_SAGA[key], saga) if key in _OF_NAMED_SAGA else self.phrase
 
     def find_lane(self, trace: TraceData) -> int | None:
         """Return the lane of its label. The effect of a saga belongs to the node that records it."""

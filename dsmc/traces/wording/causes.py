@@ -113,9 +113,8 @@ def summarise_needs(trace: TraceData) -> str:
         if not need.restriction:
             claims.append(need.text)
         elif need.verdict != "violated" or not has_required:
-            claim, _, _ = need.text.partition("; ")
-            claims.append(claim)
-    return "; ".join(claims)
+            claims.append(need.claim)
+    return join("; ", claims)
 
 
 def _state_turning_point(trace: AnyTrace, point: TurningPoint) -> AnyTrace:

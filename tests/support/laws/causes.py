@@ -16,6 +16,7 @@ from contextlib import suppress
 from itertools import permutations
 from typing import NamedTuple
 
+from dsmc.backends.python.events import Described
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Node, replace
@@ -32,6 +33,7 @@ from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.record import findings as f
 from dsmc.traces.record.changes import read_status
+from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.locations import read_entry
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.ticks import Wait
@@ -306,10 +308,24 @@ class Claim:
             else:
                 moving = successors[: work if isinstance(self.prop, y.Quiescent) else own]
                 require(set(moving) - {state}, "the run can still end well")
-            stack += set(successors[:own]) - seen
+            following = set(successors[:own])
+            if "no further fault" in self.trace.turning_point:
+                following &= self.list_faultless_targets(state)
+            stack += following - seen
             seen.update(stack)
             if len(seen) > MOST_STATES:
                 raise TooLarge
+
+    def list_faultless_targets(self, state):
+        """A step of the spec's own code may have a fault inside, such as a declared throw."""
+        actions = [action for action in self.system.actions if action.origin.kind.is_own]
+        targets = set()
+        for step in self.machine.steps_from(state, actions):
+            described = Described.among(step.events)
+            emits_fault = any(s.is_fault_type(event.instance.type) for event in described)
+            if not (emits_fault or fault_in(step)):
+                targets.add(step.target)
+        return targets
 
     # ------------------------------------------------------------ alternative runs
 
