@@ -55,8 +55,8 @@ SECONDS = {
     **dict.fromkeys([*ROTATING, "planted[0]", "other[30]"], 100),
     "required": 600,
     "quick": 1,
-    "cheap": 0.05,
-    "skipped": 0.07,
+    "cheap": 0.02,
+    "skipped": 0.03,
     "release": 500,
     "deleted": 1,
 }
