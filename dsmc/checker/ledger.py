@@ -125,7 +125,7 @@ class Open(Frozen):
     note: str
     #: The scopes within which no run violates it, as in `Bounded`.
     scopes: tuple[str, ...] = ()
-    #: Why a run or a proof was withdrawn. A refinement of the program may resolve the doubt.
+    #: Why a run or a proof was withdrawn. A finer program may resolve the doubt.
     doubt: DoubtKind | None = None
 
 
@@ -171,7 +171,7 @@ class Relation(enum.Enum):
     #: It may lack runs of the program, so it proves nothing about it.
     UNDER_APPROXIMATION = enum.auto()
     #: It is the same program, perhaps modelled more precisely.
-    REFINEMENT = enum.auto()
+    SAME_PROGRAM = enum.auto()
 
 
 Entry: TypeAlias = Proved | RunFound | CaseFound | Bounded | Open | Skipped | Transferred
@@ -312,7 +312,7 @@ class Ledger(Frozen):
 
         * A run or case is valid, unless its trace is `spurious`: impossible in the target.
         * A proof is valid if it is conclusive in the variant and that has every run of the target.
-        * Only a refinement can explain why a property of the target is undecided.
+        * Only the same program can explain why a property of the target is undecided.
         """
         has_every_run = relation is not Relation.UNDER_APPROXIMATION
         entries: dict[int, Entry] = {}
@@ -328,7 +328,7 @@ class Ledger(Frozen):
                 case Skipped():
                     is_valid = has_every_run
                 case _:
-                    is_valid = relation is Relation.REFINEMENT
+                    is_valid = relation is Relation.SAME_PROGRAM
             if entry is not None and is_valid and number not in spurious:
                 if isinstance(entry, Proved | RunFound | CaseFound):
                     entry = Transferred(entry, source, number)

@@ -154,8 +154,8 @@ class _Analysis:
 
     def _find_stable(self, goal: x.Expr, tests: list[x.Expr]) -> x.Expr:
         """Return a Boolean combination of the tests that implies the goal, and that no step falsifies."""
-        refined = chain.from_iterable(map(_refine, tests))
-        predicates = list(dict.fromkeys(refined))
+        split = chain.from_iterable(map(_split_test, tests))
+        predicates = list(dict.fromkeys(split))
         steps = blocks(self._network.writers(*predicates))
         # A cube is a conjunction that gives truth values to some of the predicates.
         cubes = self._prover.stable_region(goal, predicates, steps) or ()
@@ -171,7 +171,7 @@ def _list_atomic_tests(expr: x.Expr) -> Iterator[x.Expr]:
         yield expr
 
 
-def _refine(test: x.Expr) -> list[x.Expr]:
+def _split_test(test: x.Expr) -> list[x.Expr]:
     """Split a test such as `pc == critical` into one per value, so "not yet" differs from "no longer"."""
     match test:
         case x.Apply(Op.EQ | Op.NE, (place, x.Lit(_, t.Enum() as enum))):

@@ -1,4 +1,4 @@
-"""Designs that retry forever are decided by a short ladder of variants."""
+"""Designs that retry forever are decided by a short series of variants."""
 
 from pathlib import Path
 
@@ -93,7 +93,7 @@ def test_a_declared_duplicate_is_not_spurious(spec):
     assert report.result("once").word == "violated"
 
 
-def test_a_refinement_reports_its_range_error():
+def test_a_finer_program_reports_its_range_error():
     report = check_file(DATA / "hidden_overflow.dsm")
     assert list_words(report) == {"q": "unknown", "no_range_error": "violated"}
 

@@ -109,7 +109,7 @@ def test_the_unreduced_search_agrees(spec, forgets, verdict):
 @pytest.mark.slow
 def test_a_lasso_beyond_the_bound_is_found_if_no_approximation_decides(spec, monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.liveness.Budget", lambda *_: Budget(5))
-    monkeypatch.setattr("dsmc.checker.plan.variants.ladder.may_merge", lambda *_: False)
+    monkeypatch.setattr("dsmc.checker.plan.variants.unbounded.may_merge", lambda *_: False)
     report = decide(spec, "NODES=2", "FORGETS=true", reductions=Reductions(after=0))
     assert words(report)["detected"] == "violated"
     assert "a longer search for lassos" in {attempt.variant for attempt in report.attempts}

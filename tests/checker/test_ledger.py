@@ -154,10 +154,10 @@ def transfer(entries, relation, spurious=(), source=PROBED):
 @pytest.mark.parametrize(
     ("entry", "valid"),
     [
-        (Proved(), {Relation.OVER_APPROXIMATION, Relation.REFINEMENT}),
-        (Skipped(), {Relation.OVER_APPROXIMATION, Relation.REFINEMENT}),
+        (Proved(), {Relation.OVER_APPROXIMATION, Relation.SAME_PROGRAM}),
+        (Skipped(), {Relation.OVER_APPROXIMATION, Relation.SAME_PROGRAM}),
         (RunFound(SHORT), set(Relation)),
-        (Open("a limit"), {Relation.REFINEMENT}),
+        (Open("a limit"), {Relation.SAME_PROGRAM}),
     ],
 )
 def test_which_entries_transfer(entry, valid):
@@ -172,8 +172,8 @@ def test_a_spurious_run_does_not_transfer_nor_a_proof_that_it_cuts_off():
 def test_a_transferred_run_stays_with_its_system_and_is_matched_by_name():
     reverse = replace(PROBED, system=replace(SYSTEM, properties=SYSTEM.properties[::-1]))
     there = len(NAMES) - 1 - A
-    ledger = transfer({there: RunFound(SHORT)}, Relation.REFINEMENT, source=reverse)
-    again = transfer(ledger.entries, Relation.REFINEMENT)
+    ledger = transfer({there: RunFound(SHORT)}, Relation.SAME_PROGRAM, source=reverse)
+    again = transfer(ledger.entries, Relation.SAME_PROGRAM)
     assert (again.entries[A].source.probed, again.entries[A].number) == (reverse, there)
     assert not again.runs
     assert again.judge(PROBED, A) is Verdict.VIOLATED

@@ -60,7 +60,7 @@ EXAMPLES = [
     (findings.Unfinished, BUSY),
     (findings.Reversal, GUARD),
     (findings.Reversal, THREAD),
-    (findings.Stall, LATE),
+    (findings.Neglect, LATE),
 ]
 
 

@@ -62,7 +62,7 @@ SPECS = {
           timeout finish when load > 0 { load -= 1; stage += 1; if stage == 2 { LATER } }
         }
         invariant p { not bad }""",
-    findings.Stall: """var bad: bool
+    findings.Neglect: """var bad: bool
         role A {
           timer lease: 0..2 = 2
           var holds: bool = true

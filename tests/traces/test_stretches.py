@@ -37,7 +37,7 @@ CAUSES = {
 role Slow { var done: bool; process { let seen = x; sleep T; x := seen + 1; done := true } }
 role Fast { var done: bool; process { x += 1; done := true; sleep 0 } }
 invariant both { Slow.done and Fast.done implies x == 2 }""",
-    findings.Stall: """role Leader {
+    findings.Neglect: """role Leader {
   timer patience: 0..T = T div 2
   var leading: bool = true
   timeout resign when leading and patience == 0 { leading := false }

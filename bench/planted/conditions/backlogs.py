@@ -1,10 +1,10 @@
-"""The rule that a backlog is finite, in both engines, and the ladder of variants that uses it."""
+"""The rule that a backlog is finite, in both engines, and the series of variants that uses it."""
 
 from bench.planted.edits import Edit, Fault, Skip
 
 _RULE = "search/test_backlogs.py::test_"
 _STAYS = f"{_RULE}a_real_cycle_stays"
-_LADDER = "checker/test_endless_retries.py::test_"
+_RETRIES = "checker/test_endless_retries.py::test_"
 _BLOCKS = "checker/test_queues_at_rest.py::test_a_blocked_queue_gets_no_proof"
 _QUEUES = "reduce.protocol.blocked_queues"
 _FLOWS = "backends.flows"
@@ -84,20 +84,20 @@ FAULTS = {
         f"{_RULE}a_throw_still_counts_as_a_step",
         Skip("frontend.lower.merged_sends", "_throws_freely", "False"),
     ),
-    "ladder: a further loss is spurious": Fault(
-        f"{_LADDER}a_design_may_rely_on_its_budget_of_losses",
+    "approximations: a further loss is spurious": Fault(
+        f"{_RETRIES}a_design_may_rely_on_its_budget_of_losses",
         Edit(f"{_VARIANTS}.decisions", "loses and self.loses_more", "False"),
     ),
-    "ladder: an observer stays until range errors are decided": Fault(
-        f"{_LADDER}the_observer_of_a_decided_guarantee_can_still_fail",
+    "approximations: an observer stays until range errors are decided": Fault(
+        f"{_RETRIES}the_observer_of_a_decided_guarantee_can_still_fail",
         Skip(f"{_VARIANTS}.decisions", "Decision._may_hide_range_error", "False"),
     ),
-    "ladder: a range error replaces a skipped search": Fault(
-        f"{_LADDER}a_refinement_reports_its_range_error",
+    "approximations: a range error replaces a skipped search": Fault(
+        f"{_RETRIES}a_finer_program_reports_its_range_error",
         Edit("checker.ledger", " | (skipped & other.decided)", ""),
     ),
-    "ladder: a run of the unordered network is dropped": Fault(
-        f"{_LADDER}a_growing_queue_is_tried_as_unordered",
+    "approximations: a run of the unordered network is dropped": Fault(
+        f"{_RETRIES}a_growing_queue_is_tried_as_unordered",
         Edit(_VARIANTS, " - other.ledger.with_run", ""),
     ),
     "queues: the guard of the head is the weakest": Fault(

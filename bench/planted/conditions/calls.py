@@ -56,7 +56,7 @@ FAULTS = {
     ),
     "remote calls: a run with resent requests does not count": Fault(
         f"{_LOOPS}an_abandoned_request_arrives_before_the_run_is_at_rest",
-        Edit("checker.plan.variants.ladder", "if not other.has_counterexample:", "if True:"),
+        Edit("checker.plan.variants.unbounded", "if not other.has_counterexample:", "if True:"),
     ),
     "remote calls: a timeout during a partition is free": Fault(
         f"{_BUDGET}a_timeout_after_a_fault_is_free[partition-2]",

@@ -35,7 +35,7 @@ class Search:
         self._order = count(0, -1)  # among equal costs, the latest point comes first
         self._random = random.Random(0)  # noqa: S311
         #: How many states have been visited since the last new level.
-        self._stalled = 0
+        self._since_progress = 0
         self.found: Point | None = None
         #: The first point of the deepest level.
         self.best: Point | None = None
@@ -54,19 +54,19 @@ class Search:
 
     def resume(self, patience: int, max_states: float) -> None:
         """Search for at most `max_states`, and until `patience` states have brought no new level."""
-        stall_limit = self._stalled + patience
+        patience_limit = self._since_progress + patience
         state_limit = self.states + max_states
         while self._levels and self.found is None:
-            if self._stalled >= stall_limit or self.states >= state_limit:
+            if self._since_progress >= patience_limit or self.states >= state_limit:
                 return
             old_best = self.best
             self._descend(self._choose_level(), state_limit)
             if self.best is not old_best:
-                stall_limit = patience  # the count has restarted at zero
+                patience_limit = patience  # the count has restarted at zero
 
     def _choose_level(self) -> int:
-        """Return the index of the level to work on: the deepest, until the search stalls there."""
-        if self._stalled < _PERSISTENCE:
+        """Return the index of the level to work on: the deepest, until that brings no progress."""
+        if self._since_progress < _PERSISTENCE:
             return -1
         # It goes back k levels or more with probability 1 / (k + 1).
         back = int(1 / (1 - self._random.random())) - 1
@@ -91,11 +91,11 @@ class Search:
         if key in self._seen:
             return None
         self._seen.add(key)
-        self._stalled += 1
+        self._since_progress += 1
         level = sum(point.positions)
         if self.best is None or level > sum(self.best.positions):
             self.best = point
-            self._stalled = 0
+            self._since_progress = 0
 
         if all(map(operator.ge, point.positions, self.moves.goal)) and self.moves.accepts(point):
             self.found = point

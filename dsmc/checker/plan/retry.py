@@ -26,7 +26,7 @@ from dsmc.reduce.interface import (
     KeepFairness,
     KeepLengths,
     Reduced,
-    RefineMonitor,
+    UseFinerMonitor,
 )
 
 #: Another round would stop at once.
@@ -141,6 +141,6 @@ def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
             return replace(query, reductions=replace(query.reductions, keep_lengths=True))
         case KeepFairness():
             return replace(query, reductions=replace(query.reductions, keep_fairness=True))
-        case RefineMonitor(alarms):
+        case UseFinerMonitor(alarms):
             doubted = {query.facts.names[number] for number in doubt.properties or ()}
             return replace(query, false_alarms=(*query.false_alarms, *sorted(alarms & doubted)))

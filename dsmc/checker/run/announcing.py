@@ -166,6 +166,6 @@ class Announcer:
             self._pass_on(replace(result, shortest=number not in ledger.runs), ledger, evidence)
 
     def _pass_on(self, result: Result, ledger: Ledger, evidence: Evidence) -> None:
-        entry = ledger.transfer(Relation.REFINEMENT, evidence, evidence.system)
+        entry = ledger.transfer(Relation.SAME_PROGRAM, evidence, evidence.system)
         self.announced = Ledger({**self.announced.entries, **entry.entries})
         self._known.add(result)

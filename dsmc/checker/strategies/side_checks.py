@@ -179,7 +179,7 @@ class SideChecks:
         if not deserves_more_work:
             self._finished.add(group)
 
-        adopted = self._adopt(self._qualify_error_proof(other, group), Relation.REFINEMENT)
+        adopted = self._adopt(self._qualify_error_proof(other, group), Relation.SAME_PROGRAM)
         if adopted.entries:
             note = f"{names}: checked without the other properties, {statistics.states:,} states"
             self._notes.append(MethodNote(note))

@@ -48,7 +48,7 @@ def _list_backlogs(program: Program) -> list[Fault]:
     if not program.counts_merges:
         return backlogs
 
-    # This is the refinement for `may_miss_receipts`: declared duplicates merge with real copies too.
+    # This is the finer program for `may_miss_receipts`: declared duplicates merge with real copies too.
     declared = [fault for fault in unlimited if fault.flags.isdisjoint({BACKLOG, JOINED})]
     for kind in sorted(find_contested(program.actions, program.faults)):
         for fault in declared:

@@ -17,13 +17,13 @@ from dsmc.traces.explanation.counterfactual import (
 from dsmc.traces.explanation.crashes import mark_interrupted
 from dsmc.traces.explanation.culprits import find_culprits
 from dsmc.traces.explanation.later_crashes import add_confirmed_losses
+from dsmc.traces.explanation.neglect import find_neglect
 from dsmc.traces.explanation.outdated import find_outdated
 from dsmc.traces.explanation.races import overtakes
 from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.resends import add_skipped_resends
 from dsmc.traces.explanation.reversals import find_decisions
 from dsmc.traces.explanation.slow_threads import add_unreached_write
-from dsmc.traces.explanation.stalls import find_stall
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import AnyTrace, TraceData
 from dsmc.traces.record.findings import Finding, Missed, Race, Reversal, TurningPoint, Unfinished
@@ -53,7 +53,7 @@ def add_causes(
 
         trace = _add(trace, find_turning_point(trace, machine, property_number, replays))
 
-    # Changes to the schedule: deliveries, failures, races and stalls.
+    # Changes to the schedule: deliveries, failures, races and neglected work.
     is_out_of_budget = False
     ties: list[Missed] = []
     can_test = replays.can_test()
@@ -66,7 +66,7 @@ def add_causes(
             replays = replays.renew()  # many messages must not hide a race
         trace = _add_messages_and_races(trace, replays, deliveries, is_named=bool(suspected.missed))
         if not replays.is_livelock:
-            trace = _add(trace, find_stall(trace, machine, replays))
+            trace = _add(trace, find_neglect(trace, machine, replays))
     is_out_of_budget |= replays.is_out_of_budget
     trace = mark_interrupted(trace, replays)
     trace = mark_certain_causes(trace, machine, property_number, replays)

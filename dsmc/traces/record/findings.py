@@ -150,7 +150,7 @@ class Outdated(Frozen):
     is_abandoned: bool = False
 
 
-class Stall(Frozen):
+class Neglect(Frozen):
     """The first of some `ticks` beside which the first of the `nodes` could run `code`. The violation
     does not occur if time waits for all of them.
     """
@@ -205,5 +205,5 @@ class Absence(Frozen):
     step_title: str = ""
 
 
-Cause: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | Outdated | Stall
+Cause: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | Outdated | Neglect
 Finding: TypeAlias = Cause | TurningPoint

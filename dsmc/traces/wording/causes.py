@@ -12,10 +12,10 @@ from dsmc.traces.record.findings import (
     Failure,
     Finding,
     Missed,
+    Neglect,
     Outdated,
     Race,
     Reversal,
-    Stall,
     TurningPoint,
     Unfinished,
 )
@@ -57,7 +57,7 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
     """Return the trace with a sentence for each finding and absence, and with its `culprits`."""
     sentences: list[str] = []
     culprits = []
-    for one in sorted(trace.findings, key=lambda one: isinstance(one, Stall)):
+    for one in sorted(trace.findings, key=lambda one: isinstance(one, Neglect)):
         if isinstance(one, TurningPoint):
             trace = _state_turning_point(trace, one)
             continue
@@ -75,8 +75,8 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
             case Outdated():
                 decision = _describe_outdated(trace, one)
                 culprits.append(Culprit(one.step, sentence, decision=decision))
-            case Stall():
-                sentences.insert(-1, _describe_stall(one))
+            case Neglect():
+                sentences.insert(-1, _describe_neglect(one))
                 sentences.append(_TIMEOUT_RULE if one.code.pace is y.Pace.FREE else _THREAD_RULE)
     trace = replace(trace, causes=(*sentences, *trace.causes), culprits=tuple(culprits))
     return state_absences(trace)
@@ -160,7 +160,7 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
             change = fill(
                 "{} {}; with {}", StepRef(one.step), _describe_outdated(trace, one), order
             )
-        case Stall():
+        case Neglect():
             change = Phrase("if time had waited for ", join(" and ", one.nodes))
     if waiting := one.alternative.waiting:
         ending = "{}, the run could have avoided this violation, but with {} still waiting"
@@ -238,7 +238,7 @@ def _name_work(trace: TraceData, one: Unfinished) -> str:
     return fill("{}{} at {} (enabled since {})", code, arguments, node, StepRef(one.since))
 
 
-def _describe_stall(one: Stall) -> str:
+def _describe_neglect(one: Neglect) -> str:
     facts = StepRef(one.step), one.nodes[0], quote(write_statement(one.code))
     sentence = fill("time passes in {} although {} could run {}", *facts)
     return (

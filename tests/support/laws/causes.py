@@ -262,9 +262,9 @@ class Claim:
             require(self.machine.follow_key(state, step.key), "the code is not enabled all along")
         self.check_order(moves, 1, range(before, self.trace.length + 1))
 
-    def confirm_stall(self):
+    def confirm_neglect(self):
         (nodes,) = self.read(r"^if time had waited for (.*?),")
-        start, stalled = self.finding.step, self.finding.code
+        start, neglected = self.finding.step, self.finding.code
         ticks = [move.source for move in self.replay(start) if is_tick(move.step)]
         count = sum(is_tick(move.step) for move in self.original[start - 1 :])
         require(len(ticks) >= count, "less time passes")
@@ -274,9 +274,9 @@ class Claim:
             own = (step for step in steps if find_node(step) in nodes.split(" and "))
             return [step.action.origin for step in own if not is_failing(step)]
 
-        require(stalled in list_ready(self.states[start - 1]), "the code could not run")
+        require(neglected in list_ready(self.states[start - 1]), "the code could not run")
         for ready in (origin for state in ticks[:count] for origin in list_ready(state)):
-            require(ready.pace is not y.Pace.ORDINARY and ready != stalled, "time does not wait")
+            require(ready.pace is not y.Pace.ORDINARY and ready != neglected, "time does not wait")
 
     def confirm_reversal(self):
         """Search a spec in which a variable negates the operand, and set it before the step."""
@@ -539,7 +539,7 @@ _TESTS = {
     f.Reversal: Claim.confirm_reversal,
     f.Absence: Claim.confirm_absence,
     f.Outdated: Claim.confirm_outdated,
-    f.Stall: Claim.confirm_stall,
+    f.Neglect: Claim.confirm_neglect,
     f.TurningPoint: Claim.confirm_turning_point,
 }
 
@@ -547,7 +547,7 @@ _TESTS = {
 def confirm_causes(job, trace):
     """Yield an outcome for each sentence of a trace on a cause or a decisive step."""
     causes = [one for one in trace.findings if not isinstance(one, f.TurningPoint)]
-    causes.sort(key=lambda one: isinstance(one, f.Stall))
+    causes.sort(key=lambda one: isinstance(one, f.Neglect))
     sentences = list(filter(_CONCLUSION.search, trace.causes))
     points = [one for one in trace.findings if isinstance(one, f.TurningPoint)]
     prop = next(one for one in trace.execution.system.properties if one.name == trace.name)

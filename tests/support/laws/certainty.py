@@ -142,5 +142,5 @@ _CHANGES = {
     f.Failure: _remove_failure,
     f.Race: _exchange,
     f.Unfinished: _finish_work,
-    f.Stall: _hold_time,
+    f.Neglect: _hold_time,
 }

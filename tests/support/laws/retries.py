@@ -13,7 +13,7 @@ from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check_program, compile_job, program_of
-from dsmc.checker.plan.variants.approximations import Approximations, Rung
+from dsmc.checker.plan.variants.approximations import Approximations, Precision
 from dsmc.checker.plan.variants.decisions import Variant
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
@@ -88,7 +88,10 @@ def _merge_all(program, system):
     """Return the coarsest over-approximation of a program in which all channels grow."""
     kinds = frozenset(system.variable(name).subject for name in system.channels)
     approximations = Approximations(Variant(program), system)
-    variants = (approximations.build(rung, kinds) for rung in (Rung.ANY_LOSSES, Rung.MERGED))
+    variants = (
+        approximations.build(precision, kinds)
+        for precision in (Precision.ANY_LOSSES, Precision.MERGED)
+    )
     return next(filter(None, variants)).program
 
 

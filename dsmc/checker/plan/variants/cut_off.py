@@ -52,7 +52,7 @@ def decide_cut_off(
 
         other = yield from _limit_work(decide(replace(variant, system=system)), deadline)
         before = decision.ledger.decided
-        decision = decision.adopt(other.select(other.ledger.decided), Relation.REFINEMENT)
+        decision = decision.adopt(other.select(other.ledger.decided), Relation.SAME_PROGRAM)
         properties = decision.evidence.system.properties
         found = [properties[number].name for number in sorted(decision.ledger.decided - before)]
         if found:

@@ -14,7 +14,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Ledger, Relation, Skipped
 from dsmc.checker.options import Shortcut
 from dsmc.checker.plan.variants.decisions import Plan, Variant
-from dsmc.checker.plan.variants.refinement import check_variant
+from dsmc.checker.plan.variants.rechecks import check_variant
 from dsmc.engine.stop import Cause, Stop
 from dsmc.frontend.lower.faults.torn import count_most_pages
 
@@ -50,7 +50,7 @@ def hunt_small_tears(original: Variant, decide: Callable[[Variant], Plan]) -> Pl
     decision = skipped.adopt(hunted, relation).remark(_REMARK)
     if decision.list_open() or not decision.evidence.may_skip_errors:
         last = yield from decide(decision.select_open(original))
-        return decision.adopt(last, Relation.REFINEMENT).report_as(last).remark(*last.remarks)
+        return decision.adopt(last, Relation.SAME_PROGRAM).report_as(last).remark(*last.remarks)
 
     # Like any search, it does not go on for the sake of range errors.
     unsought = Ledger(dict.fromkeys(decision.ledger.open, Skipped()))

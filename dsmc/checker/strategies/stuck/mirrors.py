@@ -60,7 +60,7 @@ def judge_mirrors(
         variant = Variant(require_catching_up(program), LABEL, deadline=original.deadline)
         stricter = decide(variant)
         unproved = stricter.ledger.select({*stricter.ledger.with_run, *stricter.ledger.open})
-        found = unproved.transfer(Relation.REFINEMENT, stricter.evidence, system).select(numbers)
+        found = unproved.transfer(Relation.SAME_PROGRAM, stricter.evidence, system).select(numbers)
         return Ledger({**ledger.entries, **found.entries})
     return _retract(ledger, numbers, caught.reason)
 

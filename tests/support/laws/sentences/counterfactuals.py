@@ -177,8 +177,8 @@ def is_old_message(scene, number, code, age, *_):
 
 
 @CHANGE("if time had waited for {node+}")
-def is_stall(scene, names):
-    return any(one.nodes == names for one in list_findings(scene, f.Stall))
+def is_neglect(scene, names):
+    return any(one.nodes == names for one in list_findings(scene, f.Neglect))
 
 
 @CAUSE(
@@ -195,8 +195,8 @@ def is_ready_at_ticks(scene, number, name, title, count):
     "time passes while a <thread> is enabled, unless it is `punctual` (the default with `sleep n`)",
     "time does not wait for `<timeout> when`, unlike `timeout after n` and `deadline`",
 )
-def is_rule_of_stall(scene, subject):
-    codes = (one.code for one in list_findings(scene, f.Stall))
+def is_rule_of_neglect(scene, subject):
+    codes = (one.code for one in list_findings(scene, f.Neglect))
     return any(
         not one.holds_time and (subject == "thread" or one.kind is y.Kind.TIMEOUT) for one in codes
     )

@@ -14,7 +14,7 @@ from dsmc.traces.explanation.continuation import has_failure, is_global_tick, li
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.findings import Stall
+from dsmc.traces.record.findings import Neglect
 from dsmc.traces.record.threads import name_node
 from dsmc.traces.runs.ticks import Ticks, count_leaped, count_ticks
 
@@ -22,18 +22,18 @@ from dsmc.traces.runs.ticks import Ticks, count_leaped, count_ticks
 _MOST_STEPS = 50
 
 
-def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> Stall | None:
-    """Return a stall if the run has no violation once time waits for one node, or for all."""
+def find_neglect(trace: TraceData, machine: PythonMachine, replays: Replays) -> Neglect | None:
+    """Return the neglected work if the run has no violation once time waits for one node, or for all."""
     assert trace.execution is not None
     run = _Run(machine, replays, trace.execution.steps)
-    stalls = run.find_stalls()
-    groups = [[node] for node in stalls]
-    if len(stalls) > 1:
-        groups.append(list(stalls))
+    ready_nodes = run.find_ready_nodes()
+    groups = [[node] for node in ready_nodes]
+    if len(ready_nodes) > 1:
+        groups.append(list(ready_nodes))
 
     with suppress(Spent):
         for nodes in groups:
-            ticks = stalls[nodes[0]]
+            ticks = ready_nodes[nodes[0]]
             first_tick, code = next(iter(ticks.items()))
             plan = run.hurry(first_tick, nodes)
             outcome = replays.run(first_tick, plan, ()) if plan else None
@@ -42,7 +42,7 @@ def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> St
                 count = sum(
                     count_ticks(taken[n - 1]) for n, ready in ticks.items() if ready == code
                 )
-                return Stall(first_tick, count, tuple(nodes), code, alternative)
+                return Neglect(first_tick, count, tuple(nodes), code, alternative)
     return None
 
 
@@ -68,17 +68,17 @@ class _Run:
         work = [a for a in actions if a.origin.kind.is_work and not is_global_tick(a)]
         self._work = sorted(work, key=lambda action: not action.origin.receives)  # receipts first
 
-    def find_stalls(self) -> dict[str, dict[int, y.Origin]]:
+    def find_ready_nodes(self) -> dict[str, dict[int, y.Origin]]:
         """Return for each node the ticks beside which it could run, each with the first such code."""
         if not self._neglected:
             return {}
-        stalls = defaultdict[str, dict[int, y.Origin]](dict)
+        ready_nodes = defaultdict[str, dict[int, y.Origin]](dict)
         for number, step in enumerate(self._steps, 1):
             if is_global_tick(step.action):
                 state = self._replays.states[number - 1]
                 for ready in select_moves(state, self._machine.steps_from(state, self._neglected)):
-                    stalls[name_node(ready)].setdefault(number, ready.action.origin)
-        return {node: ticks for node, ticks in stalls.items() if node}
+                    ready_nodes[name_node(ready)].setdefault(number, ready.action.origin)
+        return {node: ticks for node, ticks in ready_nodes.items() if node}
 
     def hurry(self, start: int, nodes: list[str]) -> list[TracedStep] | None:
         """Return the steps from number `start` on, with all that some nodes can do put before each tick.

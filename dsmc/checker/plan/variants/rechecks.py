@@ -24,7 +24,7 @@ from dsmc.engine.stop import Cause
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System, Temporal
 
-#: Each refinement distinguishes twice as many identical messages, up to this number.
+#: Each finer program distinguishes twice as many identical messages, up to this number.
 MOST_ALIKE = 16
 _DOUBTED_PROOF = Open(
     "it may hold only because identical messages are merged", doubt=DoubtKind.MERGED_STEP
@@ -32,9 +32,9 @@ _DOUBTED_PROOF = Open(
 
 
 def plan_side_check(variant: Variant) -> Plan:
-    """Check a variant, and refine it where necessary."""
+    """Check a variant, and again with a finer program where necessary."""
     decision = yield from check_variant(variant)
-    return (yield from refine(variant, decision))
+    return (yield from recheck_doubts(variant, decision))
 
 
 def check_variant(variant: Variant) -> Plan:
@@ -61,7 +61,7 @@ def _may_miss_lasso(program: Program, system: System, prop: Temporal) -> bool:
     return not program.counts_merges and may_miss_runs(system, prop)
 
 
-def refine(variant: Variant, decision: Decision) -> Plan:
+def recheck_doubts(variant: Variant, decision: Decision) -> Plan:
     """Check again, with a finer program, while merged identical messages leave a property in doubt.
 
     Each round counts merged sends as steps, or else doubles the copies that are distinguished.
@@ -69,7 +69,7 @@ def refine(variant: Variant, decision: Decision) -> Plan:
     program = variant.program
     system = decision.evidence.system
     note = ""
-    refined: dict[str, None] = {}
+    rechecked: dict[str, None] = {}
     while doubts := _list_doubts(replace(variant, program=program), decision):
         misses_step = DoubtKind.MERGED_STEP in doubts.values()
         if decision.is_interrupted or not (misses_step or program.alike < MOST_ALIKE):
@@ -83,15 +83,15 @@ def refine(variant: Variant, decision: Decision) -> Plan:
             label = f"up to {program.alike} identical messages distinguished"
         # The note names the doubted counterexamples before the doubted proofs.
         numbers = sorted(doubts, key=lambda n: decision.ledger.entries[n] is _DOUBTED_PROOF)
-        refined |= dict.fromkeys(system.properties[number].name for number in numbers)
+        rechecked |= dict.fromkeys(system.properties[number].name for number in numbers)
         finer_variant = replace(variant, program=program, label=label, system=None)
         finer = yield from check_variant(decision.select_open(finer_variant))
-        decision = decision.adopt(finer, Relation.REFINEMENT)
+        decision = decision.adopt(finer, Relation.SAME_PROGRAM)
         decision = replace(decision, counts_merges=program.counts_merges)
         if _has_ended_at_run(decision):
             decision = decision.report_as(finer)
         states = finer.evidence.statistics.states
-        note = f"{', '.join(refined)}: checked again with {label}, {states:,} states"
+        note = f"{', '.join(rechecked)}: checked again with {label}, {states:,} states"
     return replace(decision, notes=(*decision.notes, note)) if note else decision
 
 
@@ -102,7 +102,7 @@ def _has_ended_at_run(decision: Decision) -> bool:
 
 
 def _list_doubts(variant: Variant, decision: Decision) -> dict[int, DoubtKind]:
-    """Return the doubts that a refinement of the variant may resolve."""
+    """Return the doubts that a finer program may resolve."""
     system = decision.evidence.system
     doubts = {}
     for number, entry in decision.ledger.open.items():
