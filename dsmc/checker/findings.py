@@ -45,7 +45,11 @@ class Outcome(Frozen):
         return replace(self, statistics=replace(self.statistics, stopped=stopped))
 
     def retract_doubted(self) -> Outcome:
-        """Withdraw the proofs that the doubts touch, and drop the doubts."""
+        """Withdraw the proofs that the doubts touch, and drop the doubts.
+
+        The search then no longer counts as complete. Nor can its depth be trusted, except after a monitor's
+        alarm, which only ends the search.
+        """
         ledger = self.ledger
         statistics = self.statistics
         for doubt in self.doubts:

@@ -36,7 +36,11 @@ class KnownResults:
         self._on_compiled(system)
 
     def add(self, result: Result) -> None:
-        """Record a final result."""
+        """Store a result, and pass it on.
+
+        A violation arrives twice: first without a trace (`is_unexplained`), and then with one. The bare form
+        never replaces a result that is already stored.
+        """
         self.inspect(result)
         if result.is_unexplained:
             if self.decided.setdefault(result.name, result) is result:

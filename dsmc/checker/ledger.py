@@ -180,7 +180,11 @@ _STRENGTH = {Open: 0, Bounded: 0, Proved: 1, CaseFound: 2, RunFound: 2}
 
 
 def _choose(earlier: Entry, later: Entry) -> Entry:
-    """Return the stronger of two entries for one property. A run overrides a proof."""
+    """Return the stronger of two entries for one property: a run, then a proof, then an undecided one.
+
+    A run overrides a proof because it is replayed, while a proof trusts its reductions. Of two runs, one that
+    is known to be the shortest wins, and otherwise the shorter.
+    """
     if isinstance(earlier, RunFound) and isinstance(later, RunFound):
         return min(earlier, later, key=lambda entry: (not entry.shortest, entry.run.length))
     if isinstance(earlier, Open | Bounded) and isinstance(later, Open | Bounded):
@@ -189,7 +193,7 @@ def _choose(earlier: Entry, later: Entry) -> Entry:
 
 
 def _join_undecided(earlier: Open | Bounded, later: Open | Bounded) -> Open | Bounded:
-    """Keep both the latest reason why a property is undecided and the latest scopes."""
+    """Merge two undecided entries. Keep the latest reason, and the latest scopes such as "without faults"."""
     explained = (entry for entry in (later, earlier) if isinstance(entry, Open) and entry.note)
     return replace(next(explained, later), scopes=later.scopes or earlier.scopes)
 
@@ -211,10 +215,11 @@ def match_properties(source: Sequence[y.Property], target: Sequence[y.Property])
 
 
 def _identify(prop: y.Property) -> tuple[object, str]:
-    """Return what a property has in common with its counterparts in all variants.
+    """Return a key that is equal for a property and its counterparts in all variants of a program.
 
-    That is not an assertion's name: its primes count the assertions with the same line number. Nor is
-    it the span, whose source is another object in the report from a worker.
+    That is usually the name. But an assertion is named after its line, with a prime for each earlier one on
+    that line, and a variant may lack some. So its position in the source is used. The span itself would not
+    do, because its source is another object in the report from a worker.
     """
     if not isinstance(prop, y.Assertion):
         return None, prop.name
@@ -241,24 +246,27 @@ class Ledger(Frozen):
 
     @property
     def with_run(self) -> frozenset[int]:
-        """The properties that a run decides, of this system or of another."""
+        """The properties that have a counterexample or witness, in this system or in a variant of it."""
         found = {n: e.entry if isinstance(e, Transferred) else e for n, e in self.entries.items()}
         return frozenset(Ledger(found).runs)
 
     @property
     def without_run(self) -> frozenset[int]:
-        """The properties that no run decides, by a proof for this system or for another."""
+        """The properties that are proved to have no counterexample or witness, here or in a variant."""
         found = {n: e.entry if isinstance(e, Transferred) else e for n, e in self.entries.items()}
         return Ledger(found).proved
 
     @property
     def proofs(self) -> dict[int, Proved]:
-        """The entries of the properties that no run decides."""
+        """The entries of the properties that are proved to have no counterexample or witness."""
         return {n: e for n, e in self.entries.items() if isinstance(e, Proved)}
 
     @property
     def proved(self) -> frozenset[int]:
-        """The properties that no run decides."""
+        """The properties that are proved to have no counterexample or witness.
+
+        So a proved invariant holds, while a proved `reachable` property is unreachable.
+        """
         return frozenset(self.proofs)
 
     @property
@@ -336,16 +344,20 @@ class Ledger(Frozen):
         return Ledger(entries)
 
     def fill(self, other: Ledger) -> Ledger:
-        """Replace the entries of the open properties by those of another ledger, if it has any.
+        """Replace the entries of the undecided properties by those of another ledger, where it has any.
 
-        A run or a proof also replaces a `Skipped` entry.
+        A run or a proof also replaces a `Skipped` search for range errors. Verdicts are never replaced.
         """
         skipped = {number for number, entry in self.entries.items() if isinstance(entry, Skipped)}
         replaced = self.open.keys() | (skipped & other.decided)
         return Ledger({**self.entries, **other.select(replaced).entries})
 
     def judge(self, probed: Probed, number: int) -> Verdict:
-        """Return the verdict on a property of the probed system."""
+        """Return the verdict on a property of the probed system.
+
+        A run violates an invariant, but makes a `reachable` property hold. A proof that there is no run does
+        the opposite, unless a range error or an observer that gave up may have hidden one.
+        """
         entry = self.entries.get(number)
         wants_run = is_witness(probed.system.properties[number])
         if isinstance(entry, Transferred):
@@ -387,7 +399,11 @@ def record_search(found: SearchResult) -> Ledger:
 
 
 def record_hits(found: SearchResult, runs: Mapping[int, RunFound]) -> Ledger:
-    """Record the runs of a search. A coarse one has none, and one with few zones may miss shorter ones."""
+    """Record the runs of a search, as far as its precision allows.
+
+    A coarse search adds states, so its runs may be spurious, and are dropped. One with few zones omits
+    states, so its runs are real, but may not be the shortest.
+    """
     if found.precision is Precision.FEW_ZONES:
         return Ledger({n: replace(one, shortest=one.run is NOT_TOLD) for n, one in runs.items()})
     return Ledger(runs if found.precision is Precision.EXACT else {})
@@ -405,9 +421,13 @@ def record_reduced_search(found: SearchResult, claims: Claims) -> Ledger:
 
 
 def _record_end(found: SearchResult, reductions: tuple[str, ...]) -> dict[int, Entry]:
-    """Prove what an exhausted search evaluated and never hit. A hit without a run stays open."""
+    """Return the entries that follow from how a search ended, apart from its runs.
+
+    If it visited every state, each property that it evaluated and never found violated or reached (*hit*) is
+    proved. A property stays open if the engine refused it, or hit it but lost the run.
+    """
     if found.precision is Precision.FEW_ZONES:
-        return {}
+        return {}  # it omits states
     lost = found.hit - found.runs.keys() if found.precision is Precision.EXACT else frozenset()
     refused: dict[int, Entry] = {n: Open(reason) for n, reason in found.refused.items()}
     if isinstance(found.end, Unfinished):

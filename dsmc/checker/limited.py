@@ -63,7 +63,11 @@ def report_abandoned(
     stop: str,
     seconds: float,
 ) -> Report:
-    """Report the user's own check, with the results and the searches that preceded its stop."""
+    """Build the report of a check that a limit or Ctrl-C has ended outside a search.
+
+    The verdicts that were `known` by then are kept, and all others are unknown. Under `--first`, a known
+    counterexample is all that the user asked for, so the limit is not reported.
+    """
     if known.system and known.decided:
         is_enough = options.first and has_counterexample(known.decided.values())
         if is_enough and cause_of(stop) is not Cause.INTERRUPTED:
@@ -85,7 +89,10 @@ def _add_counts(report: Report, log: Sequence[LogEntry]) -> Report:
 
 
 def _report_undecided(job: Job, options: Options, stop: str, seconds: float) -> Report:
-    """Report the user's own check, which decided nothing, with the names of a finished check."""
+    """Report a check that was stopped before it decided anything.
+
+    The type checker gets another second, so that the properties have the same names as in a full report.
+    """
     program = None
     with (
         catch_stop() as caught,
@@ -101,8 +108,9 @@ def _report_undecided(job: Job, options: Options, stop: str, seconds: float) -> 
 
 @hurry()
 def _list_properties(job: Job, program: Program | None) -> tuple[str, ...]:
-    """Return the property names that are known without lowering. Never empty, because a report
-    without results would look as if everything held.
+    """List the names of a job's properties, for the report of a check that ended before it had a system.
+
+    The list is never empty, because a report without results would look as if everything held.
     """
     if program is None:
         names = list(_list_written_names(job))
@@ -142,7 +150,7 @@ def report_unknown(
 def _report_known(
     job: Job, system: System, decided: Mapping[str, Result], stop: str, seconds: float
 ) -> Report:
-    """Report a check that was abandoned after it had decided some properties."""
+    """Report a stopped check: the results that it had `decided`, and "unknown" for the rest."""
     listed = (
         prop for prop in system.properties if prop.name in decided or not isinstance(prop, NoError)
     )
@@ -165,6 +173,7 @@ def _report_stop(
     stop: str,
     seconds: float,
 ) -> Report:
+    """Assemble the report of a stopped check, which has no counts of states."""
     statistics = Statistics(0, 0, 0, 0, 0, 0.0, complete=False, stopped=stop, preparation=seconds)
     interrupted = cause_of(stop) is Cause.INTERRUPTED
     return Report(job, system, results, statistics, unmet, interrupted=interrupted)

@@ -29,7 +29,10 @@ class _Analysis:
         self.better: tuple[Reduced, ...] = ()
 
     def _conclude(self, prepared: Prepared, *, is_better: bool) -> Gain:
-        """A defect of the analysis touches no property, because the search has not used its result."""
+        """Store the system that an analysis has prepared if it `is_better`, and then restart the search.
+
+        A doubt about the analysis is reported, but withdraws no proof: the search has not used its result.
+        """
         self.better = prepared.parts if is_better else ()
         self._is_open = prepared.is_partial
         doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
@@ -48,7 +51,10 @@ class OrderFinder(_Analysis):
             yield Reason.SOLVER_REDUCTIONS
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """Run the solver. Its result is better if it has stubborn sets or fewer variables."""
+        """Run the solver's analyses, and restart the search if they give a smaller state space.
+
+        They do if they find stubborn sets (a partial-order reduction), or remove further variables.
+        """
         prepared: Prepared = yield replace(
             self._request,
             reason=turn.option,
@@ -73,6 +79,10 @@ class Reanalyser(_Analysis):
             yield Reason.STATIC_REDUCTIONS
 
     def _may_sort(self, part: Reduced | None) -> bool:
+        """Return whether the reduction `rounds` is allowed, untried, and possible for the searched system.
+
+        It reorders steps so that terms or ballots run one after another, and so loses the shortest runs.
+        """
         allowed = self._allowed
         if not allowed.allows("rounds") or allowed.keep_lengths:
             return False
@@ -80,7 +90,10 @@ class Reanalyser(_Analysis):
         return not was_tried and part is not None and _can_sort(part.system)
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """Repeat the static reductions with more work."""
+        """Repeat the static reductions with more work, and restart the search if they now do more.
+
+        That is so if `rounds` applies, or if an analysis that had run out of work ends with another system.
+        """
         sort_now = replace(self._allowed, sorting=0.0)
         prepared: Prepared = yield replace(self._request, reductions=sort_now, work=turn.work)
 
@@ -100,7 +113,11 @@ class SaturationFinder(_Analysis):
     kind = Kind.SATURATION
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
-        """Offer a turn for a system with messages and without stubborn sets."""
+        """Offer a turn if saturation may help: the system has messages, and no stubborn sets.
+
+        Saturation treats a message that can be resent as always in flight. That adds runs, so it is not
+        tried when the search is for shortest counterexamples (`keep_lengths`).
+        """
         allowed = self._allowed
         part = pause.attempt.part
         may_try = allowed.allows("saturation") and allowed.saturating and not allowed.keep_lengths

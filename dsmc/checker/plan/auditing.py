@@ -21,7 +21,11 @@ _UNAUDITED = (
 
 
 def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps[Outcome]:
-    """Audit what reduced systems have proved. A failure becomes a doubt for the retry loop."""
+    """Have the reductions tested on random runs before the proofs of a reduced search are accepted.
+
+    A failed test becomes a doubt, so that `retry` searches again without the suspect reductions. If a limit
+    stops the test, the proofs are withdrawn. A search without reductions or proofs needs no audit.
+    """
     switches = list_switches(record for part in parts for record in part.applied)
     claims = _list_claims(query, found)
     if not (query.policy.audits and switches and claims):
@@ -42,7 +46,10 @@ def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps
 
 
 def _withdraw_proofs(query: Query, found: Outcome, stopped: str) -> Outcome:
-    """Keep only the runs of a search whose audit did not finish, and say so."""
+    """Withdraw the proofs of a search whose audit was `stopped`, and add a note that says why.
+
+    Its counterexamples and witnesses stay, because each was replayed in the original system.
+    """
     names = query.facts.names
     unaudited = sorted(found.ledger.proved & query.question.required) or [query.question.error]
     listed = ", ".join(names[number] for number in unaudited)
@@ -56,11 +63,14 @@ def _withdraw_proofs(query: Query, found: Outcome, stopped: str) -> Outcome:
 
 
 def _list_claims(query: Query, found: Outcome) -> frozenset[int]:
-    """Return the safety properties for which the search claims that there is no run."""
+    """Return the safety properties for which the search claims that there is no run.
+
+    The audit tries to refute these claims with random runs of the original system.
+    """
     question = query.question
     ledger = found.retract_doubted().ledger
     if question.temporal & ledger.proved:
         return frozenset({question.error})  # a proof of liveness assumes that no step fails
     if question.error in ledger.runs:
-        return frozenset()
+        return frozenset()  # after a range error, no proof gives "holds" anyway
     return ledger.proved & (question.required_safety | {question.error})

@@ -51,5 +51,6 @@ class _TotalLimit(Supervisor):
         self._most = most
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """Return whether to abandon the search, because the check's total work has reached the limit."""
         yield from ()  # a generator that makes no request
         return self._budget.total + now.own_work >= self._most

@@ -26,7 +26,7 @@ class InvariantFinder:
         self.found = skip_search()
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
-        """Offer the one turn while a property is open."""
+        """Offer to learn an invariant, if that is untried and one of the user's properties is undecided."""
         undecided = self._open - pause.decided - self._query.question.probes
         if not (self._may_try and undecided):
             return
@@ -36,7 +36,7 @@ class InvariantFinder:
         yield Reason.INVARIANT
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """Try to prove the open properties."""
+        """Try to learn an inductive invariant that implies the open properties, and return the proofs."""
         self._may_try = False
         self.found = yield Proving(self._open - pause.decided, turn.work)
         if self._query.question.error in self.found.ledger.proved:
@@ -47,7 +47,11 @@ class InvariantFinder:
         return Gain(ledger.select(ledger.proved))
 
     def conclude(self, found: Outcome) -> Outcome:
-        """Add the proofs to an outcome. They come last, because no doubt about a reduction touches them."""
+        """Add what the learnt invariant has proved to the outcome of the searches.
+
+        This is done after all retries. A doubt about a search's reductions withdraws the proofs in its
+        outcome, but these proofs do not depend on that search.
+        """
         self._open -= found.ledger.decided
         own = self.found.ledger
         open_probes = self._query.question.probes - found.ledger.decided

@@ -39,7 +39,12 @@ _OUT_OF_STATES = (Cause.STATE_BUDGET, Cause.STATE_LIMIT)
 
 
 def check_separately(query: Query, scheduler: Scheduler) -> Plan:
-    """Check safety with all reductions, and then liveness."""
+    """Decide a query that has both safety and temporal properties.
+
+    1. Search briefly without reductions, which decides everything about a small system.
+    2. Decide the safety properties on their own, since they allow many more reductions.
+    3. Decide the temporal properties that are still open.
+    """
     question = query.question
     found = skip_search()
     if query.reductions.after:
@@ -81,7 +86,11 @@ def check_separately(query: Query, scheduler: Scheduler) -> Plan:
 def _check_after_safety(
     query: Query, temporal: frozenset[int], found: Outcome, scheduler: Scheduler
 ) -> Plan:
-    """Decide the open `temporal` properties: with reductions if possible, and otherwise without."""
+    """Decide the open `temporal` properties: with reductions if possible, and otherwise without.
+
+    `found` is the outcome for safety. A reduced liveness search finds no safety violations or shortest
+    lassos, and gives up at a range error. So it is tried only if none of these is at stake.
+    """
     question = query.question
     earlier = [found]
     is_safety_decided = question.required_safety <= {question.error}
@@ -133,6 +142,7 @@ def _check_unreduced(
 
 
 def _shows_growth(found: Outcome) -> bool:
+    """Return whether a search ended with a run (the `pump`) along which a channel grows without bound."""
     return found.statistics.cause is Cause.UNBOUNDED_CHANNEL and found.pump is not None
 
 
@@ -143,7 +153,11 @@ def announce_safety(query: Query, found: Outcome) -> Steps[None]:
 
 
 def reduce_liveness(query: Query, scheduler: Scheduler) -> Plan:
-    """Check temporal properties with reductions. Those that they cannot decide stay unknown."""
+    """Check temporal properties with reductions, and weaken those whenever a lasso proves spurious.
+
+    A property that they cannot decide stays unknown. The search is breadth-first and stores whole states,
+    because only then can the C engine build the graph in which it looks for cycles.
+    """
     engine = "symbolic" if query.config.engine == "symbolic" else "c"
     config = replace(query.config, engine=engine, depth_first=False, fingerprints=False)
     found, _ = yield from retry(
@@ -158,7 +172,11 @@ def reduce_liveness(query: Query, scheduler: Scheduler) -> Plan:
 
 
 def _search_for_lassos(query: Query, scheduler: Scheduler) -> Steps[Round]:
-    """Make one round of the retry loop: check quiescence, or else search a reduced graph."""
+    """Try once to decide the temporal properties with the query's reductions, and audit any proof.
+
+    If every run provably ends, it is enough to check the last states, which is a safety check. Otherwise the
+    reduced state graph is searched for a lasso: a path to a fair cycle that violates a property.
+    """
     question = query.question
     properties = question.wanted | question.temporal
     refusals = Ledger()
@@ -190,7 +208,11 @@ def _search_for_lassos(query: Query, scheduler: Scheduler) -> Steps[Round]:
 
 
 def check_liveness(query: Query, attempt: Attempt, scheduler: Scheduler) -> Plan:
-    """Search the system itself, and decide the temporal properties on its state graph."""
+    """Search the unreduced system, and decide the temporal properties on its state graph.
+
+    Usually the engine does both at once. If it could not keep the graph, for example because it stored only
+    fingerprints, a second attempt builds the graph in Python.
+    """
     temporal = query.question.temporal
     found = yield from search_with_tasks(query, replace(attempt, liveness=True), scheduler)
 

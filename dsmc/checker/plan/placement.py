@@ -17,7 +17,11 @@ class Obstacle(Frozen):
 
 
 def find_obstacle(attempt: Attempt) -> Obstacle | None:
-    """Return None if the attempt can be partitioned, or if there is no cluster."""
+    """Return why a search should not be spread over the cluster. None if it should, or there is no cluster.
+
+    A short search stays in this process, because it would not repay the start of the workers. A long one
+    whose states cannot be divided runs on a single worker.
+    """
     config = attempt.config
     earlier = attempt.after
     if not config.cluster:

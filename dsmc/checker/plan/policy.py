@@ -72,7 +72,11 @@ class QueryPolicy(Frozen):
         return self.audits and not self.is_brief
 
     def derive(self, purpose: QueryPurpose) -> QueryPolicy:
-        """Return the policy of a query that is asked on behalf of one with this policy."""
+        """Return the policy of a query that is asked on behalf of one with this policy.
+
+        It may do only what both its parent and its row of `POLICIES` allow. So a hunt starts no further
+        hunts, and nothing turns on what the user has turned off.
+        """
         row = POLICIES[purpose]
         pace = row.pace
         if pace is Pace.WITHIN_PARENT:

@@ -55,7 +55,11 @@ _MAY_NEED_FEWER_STATES = (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT, Cause.OUT_OF_ME
 
 
 def race(query: Query, explicit: Steps[Outcome]) -> Steps[Outcome]:
-    """Follow the `explicit` plan for a query, unless the symbolic engine decides the query first."""
+    """Follow the `explicit` plan for a query, unless the symbolic engine decides the query first.
+
+    The requests of that plan pass through this generator, which inserts turns of the symbolic engine
+    (the `rival`) before and during them. Once the rival has won, the rest of the plan is dropped.
+    """
     rival = _Rival(query)
     result = None
     while True:
@@ -90,7 +94,10 @@ class _Rival(Supervisor):
 
     @property
     def has_won(self) -> bool:
-        """Whether the symbolic plan has ended with all that the query needs."""
+        """Whether the symbolic engine has ended, and left nothing for the explicit ones to do.
+
+        It has then decided every property, found a run that ends the check, or shown that messages pile up.
+        """
         if not self._has_ended:
             return False
         question = self._query.question
@@ -104,7 +111,11 @@ class _Rival(Supervisor):
         return is_finished or has_all_runs or piles_up or question.is_ended_by(ledger.runs)
 
     def accompany(self, attempt: Attempt) -> Steps[Outcome]:
-        """Make an explicit attempt, with symbolic turns in its pauses."""
+        """Run one search of the explicit engines, and give the symbolic engine its turns meanwhile.
+
+        Turns are normally taken when the search pauses. Work during which it cannot pause, such as
+        compiling or one step with millions of successors, is counted first, so that the turn precedes it.
+        """
         attempt = replace(attempt, supervisors=(self, *attempt.supervisors))
         most_states = attempt.budget.states or math.inf
         yield from self._charge_observers()
@@ -132,20 +143,29 @@ class _Rival(Supervisor):
         return whole
 
     def _charge_observers(self) -> Steps[None]:
-        """Pay in advance for the wide values in histories. A search counts those calls only after a level."""
+        """Count in advance the work that history observers will do for all the values of wide choices.
+
+        A search reports those calls only after a whole level, and the symbolic engine would wait until then.
+        """
         work = min(self._unpaid_observing, _MOST_OBSERVING)
         if work:
             self._unpaid_observing -= work
             yield from self.charge(work)
 
     def _is_far_from_deadline(self, found: Outcome) -> bool:
-        """Return whether C has used up its budget of states early in the longest wait."""
+        """Return whether a search tick by tick ran out of states long before the longest timeout expires.
+
+        Example: it has finished 40 levels, and a wait takes 10,000 ticks. It will hardly get there.
+        """
         statistics = found.statistics
         is_large = statistics.engine.name == "c" and statistics.cause is Cause.STATE_BUDGET
         return is_large and statistics.complete_depth < _EARLY * self._query.facts.longest_wait
 
     def _estimate_step(self, most_states: float) -> float:
-        """Return the work that C needs for the widest step."""
+        """Estimate the work that C needs for the step with the most choices.
+
+        It tries each combination of choices, and stores the new states, but no more than `most_states`.
+        """
         facts = self._query.facts
         new_states = min(facts.fixed_width, most_states, _MANY_STATES)
         work = _COMBINATION * facts.fixed_width + _STATE * new_states
@@ -159,7 +179,7 @@ class _Rival(Supervisor):
         yield from self._catch_up(self._searched)
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """Take a turn if one is due, and abandon the explicit search if it has lost."""
+        """In a pause of the explicit search, run the symbolic engine if due. Return whether it has won."""
         self._searched = now.work
         yield from self._catch_up(max(now.work, _STATE * now.states))
         return self.has_won
@@ -177,6 +197,7 @@ class _Rival(Supervisor):
         yield from self._take_turn(work)
 
     def _take_turn(self, work: float) -> Steps[None]:
+        """Continue the symbolic engine until its total work reaches `work`, and store what it has found."""
         if not self._has_ended:
             result: TurnResult = yield SymbolicTurn(work)
             self.found = result.found
@@ -184,7 +205,11 @@ class _Rival(Supervisor):
             self._has_begun = True
 
     def conclude(self, explicit: Outcome) -> Steps[Outcome]:
-        """Join the outcome of the explicit plan, which has ended, with that of the symbolic one."""
+        """Join the outcome of the explicit plan, which has ended, with that of the symbolic one.
+
+        If the explicit engines ran out of states or memory, the symbolic one first runs to its end, since it
+        may need far fewer.
+        """
         cause = explicit.statistics.cause
         if cause in _MAY_NEED_FEWER_STATES or (cause in RESUMABLE and self._has_begun):
             # The symbolic engine goes on alone. If the time is up, that only ends its plan.

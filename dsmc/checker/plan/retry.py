@@ -43,7 +43,12 @@ class Round(Frozen):
 def retry(
     query: Query, search: Callable[[Query], Steps[Round]], found: Outcome
 ) -> Steps[tuple[Outcome, Query]]:
-    """Add rounds to what was `found` until no doubt is left. Also return the query of the last round."""
+    """Repeat a `search` with ever weaker reductions, until its outcome has no doubts.
+
+    A doubt says that a reduction may have falsified the result, as when a counterexample does not replay.
+    Each round keeps the verdicts that no doubt touches, and leaves the rest to the next.
+    Return all verdicts, with those `found` before, and the query with the reductions that are left.
+    """
     notes: list[str] = []
     # The reductions that were turned off because they may have made the state space infinite.
     growth: Doubt | None = None
@@ -90,7 +95,11 @@ def retry(
 
 
 def _report_incidents(last: Round, growth: Doubt | None) -> Steps[None]:
-    """Report the defects of a round, and an earlier round's `growth` if a reduction has caused it."""
+    """Request a warning for each bug in a reduction that the last round has revealed.
+
+    `growth` names the reductions that were turned off because a search with them grew without bound. If the
+    search without them has now ended, they were the cause, and get a warning too.
+    """
     for doubt in last.found.doubts:
         if doubt.kind.is_defect:
             yield Incident(doubt)
@@ -103,6 +112,7 @@ def _report_incidents(last: Round, growth: Doubt | None) -> Steps[None]:
 
 
 def _list_doubted(query: Query, doubts: tuple[Doubt, ...]) -> frozenset[int]:
+    """Return the properties that some doubt touches. A doubt that names none (None) touches all."""
     everything = query.question.wanted | query.question.temporal
     doubted = frozenset[int]()
     for doubt in doubts:
@@ -120,7 +130,11 @@ def _narrow(query: Query, found: Outcome) -> Query:
 
 
 def _choose_fallback(query: Query, doubt: Doubt, parts: tuple[Reduced, ...]) -> Fallback:
-    """Return the suspects' best-ranked answer to a doubt, among those that change the query."""
+    """Choose how to weaken the reductions after a doubt.
+
+    Each suspect reduction offers fallbacks, such as "keep the order of loops". The one with the lowest rank
+    is taken, unless it would leave the query as it is. If none is left, all suspects are turned off.
+    """
     records = [record for part in parts for record in part.applied]
     useful = []
     for record in records:
@@ -134,6 +148,10 @@ def _choose_fallback(query: Query, doubt: Doubt, parts: tuple[Reduced, ...]) -> 
 
 
 def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
+    """Apply a fallback to a query, so that its next search is more exact.
+
+    `RefineMonitor` counts a false alarm for each doubted guarantee, which then gets a finer monitor.
+    """
     match fallback.change:
         case Disable(switches):
             return replace(query, reductions=query.reductions.without(switches))

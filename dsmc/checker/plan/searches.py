@@ -38,6 +38,7 @@ def plan_searches(query: Query, tasks: Sequence[Task] = ()) -> Plan:
 
 
 def _check_explicitly(query: Query, scheduler: Scheduler) -> Plan:
+    """Choose the plan for the engines that enumerate states: with reductions if the query allows them."""
     if query.may_reduce:
         if query.question.temporal:
             return check_separately(query, scheduler)
@@ -50,7 +51,10 @@ def _check_explicitly(query: Query, scheduler: Scheduler) -> Plan:
 
 
 def _hunt_once(query: Query, hunt: Hunt) -> Plan:
-    """Hunt with the static reductions. Only its runs count, so its doubts need no retry."""
+    """Apply the static reductions, and run one incomplete search for counterexamples.
+
+    Doubts about the reductions are dropped. They matter only to proofs, and a hunt proves nothing.
+    """
     request = Preparation(
         Reason.STATIC_REDUCTIONS,
         query.question.wanted,

@@ -17,7 +17,10 @@ class Deadline(Supervisor):
         self._began: float | None = None
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """Return whether the work is used up."""
+        """Return whether to abandon the search, because its work since the first call is used up.
+
+        The allowance shrinks once only `reachable` properties are open, whose witnesses matter less.
+        """
         yield from ()  # a generator that makes no request
         if self._witnesses and attempt.properties - now.decided <= self._witnesses:
             self._work = min(self._work, WITNESS_WORK)

@@ -26,7 +26,11 @@ _NOT_TIMED = (*_NOT_SYMBOLIC, "any_order")
 
 
 def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
-    """Check safety with the static reductions, and liveness only where it reduces to safety."""
+    """Check safety with the static reductions, and liveness only where it reduces to safety.
+
+    The symbolic engine keeps wide integers as unknowns, and has no graph in which to find cycles. Hunts make
+    up for its gaps: they try boundary values, and look for runs that come to rest too early.
+    """
     if query.only_hunt:
         return skip_search(Stop(Cause.ABANDONED))
 
@@ -57,7 +61,10 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
 
 
 def _adapt_to_engine(query: Query) -> Query:
-    """Turn off the reductions and hunts of the explicit engines, and reduce sooner."""
+    """Adapt a query to the symbolic engine: turn off the reductions and hunts that need concrete states.
+
+    The other reductions begin sooner than usual, because a symbolic state costs much more.
+    """
     facts = query.facts
     reductions = query.reductions.without(_NOT_TIMED if facts.has_delays else _NOT_SYMBOLIC)
     if facts.has_delays and facts.is_punctual:
@@ -70,6 +77,7 @@ def _adapt_to_engine(query: Query) -> Query:
 
 
 def _check_safety_first(query: Query, scheduler: Scheduler) -> Plan:
+    """Return the plan for the safety properties alone, which the temporal ones have to wait for."""
     wanted = query.question.wanted
     if query.question.required_temporal:
         wanted |= {query.question.error}  # a proof of liveness assumes that no step fails
@@ -83,7 +91,11 @@ def _check_safety_first(query: Query, scheduler: Scheduler) -> Plan:
 
 
 def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
-    """Decide the formulas that are invariants, and the others if every run ends. Record why any is open."""
+    """Add the verdicts on temporal properties to those `found` for safety, without a search for cycles.
+
+    A formula `always p` is checked as the invariant `p`. The others are checked on the last states of runs,
+    if every run provably ends. A property that stays unknown gets the reason.
+    """
     needs_liveness = bool(query.question.required_temporal)
     # Widening may exclude range errors, and give up on another property.
     may_go_on = (

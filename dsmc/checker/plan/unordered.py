@@ -24,7 +24,7 @@ def has_queues(program: Program) -> bool:
 
 
 def collects_from_queues(program: Program) -> bool:
-    """Return whether a quorum receives messages from FIFO links."""
+    """Return whether a handler or a `receive` collects a quorum of messages from FIFO links."""
     queued = {decl.kind.name for decl in program.messages if decl.network is NetworkKind.FIFO}
     if not queued:
         return False
@@ -37,7 +37,11 @@ def collects_from_queues(program: Program) -> bool:
 
 
 def list_preserved(program: Program, system: y.System) -> tuple[type, ...]:
-    """Return the kinds of property whose proofs carry over from the program `without_order`."""
+    """Return the kinds of property whose proofs carry over from the program `without_order`.
+
+    An unordered network has every run of the FIFO one, so invariants always do. A property of states at rest
+    does only if a state that is at rest with queues is also at rest with bags.
+    """
     from dsmc.reduce.protocol.blocked_queues import may_block_queue
     from dsmc.reduce.protocol.network import Network
 
@@ -48,7 +52,11 @@ def list_preserved(program: Program, system: y.System) -> tuple[type, ...]:
 
 
 def without_order(program: Program, system: y.System) -> Program | None:
-    """Return the program without FIFO links, or None if that might remove a run of its `system`."""
+    """Return the program with an unordered network in place of its FIFO links, as an over-approximation.
+
+    Return None if that might lose a run: if a channel of the lowered `system` is not recognised, if
+    duplication has a condition, or if messages have delays. `reorder` faults become redundant.
+    """
     from dsmc.reduce.protocol.network import Network
 
     is_opaque = {route.channel.name for route in Network(system).routes} != set(system.channels)

@@ -36,7 +36,10 @@ class CoarseProver:
             yield pause.search
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """Continue the coarse search."""
+        """Continue the search that widens each symbolic state to a zone, and return its proofs, if any.
+
+        It visits more states than are reachable, so its proofs are valid, but its violations are ignored.
+        """
         found: Outcome = yield Approximation(
             pause.attempt, pause.decided, turn.work, Precision.COARSE
         )
@@ -57,7 +60,7 @@ class ZoneHunter:
         self._widths: dict[int, list[int]] = {}
 
     def list_options(self, pause: Pause) -> Iterator[int]:
-        """Offer turns while a property is open and a width is left."""
+        """Offer a turn while a property needs a run, and a larger number of zones (a width) is untried."""
         question = self._query.question
         sought = pause.attempt.properties - pause.decided - question.shortest - question.probes
         widths = self._widths.setdefault(pause.search, list(_WIDTHS))
@@ -65,7 +68,10 @@ class ZoneHunter:
             yield pause.search
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
-        """Continue the hunt. After a doubt about a reduction, the retry loop begins another search."""
+        """Continue the search that keeps only a few zones of each shape, and return the runs that it finds.
+
+        It drops states, so it proves nothing. Once it has run out of states, the next turn keeps more zones.
+        """
         widths = self._widths[pause.search]
         ignored = pause.decided | self._query.question.shortest
         found: Outcome = yield Approximation(

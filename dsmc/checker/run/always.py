@@ -39,7 +39,11 @@ def check_as_invariants(
     attempt: Attempt,
     decide: Callable[[PythonMachine, Query], Outcome],
 ) -> Outcome:
-    """Decide those formulas of an attempt that are invariants. Range errors must have been excluded."""
+    """Decide each formula of the form `always p` by a search for the invariant `p`.
+
+    A proof of the invariant proves the formula. A run to a state without `p` refutes it only if the run can
+    go on fairly forever, so it is extended to a lasso. Range errors must have been excluded.
+    """
     invariants = _restate(original.system, attempt.properties)
     if not invariants:
         return skip_search()
@@ -66,7 +70,7 @@ def check_as_invariants(
 
 
 def _restate(system: y.System, numbers: frozenset[int]) -> dict[int, y.Invariant]:
-    """Return the invariant of each of these formulas that has one."""
+    """Return the equivalent invariant for each of these temporal properties that has one, by number."""
     if system.within != x.TRUE:
         return {}  # a formula also judges the runs that leave `explore while`
     invariants = {}
@@ -78,6 +82,10 @@ def _restate(system: y.System, numbers: frozenset[int]) -> dict[int, y.Invariant
 
 
 def _find_lasso(machine: PythonMachine, number: int, run: Run, *, fair: bool) -> Run | None:
+    """Extend a finite run to an infinite one that violates the temporal property `number`, if possible.
+
+    Without fairness, the run may simply stay in its last state. Each candidate is checked by a replay.
+    """
     stuttering = Run(run.states, start=len(run.states) - 1)
     lassos = propose_lassos(machine, run) if fair else [stuttering]
     for lasso in lassos:

@@ -76,7 +76,7 @@ class Announcer:
         self.announced = Ledger()
 
     def add(self, ledger: Ledger) -> None:
-        """Record the runs of a search. Its proofs may still be retracted."""
+        """Queue the runs of a search for announcement. Its proofs are ignored, as they may be retracted."""
         self._ledger += ledger.select(ledger.runs)
         self._seen.update(ledger.runs)
         for number, run in ledger.runs.items():
@@ -85,7 +85,10 @@ class Announcer:
 
     @meter_apart()  # it is no work of the search
     def watch(self, now: Progress) -> None:
-        """Announce what a running search has found so far."""
+        """Announce what a running search has found so far.
+
+        Each newly decided property has its run fetched once, because the engine must reconstruct it.
+        """
         if now.find_run is not None:
             for number in sorted(now.decided - self._seen):
                 if number in self.followed and (run := now.find_run(number)):
@@ -94,7 +97,11 @@ class Announcer:
         self.announce_runs()
 
     def announce_verdicts(self, runs: Mapping[int, Run]) -> None:
-        """Validate runs, and announce their verdicts without traces."""
+        """Validate runs, and announce their verdicts without traces.
+
+        Building a trace can take long. Announced first, the verdict survives a limit that is reached
+        meanwhile. Probes, which are numbered after the user's properties, are skipped.
+        """
         for number in sorted(runs.keys() - self.announced.entries.keys()):
             if number >= len(self._properties) or runs[number] is NOT_TOLD:
                 continue
@@ -106,14 +113,20 @@ class Announcer:
                     self._pass_on(result, evidence.conclude([number]), evidence)
 
     def _carries_over(self, result: Result, evidence: Evidence, number: int) -> bool:
-        """Return whether a run is valid for the original. Its trace is built only if that is unclear."""
+        """Return whether a run of the searched variant is also a run of the user's program.
+
+        The trace is costly, so it is built only if the bare result does not show that.
+        """
         if self._is_valid(result):
             return True
         return self._is_valid(replace(result, trace=evidence.find_trace(number), note=""))
 
     @meter_apart()
     def announce_runs(self) -> None:
-        """Announce the runs that were recorded since the last call: all verdicts, then the traces."""
+        """Announce the runs that were queued since the last call.
+
+        All verdicts come first. Each run is then minimised, and announced again with its trace.
+        """
         machine = self._target.machine
         self.announce_verdicts(self._pending)
         with catch_stop(self._notice):  # a stop must not discard the results of the plan
@@ -129,7 +142,10 @@ class Announcer:
                     self._announce(skip_search().add(record_runs({number: run})), number)
 
     def adopt_minimised(self, found: Findings) -> Findings:
-        """Return the findings with the announced runs, if a stop has kept their own from being minimised."""
+        """Put the announced runs, which were minimised, in place of those in `found` that are no shorter.
+
+        This is for a check that was stopped before it could minimise its final runs.
+        """
         ledger = found.outcome.ledger
         runs = {
             number: run
@@ -139,7 +155,11 @@ class Announcer:
         return replace(found, outcome=replace(found.outcome, ledger=ledger.with_runs(runs)))
 
     def announce_proofs(self, found: Outcome) -> None:
-        """Announce the safety properties that an outcome proves for good."""
+        """Announce the properties that an outcome has proved, unless a later stage may withdraw the proof.
+
+        Temporal properties wait for the end of the check. So do `never stuck` and the guarantees of mirrors,
+        which also need the search for stuck states.
+        """
         if not self._known.has_listener:
             return
         self.add(found.ledger)
@@ -166,6 +186,7 @@ class Announcer:
             self._pass_on(replace(result, shortest=number not in ledger.runs), ledger, evidence)
 
     def _pass_on(self, result: Result, ledger: Ledger, evidence: Evidence) -> None:
+        """Hand a result to the listener, and keep its evidence in case the check is stopped later."""
         entry = ledger.transfer(Relation.SAME_PROGRAM, evidence, evidence.system)
         self.announced = Ledger({**self.announced.entries, **entry.entries})
         self._known.add(result)

@@ -50,7 +50,11 @@ def hunt_boundaries(
     hunt: Hunt,
     explore: Callable[[PythonMachine, Query, Attempt], Outcome],
 ) -> Outcome:
-    """Return the validated runs of a hunt, and an open entry for each property that it cannot decide."""
+    """Look for runs while each wide choice takes only a few values, such as the ends of its range.
+
+    A run counts once it replays in the original. A property for which more work would be in vain gets an
+    open entry, so that the plan stops hunting for it.
+    """
     system = original.system
     hopeless = record_stop(hunt.properties, "")
     kept = choose_boundaries(system, has_constants=hunt.cut is Cut.CONSTANTS)
@@ -84,7 +88,11 @@ def hunt_boundaries(
 
 
 def _build_marked(system: System, kept: Boundaries) -> list[PythonMachine]:
-    """Return the hunt's machine with marked picks, and one with small values if its steps stay short."""
+    """Build the machines in which the values of a hunted run are replayed and made smaller.
+
+    Both report the value of each `pick`. The first has the hunt's values. The second adds small ones such
+    as 0 and 1, and is left out if its steps would have too many choices.
+    """
     wider = kept._replace(constants=(*kept.constants, *_SMALL))
     options = (kept, wider) if measure_step(system, wider) <= _SHORT_STEP else (kept,)
     return [PythonMachine(cut_choices(system, values, marks_picks=True)) for values in options]
@@ -93,7 +101,10 @@ def _build_marked(system: System, kept: Boundaries) -> list[PythonMachine]:
 def _offer_runs(
     original: PythonMachine, machines: list[PythonMachine], number: int, hit: Run
 ) -> list[Run]:
-    """Offer the choices of a hit and of its shrunken forms. Return these runs, the smallest first."""
+    """Return a hunted run and versions of it with smaller values, the smallest first.
+
+    The `original` machine only samples wide choices. So it is given the values of each run, for the replay.
+    """
     _offer_choices(original, machines[0], number, hit)
     runs = [hit]
     for marked in machines:
@@ -122,7 +133,10 @@ def _plan_attempt(hunt: Hunt, choices: int) -> Attempt:
 
 
 def _offer_choices(original: PythonMachine, marked: PythonMachine, number: int, run: Run) -> None:
-    """Let the original make the choices of a run. It cannot find those that need an unsupported operation."""
+    """Add the wide values that a run has chosen to those that the `original` machine tries.
+
+    It only samples wide choices, and cannot solve for a value that passes an unsupported operation.
+    """
     steps = steps_of(marked, marked.system.properties[number], run)
     start = marked.starts[run.states[0]] if run.states else ()
     original.offer(list_picked(start))

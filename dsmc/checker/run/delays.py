@@ -42,7 +42,11 @@ class Delays:
 
     @overtime()  # the verdicts would be lost
     def restore(self, found: Outcome) -> Outcome:
-        """Return an outcome in the terms of the original. No run is known to have the fewest ticks."""
+        """Translate the outcome of a search with delay steps into the original, where time passes in ticks.
+
+        A run with few delay steps may have many ticks, so it is not known to be the shortest. If a run does
+        not replay, or the audit of the delay step fails, all proofs are withdrawn.
+        """
         if self.machine is self._original:
             return found
         ledger = found.ledger
@@ -73,6 +77,7 @@ class Delays:
         return replace(now, find_run=find_run)
 
     def _restore_run(self, run: Run) -> Run | None:
+        """Expand the delay steps of a run into ticks, once for each run. None if it does not replay."""
         from dsmc.traces.lifting.delays import restore_ticks
 
         if run not in self._restored:
@@ -84,6 +89,7 @@ class Delays:
 
     @cached_property
     def _passes_audit(self) -> bool:
+        """Whether the delay step could take each single tick that the audit has tried, or audits are off."""
         from dsmc.checker.audit.delays import has_every_tick
 
         return not self._is_audited or has_every_tick(self._original)

@@ -21,7 +21,10 @@ DEFECTS = frozenset(code for kind, (code, _) in _WARNINGS.items() if kind.is_def
 
 
 def warn(doubt: Doubt) -> Diagnostic:
-    """Return the warning for an incident. Raises `ReductionError` for a defect under `STRICT`."""
+    """Build the warning that the check went on without some reductions, and name the flags that skip them.
+
+    If the variable `STRICT` is set, as in the tests, a bug in a reduction raises `ReductionError` instead.
+    """
     if doubt.kind.is_defect and os.environ.get(STRICT):
         raise ReductionError(doubt)
     code, what = _WARNINGS[doubt.kind]

@@ -59,8 +59,10 @@ def check_quiescence(
     attempt: Attempt,
     decide: Callable[[PythonMachine, Query], Outcome],
 ) -> Outcome:
-    """Run an attempt whose `part` has `quiescent` properties in place of the temporal ones.
+    """Decide temporal properties by a safety check of the states in which a run can end.
 
+    The attempt's `part` has a `quiescent` property in place of each temporal one, and every run of it ends.
+    A proof therefore carries over. A violation counts once it is confirmed by a lasso of the original.
     The result is in the numbers of the original. It has a doubt about each property that stays open.
     """
     assert attempt.part is not None
@@ -105,7 +107,11 @@ def check_quiescence(
 def _restate_question(
     question: Question, attempt: Attempt, numbers: list[int], restated: set[int], error: int
 ) -> Question:
-    """Return the question about the restated system, in its own numbers."""
+    """Translate a question to the system in which temporal properties have become `quiescent` ones.
+
+    Its property `n` is the original's `numbers[n]`. `restated` has its numbers of the changed properties,
+    and `error` that of `no_range_error`.
+    """
 
     def renumber(originals: frozenset[int]) -> frozenset[int]:
         return frozenset(own for own, number in enumerate(numbers) if number in originals)
@@ -125,6 +131,7 @@ def _restate_question(
 
 
 def _make_safety_query(query: Query, attempt: Attempt, question: Question) -> Query:
+    """Return the nested query for the restated system. It uses reductions from its first state on."""
     # The attempt asks for C, which would keep the symbolic engine out of the race.
     engine = query.config.engine if query.facts.width else attempt.config.engine
     return replace(
@@ -139,7 +146,11 @@ def _make_safety_query(query: Query, attempt: Attempt, question: Question) -> Qu
 def _find_lasso(
     original: PythonMachine, number: int, sliced: PythonMachine, run: Run
 ) -> Run | None:
-    """Return a counterexample along a run of the restated system. A state graph has no edge for a leap."""
+    """Turn a violating run of the restated (`sliced`) system into a lasso of the original, if possible.
+
+    The original follows the run to its end, and the lasso is sought among the states on that path. A leap
+    (many ticks in one step) is no edge of a state graph, so a path with one is validated directly.
+    """
     path, has_leaps = follow_to_end(original, sliced, run)
     if not has_leaps:
         return find_lasso_among(original, original.system.properties[number].name, set(path)).run

@@ -77,6 +77,7 @@ def search_remotely(
 
 @no_overtime()
 def _start_actor(cluster: Cluster, threads: int, memory: int | None) -> tuple[Any, Share]:
+    """Start a Ray actor on the node with the most free memory. Return it and its share of that node."""
     (share,) = cluster.divide(1, threads, memory)
     (actor,) = cluster.get_actors(Searcher, [share], restarts=0)
     fetch([actor.configure.remote(Interpreter.capture())])
@@ -84,7 +85,11 @@ def _start_actor(cluster: Cluster, threads: int, memory: int | None) -> tuple[An
 
 
 def _supervise(actor: Any, task: bytes, watch: Watcher) -> tuple[bytes, Stop | None]:
-    """Return the reply to a task, and why this process stopped it. A second stop is raised."""
+    """Run a task on an actor, and pass its progress to `watch` until the pickled reply arrives.
+
+    After Ctrl-C or a limit, the actor is asked to stop, and gets some seconds to send its partial result.
+    The reason is then returned with the reply. A second stop is raised.
+    """
     fetch([actor.start.remote(task)])
     try:
         while not isinstance(message := _poll(actor), bytes):
@@ -106,6 +111,7 @@ def _supervise(actor: Any, task: bytes, watch: Watcher) -> tuple[bytes, Stop | N
 
 
 def _poll(actor: Any) -> Progress | bytes | None:
+    """Fetch the actor's next message: its progress, its pickled reply, or None if it has nothing new."""
     messages: list[Progress | bytes | None] = fetch([actor.poll.remote()])
     return messages[0]
 
@@ -121,7 +127,7 @@ class Searcher:
         interpreter.apply()
 
     def start(self, task: bytes) -> None:
-        """Begin a pickled `_search_task`."""
+        """Run a pickled `_search_task` in a thread, so that the actor can still answer `poll` and `stop`."""
         self._messages: SimpleQueue[Progress | bytes] = SimpleQueue()
         self._resumed = threading.Event()
         is_ready = threading.Event()
@@ -137,6 +143,7 @@ class Searcher:
         is_ready.wait()
 
     def _report(self, now: Progress) -> None:
+        """Queue a progress report, and pause the search until the caller has handled it and polls again."""
         if time.monotonic() >= self._next_report:
             note = f"on one worker ({resident_bytes() >> 20:,} MiB)"
             with Interrupts():
@@ -146,7 +153,11 @@ class Searcher:
             self._next_report = time.monotonic() + _POLL_SECONDS
 
     def poll(self) -> Progress | bytes | None:
-        """Return new progress, if any, or the reply. An interrupted caller may ask for that twice."""
+        """Return a new progress report, the final reply, or None if neither arrives soon.
+
+        A call also resumes a search that has waited since its last report. The reply is returned again and
+        again, because an interrupted caller may have missed it.
+        """
         if isinstance(self._last, Progress):
             self._last = None
             self._resumed.set()
@@ -163,6 +174,11 @@ class Searcher:
 def _search_task(
     search: Search, system: System, query: Query, attempt: Attempt, watch: Watcher
 ) -> tuple[Outcome, Renumbering]:
+    """Run a search on the worker, under the query's limits.
+
+    Each process numbers the states of observers in its own order, so the caller also gets a `Renumbering`
+    with which to read the runs.
+    """
     machine = PythonMachine(system)
     with catch_stop() as caught, enforce_limits(query.limits):
         found = search(machine, query, attempt, watch)

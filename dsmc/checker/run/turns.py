@@ -34,7 +34,10 @@ class ResumedSearch:
         self._entry: LogEntry | None = None
 
     def resume(self, attempt: Attempt, run: Callable[[Attempt], Outcome]) -> Outcome:
-        """Begin or continue the search, until it ends or its supervisors abandon it."""
+        """Begin or continue the search, until it ends or its supervisors abandon it.
+
+        `run` logs each turn as a search of its own, so the entries and times of the turns are merged here.
+        """
         found = run(replace(attempt, config=replace(attempt.config, paused=self._paused)))
         log = self._accounts.log
         earlier = self._entry
@@ -91,6 +94,7 @@ class SymbolicTurns(Supervisor):
         return TurnResult(self._found, has_ended=False)
 
     def _may_go_on(self) -> bool:
+        """Return whether this turn may start another request. An audit never waits for the next turn."""
         if isinstance(self._request, Auditing):
             # The search has ended, and the explicit engines would work in vain meanwhile.
             return True
@@ -103,9 +107,15 @@ class SymbolicTurns(Supervisor):
         return self._is_paused
 
     def _measure(self) -> float:
+        """Return the work so far: that of the searches' transitions, and that of analyses and the solver."""
         return self._accounts.searched + measure_work()
 
     def _take_request(self) -> object:
+        """Run the plan's current request, and return its result.
+
+        A search is paused when the turn ends, and keeps its states. The next turn repeats the request to
+        resume it. The runs that it has found are saved at once, in case there is no next turn.
+        """
         request = self._request
         if isinstance(request, Announcement):
             return None
@@ -122,7 +132,7 @@ class SymbolicTurns(Supervisor):
         return found
 
     def _keep_counts(self, found: Outcome) -> Outcome:
-        """Give a stopped outcome the counts of an earlier search or turn that got further."""
+        """Add the runs of earlier turns to an outcome. If it stopped short of them, use their counts."""
         before = self._found.statistics
         statistics = found.statistics
         if statistics.stopped and statistics.complete_depth < before.complete_depth:

@@ -25,7 +25,10 @@ _LARGE = 24
 
 
 def find_filling_run(machine: PythonMachine) -> Run | None:
-    """Return a seeded random run that makes an unbounded collection, other than a channel, large."""
+    """Return a random run in which an unbounded sequence or bag becomes large, or None.
+
+    That suggests an infinite state space. Channels are ignored, since the engines detect their growth.
+    """
     system = machine.system
     watched = [v for v in system.variables if not (t.fixed(v.type) or v.name in system.channels)]
     initial = some_of(machine.initial) if watched else []

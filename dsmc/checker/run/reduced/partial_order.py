@@ -32,7 +32,11 @@ _STABLE_SAVING = 0.2
 
 
 def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
-    """Return the part with stubborn sets, or as it is."""
+    """Add partial-order reduction to a reduced system, or return that unchanged if it would not pay.
+
+    In each state, the search then takes only a *stubborn set* of steps, which the others cannot interfere
+    with. Choosing it costs time, so it must skip enough of the transitions in a sample of states.
+    """
     system = part.system
     required = goal.list_required(part.system)
     is_saturated = "saturation" in list_switches(part.applied)
@@ -75,7 +79,11 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
 def _choose_sets(
     sets: StubbornSets, full: PythonMachine, *, keep_lengths: bool
 ) -> tuple[StubbornSets, float]:
-    """Return the form of the sets to use, and the share of sampled transitions that it retains."""
+    """Choose between two forms of stubborn sets, and estimate the share of transitions that remains.
+
+    One form preserves shortest counterexamples. The other is smaller, because it uses that some violations
+    are *stable*, and so can be found later. It is chosen only if it saves clearly more on a sample.
+    """
     machine = StubbornMachine(sets)
     sample = [machine.evaluate_conditions(state) for state in _sample_states(full)]
 
@@ -94,12 +102,13 @@ def _choose_sets(
 
 
 def _has_fewer_states(machine: PythonMachine, count: int) -> bool:
+    """Return whether a breadth-first search runs out of states before it has found `count`."""
     expand = partial(sample_successors, machine)
     return len(list_nearest(some_of(machine.initial), expand, count)) < count
 
 
 def _sample_states(machine: PythonMachine) -> list[State]:
-    """Return states of random walks. The first steps say little about the rest."""
+    """Return evenly spaced states of random walks. States near the initial ones would be untypical."""
     expand = partial(sample_successors, machine)
 
     def list_moves(state: State) -> list[State]:
