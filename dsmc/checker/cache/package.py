@@ -21,7 +21,10 @@ _TIME_RESOLUTION = 2
 
 
 def hash_folder(folder: str) -> str:
-    """Return a hash of the names and the contents of the files in a package. Raises `OSError`."""
+    """Return a hash of the names and the contents of the files in a package. Raises `OSError`.
+
+    The files are read only if their names, sizes or times (the *stamp*) differ from those of the stored hash.
+    """
     began = time.time()
     statuses = {entry.path: entry.stat() for entry in _walk_files(folder)}
     stamp = _compute_stamp(statuses)
@@ -54,7 +57,11 @@ def _walk_files(folder: str) -> Iterator[os.DirEntry[str]]:
 
 
 def _compute_stamp(statuses: dict[str, os.stat_result]) -> str:
-    """Installers can set the time of modification, but `st_ctime` changes with every new file."""
+    """Hash the path, size and times of each file, to detect a change without reading it.
+
+    Installers can set the time of modification, so `st_ctime`, which changes with every new file, is
+    included.
+    """
     return _hash_value(
         [
             (path, status.st_size, status.st_mtime_ns, status.st_ctime_ns)

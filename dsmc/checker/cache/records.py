@@ -27,7 +27,10 @@ _DATA_TYPES = (Frozen, enum.Enum, tuple, str, PurePath, Source)
 
 
 def identify_check(job: Job, options: Options) -> tuple[object, ...]:
-    """Return the part of a key that stands for a check. A finished one does not depend on its machine."""
+    """Return everything on which the result of a finished check depends, for use in a cache key.
+
+    Limits on time and memory, threads and the cluster are left out: they affect only whether it finishes.
+    """
     sources = (job.span.source, *(parsed.source for parsed in job.all_files))
     texts = tuple((source.name, source.text) for source in sources)
     limits = Limits(options.limits.states)
@@ -63,6 +66,7 @@ class _RecordUnpickler(pickle.Unpickler):
     """Loads only data, because the cache directory may be shared."""
 
     def find_class(self, module: str, name: str) -> Any:
+        """Let a pickle refer only to dsmc's data classes and to paths, so that loading runs no other code."""
         is_ours = module.partition(".")[0] in ("dsmc", "pathlib")
         # A dotted name could lead into any module that this one imports.
         if is_ours and not module.endswith("__main__") and "." not in name:

@@ -26,7 +26,10 @@ class FaultLine(Frozen):
         return self.faults[0].name
 
     def remove_targets(self, removed: Container[Fault]) -> ast.FaultClause | None:
-        """Return the line without the targets of some faults, or None if no target is left."""
+        """Return the line without the targets of some faults, or None if no target is left.
+
+        Example: removing the loss of `Ack` from `lose Request, Ack` gives `lose Request`.
+        """
         ends = {fault.span.end for fault in self.faults if fault in removed}
         if all(fault.span.end in ends for fault in self.faults):
             return None
@@ -41,7 +44,10 @@ class FaultLine(Frozen):
 
 
 def list_fault_lines(job: Job) -> list[FaultLine]:
-    """Return the lines of the job's `faults` blocks. Raises `Mistakes`."""
+    """Pair each line of the job's `faults` blocks with the faults that it declares. Raises `Mistakes`.
+
+    A line with several targets, such as `lose Request, Ack`, declares one fault for each.
+    """
     lines = []
     rest = unchosen(job).faults  # in the order of their lines
     for clause in list_fault_clauses(job):

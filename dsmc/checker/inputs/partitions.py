@@ -63,12 +63,15 @@ class _Line(Frozen):
     condition: str = ""
 
     def limit_to_servers(self) -> _Line:
-        """A client may starve while the split keeps changing, so only one split forms, unless the
-        spec itself asks for more.
+        """Return the line as `partition servers`, which leaves each client connected to its servers.
+
+        A client may starve while the split keeps changing, so only one split forms, unless the spec itself
+        asks for more.
         """
         return self if self.only_servers else replace(self, only_servers=True, budget=_ONCE)
 
     def render(self, *, heals: bool) -> str:
+        """Return the text of the line, for a partition that `heals` or for one that may last forever."""
         name = self.name if heals else PARTITION
         end = _HEALS if heals and name != FLAP else ""
         scope = SERVERS if self.only_servers else ""
@@ -86,16 +89,20 @@ class Partitions(Frozen):
     is_declared: bool
 
     def build_widest(self, *, heals: bool) -> Faults:
-        """Return the faults with the spec's own partitions, or with any split of all nodes."""
+        """Return the spec's faults with its partitions, not narrowed to the servers. `heals` makes them end.
+
+        If the scope is all nodes, a declared `partition servers` is widened to those.
+        """
         lines = self.lines
         if self.scope in (Scope.CLIENTS, Scope.ALL):
             lines = tuple(replace(line, only_servers=False) for line in lines)
         return Faults(self.others, tuple(line.render(heals=heals) for line in lines))
 
     def build_faults(self, *, heals: bool) -> Faults:
-        """Return the faults that decide the class.
+        """Return the faults under which `cap` decides the class. `heals` makes the partitions end.
 
-        Consistency must hold under a declared partition in full, as it must in `check`.
+        Usually only the servers are split. But consistency must hold under a declared partition in full, as
+        it must in `check`.
         """
         if self.scope is not Scope.SERVERS or (heals and self.is_declared):
             return self.build_widest(heals=heals)
@@ -104,7 +111,11 @@ class Partitions(Frozen):
 
 
 def find_partitions(job: Job, program: Program, topology: Topology) -> Partitions:
-    """Return the spec's own partitions, or one partition if it declares none."""
+    """Choose the partitions under which `cap` checks a spec: its own, or else a single one.
+
+    The scope says which nodes they separate. That is normally the servers, but a lone server is cut off from
+    its clients instead.
+    """
     possible = {f.span for f in program.faults if f.name in SEPARATING and f.limit != 0}
     separating = {f.span for f in program.faults if f.name in SEPARATING}
     clauses = list_fault_clauses(job)
@@ -126,6 +137,7 @@ def find_partitions(job: Job, program: Program, topology: Topology) -> Partition
 
 
 def _read_line(clause: ast.FaultClause) -> _Line:
+    """Split a `partition` or `flap` line into its words, so that they can be changed one by one."""
     line = _Line(budget="")
     for part in clause.parts:
         text = describe_clause(ast.FaultClause((part,)).at(part.span))

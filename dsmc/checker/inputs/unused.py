@@ -38,9 +38,10 @@ def list_unused(
     decided: Container[Expectation] = (),
     unmet: Iterable[Surprise] = (),
 ) -> tuple[str, ...]:
-    """Return the kinds of lines of a model other than these `settings` and kinds of `expectations`.
+    """Return the `explore` and `expect` lines of a model that a command ignores, for its `not used:` note.
 
-    An expectation that is `decided` or `unmet` was used, whatever its kind.
+    The command obeys the named `settings` and the kinds of `expectations`. An expectation that it has
+    `decided` or found `unmet` was used too, whatever its kind.
     """
     lines = list(list_unused_settings(job, settings))
     refuted = {surprise.property for surprise in unmet}

@@ -19,6 +19,7 @@ def reject_ignored(options: Options, given: Collection[str]) -> None:
 
 
 def _list_conflicts(options: Options, given: Collection[str]) -> Iterator[str]:
+    """Yield a usage error for each option that another one would make ineffective."""
     is_set = {
         "--checkpoint": options.checkpoint,
         "--store": options.store != "exact",

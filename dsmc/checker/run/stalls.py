@@ -26,10 +26,11 @@ from dsmc.traces.runs.validate import validate
 def find_stalls(
     original: PythonMachine, query: Query, decide: Callable[[PythonMachine, Query], Outcome]
 ) -> Outcome:
-    """Return validated lassos for the `wanted` properties of a query, which are temporal ones.
+    """Look for runs that violate the query's temporal properties by coming to rest too early.
 
-    Unless the search was abandoned, the other properties get an open entry. It begins without reductions,
-    because Z3 more often leaves the queries of a reduced system open.
+    Example: `eventually done` fails if a run stops before `done`, in a state that enables no fair step.
+    Unless the search was abandoned, a property without such a run gets an open entry. The search begins
+    without reductions, because Z3 more often leaves the queries of a reduced system open.
     """
     numbers = sorted(query.question.wanted)
     names = [query.facts.names[number] for number in numbers]
@@ -58,7 +59,10 @@ def find_stalls(
 
 
 def _make_lasso(original: PythonMachine, restated: PythonMachine, run: Run) -> Run:
-    """Return the run without its ghost variables, stuttering in its last state."""
+    """Turn a run of the `restated` system into an infinite run of the original, which stutters at its end.
+
+    The ghost variables that the restatement has added are dropped.
+    """
     share_choices(restated, run.path)
     names = [variable.name for variable in original.system.variables]
     states = map(restated.decode, run.states)

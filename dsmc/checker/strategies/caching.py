@@ -14,7 +14,10 @@ from dsmc.engine.stop import Cause
 
 
 def _is_final(runner: Runner, cut_short: str) -> bool:
-    """Return whether the findings are final. `cut_short` says why an explanation ended early, if it did."""
+    """Return whether another check would find the same, so that the findings may be cached.
+
+    `cut_short` says why an explanation ended early, if it did.
+    """
     if runner.warnings:
         return False  # the cache would lose them
     if cut_short or runner.stopped or runner.seconds_left() == 0:
@@ -40,7 +43,10 @@ class VariantCache:
         return self._memory.recalled() if self._memory else None
 
     def count_saved_work(self, found: Findings) -> None:
-        """Count the work behind recalled findings, once they are valid and so replace a search."""
+        """Count the work that cached findings once took, as if this check had done it.
+
+        Later budgets are shares of the work so far, and must not shrink after a hit in the cache.
+        """
         self._work = found.work
         self._runner.cached_work += found.work
 
@@ -49,7 +55,10 @@ class VariantCache:
         return self._memory.still_violated() if self._memory else {}
 
     def store(self, found: Findings, runner: Runner, cut_short: str) -> None:
-        """Store findings, unless they are partial or were derived from partial ones."""
+        """Put findings in the cache, with the work that they took.
+
+        Findings that a limit has cut short are not stored, and neither are any later versions of them.
+        """
         if not _is_final(runner, cut_short):
             self.is_partial = True
         if self._work is None:

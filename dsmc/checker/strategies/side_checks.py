@@ -65,7 +65,12 @@ class SideChecks:
         )
 
     def finish(self, found: Outcome) -> Outcome:
-        """Say why the search was abandoned. After a limit on its size, check every group without a budget."""
+        """Complete the outcome of the main search, once that has ended.
+
+        If it ran out of states or memory, each group of properties is still checked alone, now without a
+        budget. If it was abandoned because side checks had decided enough, that becomes its reason for
+        stopping.
+        """
         query = self._query
         cause = found.statistics.cause
         undecided = query.question.required_safety - found.ledger.decided
@@ -87,7 +92,11 @@ class SideChecks:
         return found.with_stop(self.stop).add(record_stop(cut, self.stop))
 
     def add_to(self, checked: Checked) -> Checked:
-        """Add the evidence of the side checks. A run of the original replaces one that may be spurious."""
+        """Fill the open properties of the main search's result with the verdicts of the side checks.
+
+        Two kinds of entry are replaced as well: a skipped search for range errors, and any entry for which a
+        hunt has found a run of the original program, since that of an approximation may be spurious.
+        """
         entries = self._ledger.entries.items()
         real = {
             number: entry
@@ -106,11 +115,16 @@ class SideChecks:
         )
 
     def _make_gain(self) -> Gain:
-        """Proofs without a search may rest on the paused search's own proof that there is no range error."""
+        """Tell the scheduler what the side checks have decided, so that the search can end sooner.
+
+        A proof of `no_range_error` is held back. The paused search must still make its own, because its
+        proofs without a search may rest on that.
+        """
         usable = (self._ledger.decided - {self._query.question.error}) | self._ledger.with_run
         return Gain(transferred=self._ledger.select(usable))
 
     def _list_open(self, pause: Pause) -> frozenset[int]:
+        """Return the user's properties that neither the paused search nor a side check has decided."""
         return (
             pause.attempt.properties
             - pause.decided
@@ -122,7 +136,7 @@ class SideChecks:
         return list_names(self._system.properties[number] for number in numbers)
 
     def _adopt(self, other: Decision, relation: Relation, spurious: Collection[int] = ()) -> Ledger:
-        """Keep the entries of a side check that decide properties, and return the new ones."""
+        """Keep the verdicts of a side check that are valid for this system, and return those that are new."""
         decided = other.ledger.select(other.ledger.decided)
         valid = decided.transfer(relation, other.evidence, self._system, spurious).entries.items()
         known = self._ledger.entries
@@ -131,10 +145,15 @@ class SideChecks:
         return Ledger(new)
 
     def _list_hunts(self, pause: Pause) -> list[Kind]:
+        """Offer a hunt if the searched system is an over-approximation, and some property is open."""
         return [Kind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(pause) else []
 
     def _hunt(self, pause: Pause, turn: Turn) -> Gain:
-        """Spend a turn on random runs of the original program, or on searching an under-approximation."""
+        """Look for a real counterexample while an over-approximation is searched, whose own may be spurious.
+
+        Two of three turns take random runs of the original program. The third searches an
+        under-approximation.
+        """
         assert self._variant.hunted
         original, under = self._variant.hunted
         if (turn.number + 1) % _TURNS:
@@ -150,22 +169,28 @@ class SideChecks:
         return self._make_gain()
 
     def _offer_groups(self, pause: Pause) -> list[frozenset[str]]:
+        """Return the groups of open properties that are worth checking alone while this search is paused."""
         if pause.attempt.traces or self._part is None:
             self._part = pause.attempt.part or Reduced(self._system)
         temporal = self._query.question.required_temporal
         return self._list_groups(self._list_open(pause) | temporal)
 
     def _list_groups(self, undecided: frozenset[int]) -> list[frozenset[str]]:
+        """Return the groups of `undecided` properties, by name, that still deserve a check of their own."""
         names = self._name(undecided - self._ledger.decided)
         groups = list_groups(self._system, self._part, names) if self._part else []
         return [group for group in groups if group not in self._finished]
 
     def _take_turn(self, pause: Pause, turn: Turn) -> Gain:
+        """Check the group of properties that the scheduler has chosen."""
         self._check_alone(turn.option, turn.work)
         return self._make_gain()
 
     def _check_alone(self, group: frozenset[str], work: float) -> Decision:
-        """Check a group of properties without the others."""
+        """Check a group of properties without the others, within some `work`, and keep its verdicts.
+
+        The others may have ruled out reductions or needed an observer, so this system can be much smaller.
+        """
         assert self._part is not None
         deadline = _Comparison(self._part, work)
         names = ", ".join(p.name for p in self._system.properties if p.name in group)
@@ -203,7 +228,12 @@ class SideChecks:
 def list_groups(
     system: y.System, searched: Reduced, undecided: frozenset[str]
 ) -> list[frozenset[str]]:
-    """Return the sets of undecided properties of a system that may be easier to check than all of them."""
+    """Return the sets of undecided properties that may be easier to check than all of them together.
+
+    Two kinds make a search hard. Properties about states at rest or about every step (`blocking`) rule out
+    many reductions, and those with a history observer multiply the states. So the groups are the safety
+    properties without either kind or without both, and the temporal properties alone.
+    """
     kept = searched.system
     blocking = list_names(p for p in kept.properties if isinstance(p, (*y.AT_REST, y.Transition)))
     # Selecting one property of an observer selects its other one too.
@@ -227,7 +257,10 @@ class _Comparison(Deadline):
         self.is_smaller = True
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """See `Supervisor`."""
+        """Return whether to abandon a side check: its work is used up, or it is no easier than the main one.
+
+        It counts as easier if it has fewer actions or observers, another reduction, or a property of its own.
+        """
         if attempt.reason is Reason.STATIC_REDUCTIONS and (part := attempt.part):
             own = part.system
             other = self._paused.system

@@ -26,7 +26,12 @@ _NOTE = "checked without the observers of the other properties"
 def decide_cut_off(
     original: Variant, decision: Decision, decide: Callable[[Variant], Plan]
 ) -> Plan:
-    """After a range error, `decide` the open properties with fewer observers, where that is possible."""
+    """After a range error, check the undecided properties again, each without the others' observers.
+
+    A range error ends a run, so nothing can be proved in its presence. But if it occurs in the history
+    observer of one guarantee, a check without that observer is free of it. `decide` makes the plan for such a
+    check.
+    """
     observers = decision.evidence.system.observers
     if not (observers and decision.has_range_error) or decision.reported.stops_at_first:
         return decision
@@ -63,7 +68,10 @@ def decide_cut_off(
 
 
 def blame_range_error(decision: Decision) -> Decision:
-    """Name a real range error, not an unbounded channel, where it has kept an abstraction from a proof."""
+    """Give a range error as the reason for an unknown result, where that helps more than "unbounded channel".
+
+    It does if the program has a real range error, and only that kept an over-approximation from a proof.
+    """
     properties = decision.evidence.system.properties
     entries = decision.ledger.open.items()
     unbounded = [n for n, entry in entries if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL]
@@ -77,7 +85,10 @@ def blame_range_error(decision: Decision) -> Decision:
 
 
 def _list_cut_off(decision: Decision) -> list[str]:
-    """Return the names of the open properties, except those whose search was stopped."""
+    """Return the names of the properties that are open although no limit or other stop is to blame.
+
+    After a range error, these are the ones whose runs it may have cut off.
+    """
     properties = decision.evidence.system.properties
     entries = sorted(decision.ledger.open.items())
     return [properties[number].name for number, entry in entries if not cause_of(entry.note)]

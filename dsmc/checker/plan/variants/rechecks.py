@@ -52,6 +52,12 @@ def check_variant(variant: Variant) -> Plan:
 
 
 def _may_miss_lasso(program: Program, system: System, prop: Temporal) -> bool:
+    """Return whether merging identical messages may have removed a fair run that violates a property.
+
+    It may in two ways. Several steps compete for the copies of a message, but only the one that takes the
+    last counts as fair. Or a step that only sends changes nothing once its message merges, and so satisfies
+    no fairness constraint.
+    """
     from dsmc.frontend.lower.backlogs import may_miss_receipts
     from dsmc.frontend.lower.merged_sends import may_miss_runs
 
@@ -96,13 +102,16 @@ def recheck_doubts(variant: Variant, decision: Decision) -> Plan:
 
 
 def _has_ended_at_run(decision: Decision) -> bool:
-    """Return whether the reported search ended early, because it took a doubted run for a verdict."""
+    """Return whether the reported search ended early, because it had found the runs that it needed.
+
+    If such a run was then doubted, that search's counts say little, and those of the finer one are reported.
+    """
     statistics = decision.reported.evidence.statistics
     return not statistics.complete and statistics.cause in (None, Cause.FIRST_FOUND)
 
 
 def _list_doubts(variant: Variant, decision: Decision) -> dict[int, DoubtKind]:
-    """Return the doubts that a finer program may resolve."""
+    """Return the properties that are open because of merged messages, and that a finer program may decide."""
     system = decision.evidence.system
     doubts = {}
     for number, entry in decision.ledger.open.items():

@@ -26,12 +26,16 @@ _MOST_STATES = 2_000
 
 
 def has_large_tears(original: Variant) -> bool:
-    """Is the hunt allowed, and may a crash have very many outcomes?"""
+    """Return whether a crash `with torn writes` has so many outcomes that a hunt should try a few first."""
     return original.may_hunt and count_most_pages(original.program) > _FEW_PAGES
 
 
 def hunt_small_tears(original: Variant, decide: Callable[[Variant], Plan]) -> Plan:
-    """Look for runs with one surviving entry, and then `decide` the other properties."""
+    """Look for a counterexample in which one unsynced entry survives a crash, then `decide` the rest.
+
+    Such crashes are a subset of the real ones, so their runs are real. If none is found, the original is
+    checked as usual.
+    """
     relation = Relation.UNDER_APPROXIMATION
     variant = Variant(
         replace(original.program, keeps_one_page=True),

@@ -34,7 +34,12 @@ class Deriver(Reasons):
         self._folds = Folds(self)
 
     def why(self, e: Expr, scope: Scope, test: Test) -> Id:
-        """The reasons for its value passing a test that it passes."""
+        """Return a formula over facts of the state that guarantees that the value of `e` passes a `test`.
+
+        The value must pass it in the present state. Example: if `a` and `b` are true, the formula for `a or
+        b` being true is "`a` is true, or `b` is". The fallback requires all operands to keep their present
+        values.
+        """
         match e, test:
             case x.Lit(), _:
                 return TRUE
@@ -72,7 +77,7 @@ class Deriver(Reasons):
                 return self.parts(e, scope)
 
     def _set(self, e: Expr, scope: Scope, value: frozenset[Value]) -> Id:
-        """A set is what it is because it has its elements, and no others."""
+        """Return the reasons why a set has exactly this value: it has each of its elements, and no others."""
         elements = [self.why(e, scope, Has(element)) for element in sorted(value, key=repr)]
         assert isinstance(e.type, t.Set)
         if len(value) == t.size(e.type.of) and value:
@@ -80,6 +85,10 @@ class Deriver(Reasons):
         return self.all([*elements, self.why(e, scope, Only(value))])
 
     def _place(self, variable: str, keys: list[Expr], scope: Scope, test: Test) -> Id:
+        """Return the reasons why `variable[keys]` passes a test: the keys stay, and the entry passes.
+
+        An entry that is stored in several slots must keep its exact value in each.
+        """
         ranks = tuple(rank(key.type, self.value(key, scope)) for key in keys)
         where = [self.exact(key, scope) for key in keys]
         slots = list(self._slots.under(variable, ranks))
@@ -88,7 +97,11 @@ class Deriver(Reasons):
         return self.all([*where, *(exactly(self.slot(slot, scope)) for slot in slots)])
 
     def _cond(self, e: x.Cond, scope: Scope, test: Test) -> Id:
-        """The condition and its branch; or both branches, if both pass."""
+        """Return the reasons why `if c then a else b` passes a test.
+
+        The condition keeps its value and the chosen branch passes. If both branches pass and the condition
+        cannot fail, it is also enough that both do.
+        """
         chosen = bool(self.value(e.condition, scope))
         branch = self.why(e.yes if chosen else e.no, scope, test)
         condition = self.truth(e.condition, scope, wanted=chosen)
@@ -102,6 +115,7 @@ class Deriver(Reasons):
         return self.any(ways)
 
     def _call(self, e: x.Call, scope: Scope, test: Test) -> Id:
+        """Return the reasons why a call passes a test: its arguments are defined, and its body passes."""
         function = self.functions[e.function]
         things = [self.thing(arg, scope) for arg in e.args]
         names = {name: thing for (name, _), thing in zip(function.parameters, things, strict=True)}
@@ -109,7 +123,10 @@ class Deriver(Reasons):
         return self.all([*has_values, self.why(function.body, scope.only(names), test)])
 
     def _listed(self, args: tuple[Expr, ...], scope: Scope, test: Test) -> Id:
-        """A set whose elements are listed."""
+        """Return the reasons why a set literal such as `{a, b}` passes a test.
+
+        It has a value if any argument equals that, and lacks it if all differ.
+        """
         match test:
             case Has(element):
                 others = self.all([self.unless_total(arg, scope) for arg in args])
@@ -126,5 +143,6 @@ class Deriver(Reasons):
                 return self.all([self.exact(arg, scope) for arg in args])
 
     def _is_some(self, of: Expr, scope: Scope, *, wanted: bool) -> Id:
+        """Return the reasons why an optional value is present (if `wanted`), or absent."""
         nothing: frozenset[Value] = frozenset({(0,)})
         return self.why(of, scope, NoneOf(nothing) if wanted else OneOf(nothing))
