@@ -163,6 +163,7 @@ MOVED = {
     "checker.run.inherited": "checker.checkpoints.inherited",
     "checker.run.inputs": "checker.checkpoints.inputs",
     "checker.run.journal": "checker.checkpoints.journal",
+    "checker.run.magnitudes": "checker.run.shrinking",
     "checker.run.overflows": "checker.checkpoints.overflows",
     "checker.run.pacing": "checker.plan.side_work",
     "checker.run.releases": "released.checkpoints.results",

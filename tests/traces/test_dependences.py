@@ -4,7 +4,7 @@ import pytest
 
 from dsmc.backends.python.wide import build_machine
 from dsmc.checker.api import check
-from dsmc.checker.run.magnitudes import lower_magnitudes
+from dsmc.checker.run.shrinking import lower_magnitudes
 from dsmc.engine.outcome import Run
 from dsmc.ir.labels import label_variable
 from dsmc.traces.explanation import continuation
@@ -126,12 +126,19 @@ eventually p { done }""")
     assert len(rows) < 12
 
 
-def test_the_run_of_a_hunt_gets_small_numbers():
-    job = load_text("""spec s
+@pytest.mark.parametrize(
+    "choice",
+    [
+        "action go(at in 1..2 ** 40) when not sent {",
+        "action go when not sent { pick at in 1..2 ** 40;",
+    ],
+)
+def test_the_run_of_a_hunt_gets_small_numbers(choice):
+    job = load_text(f"""spec s
 message Stamp(time: 0..2 ** 41)
-role A { var sent: bool; action go(at in 1..2 ** 40) when not sent { sent := true; send Stamp(at + 1) to B } }
-role B { var last: 0..2 ** 41 = 0; on Stamp(time) { last := time } }
-invariant p { B.last == 0 }""")
+role A {{ var sent: bool; {choice} sent := true; send Stamp(at + 1) to B }} }}
+role B {{ var last: 0..2 ** 41 = 0; on Stamp(time) {{ last := time }} }}
+invariant p {{ B.last == 0 }}""")
     machine = build_machine(check(job).system)
     states = machine.initial()[0][:1]
     for _ in range(2):

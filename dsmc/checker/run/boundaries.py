@@ -23,6 +23,7 @@ from dsmc.checker.run.cutting import (
     choose_boundaries,
     cut_choices,
     list_picked,
+    mark_picks,
     measure_step,
 )
 from dsmc.checker.run.shrinking import shrink_choices
@@ -95,7 +96,8 @@ def _build_marked(system: System, kept: Boundaries) -> list[PythonMachine]:
     """
     wider = kept._replace(constants=(*kept.constants, *_SMALL))
     options = (kept, wider) if measure_step(system, wider) <= _SHORT_STEP else (kept,)
-    return [PythonMachine(cut_choices(system, values, marks_picks=True)) for values in options]
+    marked = mark_picks(system)
+    return [PythonMachine(cut_choices(marked, values)) for values in options]
 
 
 def _offer_runs(

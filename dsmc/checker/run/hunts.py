@@ -134,7 +134,7 @@ def minimise_runs(machine: PythonMachine, found: Outcome, notice: Callable[[str]
     for number, run in runs.items():
         if not is_witness(machine.system.properties[number]):
             with catch_stop(notice):
-                from dsmc.checker.run.magnitudes import lower_magnitudes
+                from dsmc.checker.run.shrinking import lower_magnitudes
                 from dsmc.traces.minimal import minimal
 
                 with_small_numbers = lower_magnitudes(machine, number, run)
