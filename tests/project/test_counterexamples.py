@@ -8,7 +8,7 @@ from dsmc.checker.api import check
 from dsmc.frontend.project import Job
 from dsmc.traces.render import svg
 from tests.support import catalogue, golden
-from tests.support.common import MODELS, jobs_of, small_jobs
+from tests.support.common import MODELS, ROOT, jobs_of, small_jobs
 from tests.support.geometry import find_collisions
 from tests.support.headlines import list_undeclared_names
 from tests.support.laws.causes import confirm_report
@@ -60,3 +60,16 @@ def test_the_pictures_of_designs_are_current(design, tmp_path) -> None:
 
 def test_the_catalogue_of_models_is_current() -> None:
     assert catalogue.PAGE.read_text(encoding="utf-8") == catalogue.render_page(), "run `make docs`"
+
+
+@pytest.mark.parametrize(
+    ("spec", "cause"),
+    [
+        ("late_lease", "on a message that is already 2 ticks old"),
+        ("paused_holder", "time passes in step 6 although Worker.1 could run"),
+        ("silent_duplicate", "does not send Ack again, because of the test"),
+    ],
+)
+def test_a_bug_without_a_switch_has_its_cause(spec, cause):
+    (trace,) = (ROOT / "tests/golden" / spec).rglob("*.txt")
+    assert cause in trace.read_text(encoding="utf-8")
