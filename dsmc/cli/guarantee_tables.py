@@ -32,19 +32,19 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
     levels = list_declarations(Subject.TRANSACTIONS, Family.ISOLATION)
     anomalies = list_declarations(Subject.TRANSACTIONS, Family.ANOMALY)
     operations = [row for row in in_specs if row.subject is Subject.OPERATIONS]
-    variants = [row for row in in_specs if _belongs_in_reference(row)]
+    variants = [row for row in in_specs if _is_rare_variant(row)]
     events = [row for row in in_specs if row not in (*operations, *levels, *anomalies, *variants)]
     stated: _Columns = {"Guarantee": _render_call, "Requirement": _render_requirement}
     named: _Columns = {"Name": lambda row: f"`{row.name}`", "Definition": lambda row: row.meaning}
     cited: _Columns = {"Implies": _render_implied, "Source": lambda row: row.source}
     return {
-        "guarantees.md": {
+        "reference/guarantees.md": {
             "operations": _render_table(operations, stated | cited),
             "events": _render_table(events, stated | cited),
             "levels": _render_table([row for row in levels if row in in_specs], named | cited),
             "anomalies": _render_table(anomalies, named | {"Source": cited["Source"]}),
+            "variants": _render_table(variants, stated | cited),
         },
-        "reference/guarantees.md": {"variants": _render_table(variants, stated | cited)},
         "histories.md": {
             "workloads": _render_table(
                 list_declarations(Subject.OPERATIONS, Family.WORKLOAD), named
@@ -56,7 +56,7 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
     }
 
 
-def _belongs_in_reference(declaration: Declaration) -> bool:
+def _is_rare_variant(declaration: Declaration) -> bool:
     is_commit_clause = declaration.subject is Subject.COMMIT and bool(declaration.variant)
     return is_commit_clause or declaration.name in _STRICTER_READINGS
 

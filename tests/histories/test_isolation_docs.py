@@ -27,7 +27,7 @@ def first_column(page: str, section: str = "# ") -> set[str]:
 
 
 def test_the_page_of_isolation_has_a_row_for_each_level_and_anomaly() -> None:
-    main = first_column("guarantees.md", "## Isolation levels")
+    main = first_column("reference/guarantees.md", "## Isolation levels")
     assert {*ALL_LEVELS, *ANOMALIES} == main | first_column("design/isolation.md")
 
 
@@ -36,7 +36,7 @@ def test_the_page_of_histories_has_a_row_for_each_format_and_workload() -> None:
 
 
 def test_the_page_of_guarantees_has_a_row_for_each_consistency_model() -> None:
-    page = (DOCS / "guarantees.md").read_text(encoding="utf-8")
+    page = (DOCS / "reference/guarantees.md").read_text(encoding="utf-8")
     assert [one.name for one in OF_OBJECTS if f"\n| `{one.name}(h)` |" not in page] == []
 
 

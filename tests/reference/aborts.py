@@ -1,4 +1,4 @@
-"""Which aborts are voluntary (guarantees.md, "Aborts")."""
+"""Which aborts are voluntary (reference/events.md, "Aborts")."""
 
 from functools import cache
 

@@ -1,4 +1,4 @@
-"""`available` of transactions and of replicas (guarantees.md, "Consistency and availability")."""
+"""`available` of transactions and of replicas (reference/guarantees.md, "Consistency and availability")."""
 
 from typing import NamedTuple
 

@@ -1,4 +1,4 @@
-"""Which sends request an update of replicas if no `request` is recorded (guarantees.md, "Requests")."""
+"""Which sends request an update of replicas if no `request` is recorded (reference/events.md, "Requests")."""
 
 from functools import cache
 from typing import Any, NamedTuple
