@@ -19,15 +19,17 @@ from tests.support.common import ROOT
 DOCS = ROOT / "docs"
 
 
-def first_column(page: str, section: str = "# ") -> set[str]:
-    """Return the names in the first columns of the tables, from a heading to the end of the page."""
+def first_column(page: str, section: str = "# ", end: str | None = None) -> set[str]:
+    """Return the names in the first columns of the tables, from a heading to another or to the end."""
     text = (DOCS / page).read_text(encoding="utf-8").partition(section)[2]
+    if end:
+        text = text.partition(end)[0]
     rows = re.findall(r"^\| (`[^|]*) \|", text, re.MULTILINE)
     return set(re.findall(r"`([\w-]+)`", "\n".join(rows)))
 
 
 def test_the_page_of_isolation_has_a_row_for_each_level_and_anomaly() -> None:
-    main = first_column("reference/guarantees.md", "## Isolation levels")
+    main = first_column("reference/guarantees.md", "## Isolation levels", end="## Clauses")
     assert {*ALL_LEVELS, *ANOMALIES} == main | first_column("design/isolation.md")
 
 

@@ -16,7 +16,9 @@ _TYPES = {
 }
 _IN_SPECS = [declaration for declaration in DECLARATIONS if not declaration.is_for_recordings]
 
-SEE_MANUAL = "`dsmc manual guarantees` says which guarantee to choose, and the history that it takes"
+SEE_MANUAL = (
+    "`dsmc manual guarantees` says which guarantee to choose, and the history that it takes"
+)
 _CAP = (
     "CAP compares two guarantees under a partition: state the consistency that you need, such as"
     " `linearizable`, and run `dsmc cap` on the spec; in a model, `expect cap CP` pins the answer"
