@@ -35,9 +35,11 @@ _FIND_LONGEST = own("find_longest_leap")
 
 
 def remove_obstacles(system: y.System) -> y.System:
-    """Remove what rules out a delay step for a search, but not a leap in a single run.
+    """Return the system without drift and without the formulas that use `next`.
 
-    A run need not let its timers drift during a wait, and no run with a leap decides a formula with `next`.
+    Both forbid an exhaustive search to take many ticks at once. A single random run may still do so: it
+    need not let its timers drift during a wait, and it decides no formula with `next` once it has skipped
+    ticks.
     """
 
     def counts_steps(prop: y.Property) -> bool:
@@ -67,7 +69,12 @@ def add_leaps(system: y.System) -> y.System:
 
 @cache_on_node
 def _replace_tick(system: y.System) -> y.System | None:
-    """Let the tick choose a length and run the body of the delay step. Return None if there is none."""
+    """Return a system whose tick may *leap* over many ticks, or None if ticks cannot be combined.
+
+    The delay step of `step` takes any number of ticks that its guard allows, which is too many choices for
+    an explicit engine. The new tick computes the largest such number, picks one of four lengths up to it,
+    and then runs the body of the delay step.
+    """
     delayed = add_delays(remove_obstacles(system), preferred=_list_comparisons(system))
     if delayed is None:
         return None
@@ -80,6 +87,7 @@ def _replace_tick(system: y.System) -> y.System | None:
     # The tick's own guard is tested only once, and not for each length.
     limits = [part for part in x.conjuncts(delay.guard) if part not in x.conjuncts(tick.guard)]
     is_allowed = conj(*limits)
+
     # The longest leap depends on the state, so the generated code finds it by bisection.
     reads = [part for part in x.walk(is_allowed) if isinstance(part, x.Global)]
     variables = list(dict.fromkeys(reads))
@@ -93,7 +101,11 @@ def _replace_tick(system: y.System) -> y.System | None:
 
 
 def _list_comparisons(system: y.System) -> Iterator[x.Expr]:
-    """Yield the comparisons of the spec, such as `lease < 500`. A leap ends where one changes."""
+    """Yield the comparisons of the spec, such as `lease < 500`. A leap ends where one changes.
+
+    Otherwise a random run could jump over the whole time in which, say, `lease < 500 and lease > 0` holds,
+    and would never take the steps that need it.
+    """
     roots = [prop.expr for prop in system.properties if isinstance(prop, y.Invariant | y.Reachable)]
     for action in system.actions:
         if action.origin.construct is not y.Construct.TICK and action.origin.fault != DRIFT:

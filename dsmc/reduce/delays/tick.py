@@ -53,12 +53,12 @@ def _find_up_flags(system: y.System, timer: y.Variable) -> x.Global | None:
 
 
 def skip_merges(block: s.Block) -> s.Block:
-    """Return the code of a tick as it is without a cap on copies (see `lower.network.capping`).
+    """Return the code of a tick without the merging of equal messages (see `lower.network.capping`).
 
-    Messages become identical only when one becomes due, so only the last tick of a delay merges any.
+    If a channel has a cap on copies, the tick empties it and adds the aged messages one by one, so that
+    equal ones merge. Those three statements become the single assignment `channel := aged`.
 
-    With a cap, the tick empties a channel and adds the aged messages one by one, so that equal ones merge.
-    Those three statements become a single assignment.
+    Messages become identical only when one becomes due, so of many ticks in a row only the last merges any.
     """
     plain: list[s.Statement] = []
     for statement in block:

@@ -61,7 +61,10 @@ class StubbornSets(Frozen):
         return frozenset(target.name for target in self.targets if target.is_stable)
 
     def keep_lengths(self) -> StubbornSets:
-        """Return the sets that preserve the shortest traces of all properties."""
+        """Return tables whose stubborn sets also preserve the shortest trace of each property.
+
+        Only the keys of a stable target can lengthen a trace, because they add steps that it does not need.
+        """
         targets = tuple(
             replace(target, keys=0, is_stable=False) if target.is_stable else target
             for target in self.targets
@@ -69,9 +72,10 @@ class StubbornSets(Frozen):
         return replace(self, targets=targets)
 
     def select(self, true: Sequence[bool]) -> tuple[int, int]:
-        """Return the enabled transitions and the stubborn set of a state.
+        """Return the enabled transitions and the stubborn set of a state, each as a bit set.
 
-        `true` says for each condition whether it is true or undefined there.
+        The search takes only the transitions that are in both. `true` says for each condition whether it is
+        true or undefined in the state.
         """
         selection = _Selection(self, true)
         stubborn = selection.close(0, self.visible)
@@ -111,7 +115,13 @@ class _Selection:
         return members
 
     def cover(self, members: int, target: Target) -> int:
-        """Extend a closed set so that a search which takes only its transitions can still reach a target."""
+        """Extend a closed set so that a search which takes only its transitions can still reach a target.
+
+        The target is the set of states that decide a property. Its *alternatives* are the conjunctions that
+        describe it, and its *keys* are transitions that are always safe to take first. The result has
+        either an enabled key, or the enablers of a false condition in each alternative, whichever enables
+        fewer.
+        """
         enabled_keys = target.keys & self.enabled
         if enabled_keys & members:
             return members
@@ -131,9 +141,10 @@ class _Selection:
         return best
 
     def _choose_enablers(self, conditions: Iterable[int], members: int) -> int | None:
-        """Choose a false condition, and return its enablers that are not yet members.
+        """Return the transitions to add to `members` so that no other can make a conjunction true.
 
-        Return None if no condition is false.
+        The conjunction stays false as long as any one of its false conditions does, so choose the one whose
+        enablers cost least. Return None if no condition is false.
         """
         candidates = [
             self._tables.enablers[condition] & ~members

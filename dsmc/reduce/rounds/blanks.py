@@ -59,11 +59,13 @@ def find_blanks(
     skipped: Collection[Route],
     unstored: Mapping[Route, x.Expr],
 ) -> Iterator[Blank]:
-    """Yield the blanks for each route that has some, apart from the `skipped` routes.
+    """Yield, for each kind of message, the fields that no handler reads once its round is over.
 
-    `dead` and `unstored` give the conditions under which other reductions discard a message on a route.
-    A dead message needs no blank. An unstored one still has an effect, so the fields that its condition
-    reads must keep their values.
+    Those fields can get a fixed *blank* value, which merges states. The `skipped` routes are left alone.
+
+    `dead` and `unstored` give the conditions under which other reductions discard a message on a route. A
+    dead message needs no blank. An unstored one still has an effect, so the fields that its condition reads
+    must keep their values.
     """
     for route, tags in order.closure.tags.items():
         # Find a field that gives the round of the message (see `tags`).
@@ -99,7 +101,11 @@ def _do_faults_read_fields(network: Network, route: Route) -> bool:
 
 
 def _choose_blank(field: x.Local, tag: x.Expr) -> x.Expr | None:
-    """Return the value that a field should get in an old message, or None if no value is suitable."""
+    """Return the fixed value for an unread field of a message from a past round, or None if none is safe.
+
+    `tag` is the part of the message that gives its round. The value must keep that round in the past, and
+    must treat all nodes alike.
+    """
     if not is_resettable(field.type):
         return None
     if isinstance(field.type, t.Int):
@@ -143,7 +149,10 @@ def _is_ignored(
 
 
 def blank_fields(system: y.System, order: Order, blanks: Sequence[Blank]) -> y.System:
-    """Make each step that may end a round blank the fields of the old messages."""
+    """Return a system that gives the unread fields of messages from past rounds their fixed values.
+
+    A round can end only in a step that records its position in the order, so only those steps do it.
+    """
     sweeps = [_build_sweep(blank, own(f"old{number}")) for number, blank in enumerate(blanks)]
 
     def add_sweeps(action: y.Action) -> y.Action:

@@ -113,7 +113,10 @@ def list_fields(route: Route) -> list[x.Expr]:
 
 
 def list_end_constants(network: Network, route: Route) -> list[x.Expr]:
-    """Return the constants (see `list_constants`) of a message's sender and of its receiver."""
+    """Return the integers that a message's sender or receiver computes from its identity alone.
+
+    One such as `sender.index + 1` may be the round of a message that has no field for it.
+    """
     # On a route, `self` is the receiver, so only the sender's constants need another name.
     of_sender = [
         x.substitute(constant, {SELF: route.sender_local})

@@ -105,9 +105,10 @@ class Closure(Frozen):
         return tuple(sorted(variables_in(stamp.clock for stamp in self.stamps.values())))
 
     def is_simultaneous(self, steps: Sequence[Step]) -> bool:
-        """Return whether a node takes all these steps at one position, if it takes no other between them.
+        """Return whether these steps of a node all get the same place when a run is sorted by round.
 
-        A *position* is a place in the order of rounds. It depends only on a step's stamp and on the clock.
+        That assumes that the node takes no other step between them. The place depends only on a step's
+        stamp and on the node's clock, so the stamps must be equal, and no step may change a clock.
         """
         stamps = {self.stamps.get(step.action.name) for step in steps}
         clock_variables = self.list_variables()
@@ -117,9 +118,13 @@ class Closure(Frozen):
 def prove_closure(
     network: Network, prover: Prover, quorums: Sequence[Quorum], unsent: Mapping[Route, x.Expr]
 ) -> Closure:
-    """Find clocks under which the system is closed. Raises `NotClosedError`.
+    """Prove that every run can be sorted by round, and return each action's place in that order.
 
-    The `quorums` are received in one step. The `unsent` messages may be received without a sender.
+    This guesses a *clock* for each part of a node, such as `term`, and tries the likeliest guesses in turn.
+    Raises `NotClosedError` if none works.
+
+    The votes of each of the `quorums` are received in one step. `unsent` gives the messages that another
+    reduction lets a node receive although nobody has sent them.
     """
     sharing = Sharing(network, prover)
     steps = sharing.steps or network.steps
@@ -194,6 +199,7 @@ class _Proof:
                 self._add_step(firing, _list_votes(quorum, firing))
 
     def _add_step(self, step: Step, votes: Iterable[Receipt]) -> None:
+        """Record a step under its action's name, with the message and the quorum's votes that it receives."""
         self._steps.setdefault(step.action.name, []).append(step)
         receipts = self._receipts.setdefault(step.action.name, [])
         if step.route:
@@ -201,6 +207,7 @@ class _Proof:
         receipts.extend(votes)
 
     def _proves_at_end(self, step: Step, claim: x.Expr) -> bool:
+        """Return whether the solver proves that a claim holds after the step, from any state."""
         return self._prover.proves_within(mark_end(step), [(END, claim)])
 
     # ------------------------------------------------------------ clocks
@@ -351,11 +358,13 @@ class _Proof:
     def _find_limit(
         self, steps: Sequence[Step], clock: x.Expr, awaited: set[x.Expr]
     ) -> x.Expr | None:
-        """Return the awaited tag, if it is a received field and the steps raise the clock no further.
+        """Return a field of the received message above which the steps never raise the clock, or None.
 
-        With such a limit, a guard can tell that a message is too late, so the message can be discarded.
+        For `if t > term { term := t }`, that is `t`: the step's round is at most `max(term, t)`. With such
+        a limit, a guard can tell that a message is too late, so the message can be discarded.
 
-        For `if t > term { term := t }`, the limit is `t`: the step's round is at most `max(term, t)`.
+        The only candidate is the field in `awaited`, which the clock must reach before the message has an
+        effect.
         """
         if len(awaited) != 1:
             return None
@@ -388,7 +397,7 @@ class _Proof:
         return postponed
 
     def _blame_receipt(self, action: str) -> NotClosedError:
-        """Return the error for an action that neither waits for a tag nor can be postponed."""
+        """Return the error for an action that may act on a later round's message, and cannot come last."""
         receipt = self._receipts[action][0]
         reason = f"`{receipt.route.kind}` may have an effect in an earlier round than its own"
         return NotClosedError(reason, receipt.step.action.origin.span)
@@ -493,7 +502,10 @@ def _list_votes(quorum: Quorum, firing: Step) -> Iterator[Receipt]:
 def _may_be_later(
     writer: Step, reader: Step, clocks: Mapping[str, x.Expr], postponed: Collection[str]
 ) -> x.Expr:
-    """Return a condition, at the end of the writer, that holds if sorting moves it after the reader."""
+    """Return a condition that holds if sorting by round may move one step, the writer, after the reader.
+
+    It is evaluated at the end of the writer. The `postponed` actions come after all rounds.
+    """
     if reader.action.name in postponed:
         return x.FALSE
     if writer.action.name in postponed:

@@ -69,7 +69,11 @@ class _Reset(Frozen):
 def forget_variables(
     system: y.System, order: Order, kept: Collection[str] = ()
 ) -> tuple[y.System, tuple[str, ...]]:
-    """Return a system that resets dead variables, apart from the `kept` ones, and their names."""
+    """Return a system that resets dead variables, apart from the `kept` ones, and their names.
+
+    A variable is *dead* at a node if it will be overwritten before it is read, like the vote of a server
+    whose term is over. Resetting it merges the states that differ only in it.
+    """
     candidates = _list_candidates(system, order, kept)
     liveness = _Liveness(system, candidates, order.variable.name)
     resets: dict[str, _Reset] = {}
@@ -216,7 +220,11 @@ class _Liveness:
         )
 
     def _mirror_writes(self, block: s.Block) -> s.Block:
-        """Put the same assignment to its shadow before each assignment to a variable."""
+        """Put the same assignment to its shadow before each assignment to a variable.
+
+        The *shadow* is a copy that starts with an arbitrary value at one node. If the two are certain to be
+        equal there later, the old value has been overwritten.
+        """
         code: list[s.Statement] = []
         for statement in block:
             if isinstance(statement, s.Assign) and statement.place.base.name in self._shadows:
@@ -227,7 +235,11 @@ class _Liveness:
         return tuple(code)
 
     def find_dead(self, variable: y.Variable, guesses: Sequence[x.Expr]) -> x.Expr:
-        """Return the disjunction of those guessed conditions under which the variable is dead."""
+        """Return a condition under which a node will overwrite a variable before it reads it.
+
+        The result is the disjunction of some of the `guesses`. Under each of them no step reads the
+        variable, and every step either overwrites it or ends where one of them holds again.
+        """
         claims = [self._list_independence_claims(variable, action) for action in self._actions]
         conditions = [guess for guess in guesses if self._is_unread(guess, claims)]
 
@@ -253,9 +265,10 @@ class _Liveness:
         return True
 
     def _stays_dead(self, variable: y.Variable, condition: x.Expr, is_dead: x.Expr) -> bool:
-        """Return whether each step that starts where `condition` holds leaves the old value irrelevant.
+        """Return whether each step from a state where `condition` holds leaves the variable's value unneeded.
 
-        The step must overwrite the variable, or end in `is_dead`, the disjunction of all remaining guesses.
+        The step must overwrite the variable, or end in `is_dead`, the disjunction of all conditions under
+        which no step reads it. The *shadow* is a copy of the variable that gets the same assignments.
         """
         node = _name_node(variable)
         # The shadow starts with an arbitrary value here, so only an assignment makes the two surely equal.
@@ -297,7 +310,11 @@ class _Liveness:
         return claims
 
     def _agrees_with_shadow(self, variable: y.Variable, expr: x.Expr) -> x.Expr:
-        """Return the condition that an expression has the same outcome with a variable's shadow."""
+        """Return the condition that an expression has the same outcome with a variable's shadow.
+
+        The *shadow* is a copy of the variable with an arbitrary value at one node. If the solver proves the
+        condition, the expression does not depend on the variable's value there.
+        """
         shadow = self._shadows[variable.name]
         has_same_value = x.equal(expr, rewrite(expr, {read(variable): read(shadow)}))
 

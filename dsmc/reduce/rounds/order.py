@@ -54,7 +54,11 @@ class Order:
         self.prover = Prover(system)
 
     def is_past(self, round_: x.Expr, *, leaving: bool = False) -> x.Expr:
-        """Return the condition that it is too late for a step in a round, or for one `leaving` it."""
+        """Return the condition that the sorted run has gone beyond a round, so that no step in it may follow.
+
+        The steps that are `leaving` a round, such as timeouts, come after its other steps, and so are past
+        later.
+        """
         return apply(Op.LT, _compute_position(round_, leaving=leaving), read(self.variable))
 
     def blocks(self, step: Step) -> x.Expr:
@@ -63,7 +67,10 @@ class Order:
         return x.FALSE if stamp is None else self._is_late(stamp)
 
     def constrain_step(self, step: Step) -> Step:
-        """Return the step as `constrain` rewrites its action."""
+        """Return the step, changed so that it records its round, and is disabled once that round is past.
+
+        This is `constrain` for the form of a step that the analyses read.
+        """
         stamp = self._stamps.get(step.action.name)
         if stamp is None:
             return step
@@ -71,9 +78,10 @@ class Order:
         return replace(step, guard=guard, body=self._record_position(stamp, step.body))
 
     def constrain(self, original: str, action: y.Action) -> y.Action:
-        """Make an action keep the order and record its position.
+        """Return the action, changed so that it records its round, and is disabled once that round is past.
 
-        Another reduction may have derived it from the `original` action, whose stamp it then takes.
+        Another reduction may have derived it from the `original` action, whose place in the order it then
+        takes.
         """
         stamp = self._stamps.get(original)
         if stamp is None:
@@ -96,10 +104,11 @@ class Order:
         return None
 
     def _strengthen_guard(self, stamp: Stamp, guard: x.Expr) -> x.Expr:
+        """Add to a guard that the step's round must not be past."""
         return conj(simplify(x.negation(self._is_late(stamp))), guard)
 
     def _is_late(self, stamp: Stamp) -> x.Expr:
-        """Return the condition, before a step, that even the highest position it could get is past."""
+        """Return the condition, before a step, that even the latest round in which it could count is past."""
         match stamp.timing:
             case Timing.BEFORE:
                 return self.is_past(stamp.clock)
@@ -112,7 +121,11 @@ class Order:
         return x.FALSE
 
     def _record_position(self, stamp: Stamp, body: s.Block) -> s.Block:
-        """Extend a step's body to record its position. One that is known only at the end is tested there."""
+        """Extend a step's body so that it stores its *position*, its place in the order of rounds.
+
+        No later step may have a lower one. If the position depends on the clock after the step, the guard
+        cannot test it, so the body does that at its end.
+        """
         clock = stamp.clock
         match stamp.timing:
             case Timing.BEFORE:
@@ -140,7 +153,11 @@ class Order:
 
 
 def _find_position_range(closure: Closure) -> t.Int:
-    """Return a type with the positions in all rounds, and one more for the steps that come last."""
+    """Return the type of the variable that holds a step's place in the order of rounds.
+
+    Round `r` has the position `2r` for its ordinary steps, and `2r + 1` for those that leave it. One more
+    position is for the steps that come after all rounds.
+    """
     clocks = [stamp.clock for stamp in closure.stamps.values()]
     exits = [_get_range(_compute_position(clock, leaving=True)) for clock in clocks]
     first_exit = min(positions.low for positions in exits)

@@ -195,12 +195,18 @@ class Sharing:
         return self._prover.proves_within(code, claims.items())
 
     def _is_transport(self, step: Step) -> bool:
-        """Return whether the step loses or copies a message, whatever the nodes have done."""
+        """Return whether the step loses or copies a message, whatever the nodes have done.
+
+        Such a step needs no round of its own, because it can always follow the send of its message.
+        """
         is_independent = self._changing.isdisjoint(self._list_used(step))
         return step.action.name in self._network.transport and is_independent
 
     def _list_shared(self, step: Step) -> set[str]:
-        """Return the changing variables that a step uses other than as `variable[self]`."""
+        """Return the changing variables that a step uses other than as `variable[self]`.
+
+        Another node may use them too, so the order of the two nodes' steps could matter.
+        """
         node = simplify(me(get_role(step)))
         code = without_drops(step.block)
         targets = [store.place.value for store in list_assignments(code)]
@@ -218,7 +224,11 @@ class Sharing:
         return shared & self._changing
 
     def _check_growing(self, step: Step) -> None:
-        """Raise `NotClosedError` unless a step only tests shared variables at its start, or extends them."""
+        """Raise `NotClosedError` unless a step only tests shared variables at its start, or extends them.
+
+        Extensions such as `chosen += v` commute, so the steps that make them can be reordered. `closure`
+        checks that the new order falsifies none of the tests.
+        """
         tests, rest = split_tests(step)
         # `closure` analyses the tests, but it does not look into functions.
         other_uses: list[x.Expr] = [*_list_calls(tests)]
@@ -234,7 +244,11 @@ class Sharing:
             raise NotClosedError(f"several nodes use {label}", step.action.origin.span)
 
     def _find_components(self) -> list[Component]:
-        """Group the steps that are connected by variables which are not growing."""
+        """Group the steps into *components*, so that no two groups share a changing variable.
+
+        The proposer and the acceptor of one peer are an example, and each may be in a round of its own. The
+        `growing` variables, which all nodes may extend, connect nothing.
+        """
         components: list[Component] = []
         # One action may have several steps, which stay together. It merges all components that it touches.
         for _, group in itertools.groupby(self.steps, lambda step: step.action.name):
@@ -273,7 +287,8 @@ def _list_calls(expressions: Iterable[x.Expr]) -> Iterator[x.Call]:
 def _list_inputs_of_growth(store: s.Assign) -> list[x.Expr]:
     """Return what `place += added` or `place := true` depends on, apart from the old value of the place.
 
-    Any other assignment may not commute with these, so its inputs include the assigned variable.
+    These two kinds of assignment commute with others of their kind. Any other may not, so its result
+    includes the assigned variable itself, which makes the caller reject it.
     """
     keys = [selector.key for selector in store.place.path if isinstance(selector, s.Key)]
     match store.value:

@@ -113,7 +113,10 @@ class TagProver:
         return True
 
     def list_tags(self, route: Route, clocks: Mapping[str, x.Expr]) -> list[x.Expr]:
-        """Return the tags of a route, given the clock of each action."""
+        """Return the *tags* of a route: the integers of its messages that are never below the sender's round.
+
+        After `send Ask(term)`, the field is one. `clocks` gives the round of each action's node.
+        """
         # A tag need not be a field: it may follow from who sends or receives, as `sender.index + 1` does.
         candidates = (*list_fields(route), *list_end_constants(self._network, route), x.number(0))
         tags = []
@@ -125,7 +128,11 @@ class TagProver:
     def _is_tag_in(
         self, step: Step, route: Route, tag: x.Expr, clocks: Mapping[str, x.Expr]
     ) -> bool:
-        """Return whether the tag is at least the sender's clock whenever a step sends on a route."""
+        """Return whether `tag` is at least the sender's round in each message that a step sends on a route.
+
+        `clocks` gives that round for each action. A message that can be received without being sent is
+        exempt.
+        """
         clock = clocks[step.action.name]
 
         def claim(message: Envelope) -> x.Expr:
@@ -169,7 +176,11 @@ class TagProver:
         return tuple(code)
 
     def _is_unsent(self, message: Envelope) -> x.Expr:
-        """Return the condition that a message could also be received without being sent."""
+        """Return the condition that a message could also be received without being sent.
+
+        Another reduction lets a node receive some rejections at any time. Sorting need not keep those after
+        their sends.
+        """
         cases = []
         for route, condition in self._unsent.items():
             if route.may_carry(message):
@@ -180,7 +191,10 @@ class TagProver:
     # ------------------------------------------------------------ receipts
 
     def waits_for(self, receipt: Receipt, tag: x.Expr, clock: x.Expr) -> bool:
-        """Return whether a step has no effect unless its clock has reached the tag of a message.
+        """Return whether a step has no effect unless its node's round has reached a message's `tag`.
+
+        `on Ask(t) { if t == term { ... } }` waits for `t`, and its `clock` is `term`. The tag is at least
+        the sender's round, so sorting by round then keeps every receipt that has an effect after its send.
 
         The clock may refer to the state before the step. Only then does a range error count as an effect,
         since a step that fails has no clock after it.
@@ -217,9 +231,10 @@ class TagProver:
         return conj(*(x.equal(value, x.before(value)) for value in values))
 
     def _is_harmless(self, statement: s.Statement, *, counts_errors: bool) -> x.Expr:
-        """Return the condition that a statement neither sends nor fails. Writes are compared at the end.
+        """Return the condition that a statement neither sends nor fails. The caller checks its writes.
 
-        A range error is a failure only if `counts_errors` is set. Sending an unsent message is harmless.
+        A range error is a failure only if `counts_errors` is set. A send does not count if its message
+        could be received at any time anyway.
         """
         match statement:
             case s.Mark():
