@@ -36,7 +36,11 @@ class ClauseSolver:
 
     @heeded()
     def exclude(self, atoms: Mapping[int, Truth], cubes: Sequence[Sequence[int]]) -> None:
-        """Assume that no cube is true. A cube lists numbers of atoms, negative ones if negated."""
+        """Add the facts that none of some conjunctions is true.
+
+        `atoms` gives a formula for each number. A *cube* lists the numbers of a conjunction, negative if
+        negated. So `[1, -2]` adds the clause "not atom 1, or atom 2".
+        """
         for number, atom in atoms.items():
             self._solver.add(z3.Bool(f"atom!{number}", self._solver.ctx) == term(atom))
         # Z3 parses text much faster than it takes terms from Python.
@@ -48,7 +52,10 @@ class ClauseSolver:
 
     @heeded()
     def add_premise(self, number: int, premise: Truth) -> None:
-        """Let queries assume a condition by its number."""
+        """Register a condition that a later call of `refute` may assume, by giving its number.
+
+        Z3 gets `switch implies premise`, so the premise has no effect unless a query turns its switch on.
+        """
         switch = self._switches[number] = z3.Bool(f"premise!{number}", self._solver.ctx)
         self._solver.add(z3.Implies(switch, term(premise)))
 
@@ -58,7 +65,10 @@ class ClauseSolver:
 
     @heeded()
     def refute(self, condition: Truth, premises: Collection[int]) -> frozenset[int] | None:
-        """Return some of the premises that exclude a condition, or None if they allow it. Raises `GaveUp`."""
+        """Return an unsatisfiable core: some of the premises that together contradict a condition.
+
+        Return None if the condition can be true with all of them. Raises `GaveUp` if Z3 does not know.
+        """
         if condition is False:
             return frozenset()
         self._solver.push()
@@ -81,5 +91,5 @@ class ClauseSolver:
             self._spend(work)
             if answer != z3.unknown:
                 return bool(answer == z3.sat)
-            if work < _SLICE:
+            if work < _SLICE:  # Z3 stopped for another reason than the end of its slice
                 give_up(solver, Clock())

@@ -21,7 +21,11 @@ ListInputs: TypeAlias = Callable[[x.Expr], frozenset[str]]
 
 
 def restrict_step(step: s.Block, variables: frozenset[str], list_inputs: ListInputs) -> s.Block:
-    """Keep the conditions and jumps of a step, and what they or the final `variables` depend on."""
+    """Return the slice of a step that decides whether it can run, and the final values of `variables`.
+
+    For `x`, the step `y := 1; z := 2; x := y` becomes `y := 1; x := y`. The code is read backwards, and a
+    statement is kept if it picks, requires or jumps, or sets a name that later code needs.
+    """
     # It only grows as the step is read backwards, so it includes what is needed after any later jump.
     needed = set(variables)
 

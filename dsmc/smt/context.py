@@ -64,11 +64,14 @@ class Context(ABC):
         return Assuming(self, condition)
 
     def matters(self, since: int, condition: Truth) -> None:
-        """Restrict the errors from position `since` on to where a condition is true."""
+        """Let the range errors that were recorded from index `since` on count only where a condition is true.
+
+        This is for code that was encoded before it was known under which condition it is evaluated.
+        """
         self.errors[since:] = [sc.both((condition, error)) for error in self.errors[since:]]
 
     def refuse(self, condition: Truth) -> None:
-        """Record a range error where the condition is true."""
+        """Record a range error that occurs where a condition is true and the current code is evaluated."""
         if condition is False:
             return
         error = sc.both((*self.path, condition))

@@ -95,16 +95,20 @@ class Relations:
         self.is_dependent = functools.cache(self._ask_is_dependent)
 
     def may_hold(self, e: x.Expr) -> Truth:
-        """Return where a condition is true or undefined."""
+        """Return the formula which says that a condition is true or undefined in the current state."""
         return sc.either(self._encode(e))
 
     def holds(self, e: x.Expr) -> Truth:
-        """Return where a condition is true."""
+        """Return the formula which says that a condition is defined and true in the current state."""
         value, error = self._encode(e)
         return sc.both((value, sc.negated(error)))
 
     def list_reachable(self) -> list[int]:
-        """Return the actions whose guard may hold initially, or after a step of such an action."""
+        """Return the actions whose guard may hold initially, or after a step of such an action.
+
+        No other action is ever enabled: its guard starts false, and no step that can be taken makes it
+        true.
+        """
         reachable = [number for number, guard in enumerate(self._guards) if self._may_start(guard)]
         for enabler in reachable:  # the list grows meanwhile
             for number, guard in enumerate(self._guards):
@@ -117,7 +121,11 @@ class Relations:
         return (number for number in among if self._can_make(number, formula))
 
     def find_decision(self, number: int, prop: y.Property) -> list[Truth]:
-        """Return the satisfiable formulas under which a step of the action itself decides a property."""
+        """Return the conditions under which a step of the action itself violates or satisfies a property.
+
+        For example, it may have a range error, or fail an assertion. Impossible conditions are left out. A
+        property of states, such as an invariant, has none.
+        """
         formulas: list[Truth] = []
         for effect in self._list_effects(number):
             match prop:
@@ -134,7 +142,7 @@ class Relations:
         return [formula for formula in formulas if self._is_possible(formula)]
 
     def always_moves(self, number: int) -> bool:
-        """Does the action change the state, or fail, wherever its guard holds?"""
+        """Return whether the action can change the state wherever its leading picks and tests succeed."""
         head = replace(self._system.actions[number], body=self._heads[number])
         entered = sc.either(way.taken for way in self._run(number, head))
         moves = (
@@ -144,17 +152,23 @@ class Relations:
         return not self._is_possible(sc.both((entered, sc.negated(sc.either(moves)))))
 
     def list_finite(self, among: Sequence[int]) -> list[int]:
-        """Return the actions that no run takes infinitely often.
+        """Return those of some actions that no run takes infinitely often.
 
-        Each of their steps changes a bounded cell that all remaining actions move in one direction.
+        A *cell* is one integer or flag of the state. If all actions move a bounded cell in one direction
+        only, it changes finitely often. So an action that changes such a cell in each step eventually
+        stops. The argument is then repeated without those actions.
         """
         rest = set(among)
-        types = ((variable.type, self._state[variable.name]) for variable in self._system.variables)
-        cells = [cell for of, value in types for cell in _list_measures(of, value)]
+        cells: list[Scalar] = []
+        for variable in self._system.variables:
+            cells += _list_measures(variable.type, self._state[variable.name])
+
         while True:
             effects = [effect for number in sorted(rest) for effect in self._list_effects(number)]
             monotonic = {cell for cell in cells if self._is_monotonic(cell, effects)}
-            finite = {number for number in sorted(rest) if self._changes_one(number, monotonic)}
+            finite = {
+                number for number in sorted(rest) if self._always_changes_any(number, monotonic)
+            }
             if not finite:
                 return [number for number in among if number not in rest]
             rest -= finite
@@ -162,16 +176,17 @@ class Relations:
     # ------------------------------------------------------------ queries
 
     def _solve(self, formula: Truth) -> bool:
-        """Return whether a formula may be satisfiable, and charge the work."""
+        """Return whether a formula is satisfiable or undecided. Raises `OutOfWorkError`."""
         if not sc.known(formula):
             _check_work()
             add_work(_QUERY_WORK)
             self._count += 1
             if self._count % _SAMPLED_QUERIES == 0:
-                self._queries.samples = Samples()
+                self._queries.samples = Samples()  # this frees the terms that they remember
         return self._queries.is_possible(formula)
 
     def _may_start(self, guard: x.Expr) -> bool:
+        """Return whether a guard may be true or undefined in some initial state."""
         holds = (
             sc.both((way.taken, sc.either(self._steps.truth(guard, way.state))))
             for way in self._starts
@@ -179,13 +194,20 @@ class Relations:
         return self._is_possible(sc.either(holds))
 
     def _ask_can_make(self, number: int, formula: Truth) -> bool:
+        """Return whether a step of the action may lead from a state where a formula is false to one with it.
+
+        Only the paths that write something that the formula reads need to be considered.
+        """
         reads = self._mentions.of(formula)
         writers = (effect for effect in self._list_effects(number) if effect.writes & reads)
         made = sc.either(sc.both((effect.taken, effect.after(formula))) for effect in writers)
         return made is not False and self._is_possible(sc.both((sc.negated(formula), made)))
 
     def _ask_is_dependent(self, number: int, other: int) -> bool:
-        """Where the guard of an action holds, can the other falsify it, or fail to commute with it?"""
+        """Return whether, where an action is enabled, the other may disable it or not commute with it.
+
+        The solver is asked only about the paths of which one writes something that the other uses.
+        """
         guard = self.may_hold(self._guards[number])
         for theirs in self._list_effects(other):
             ours = [effect for effect in self._list_effects(number) if effect.overlaps(theirs)]
@@ -200,20 +222,27 @@ class Relations:
         return False
 
     def _is_monotonic(self, cell: Scalar, effects: Sequence[Effect]) -> bool:
-        """Return whether a cell only rises towards a bound, or only falls. Every cell has a lowest value."""
-        steps = [(e.taken, e.changes[cell]) for e in effects if cell in e.changes]
+        """Return whether some steps change a flag or integer in one direction only, and towards a bound.
+
+        It can then change only finitely often. Every integer has a lower bound, but not always an upper
+        one.
+        """
+        writes = [
+            (effect.taken, effect.changes[cell]) for effect in effects if cell in effect.changes
+        ]
 
         def can_lower(taken: Truth, old: Scalar, new: Scalar) -> bool:
             is_lower = sc.both((old, sc.negated(new))) if sc.is_truth(cell) else sc.less(new, old)
             return self._is_possible(sc.both((taken, is_lower)))
 
         is_bounded = sc.is_truth(cell) or is_finite(cell.ends[1])
-        if is_bounded and not any(can_lower(taken, cell, new) for taken, new in steps):
+        if is_bounded and not any(can_lower(taken, cell, new) for taken, new in writes):
             return True
-        return not any(can_lower(taken, new, cell) for taken, new in steps)
+        can_rise = any(can_lower(taken, new, cell) for taken, new in writes)
+        return not can_rise
 
-    def _changes_one(self, number: int, cells: set[Scalar]) -> bool:
-        """Does every step of the action change one of the cells?"""
+    def _always_changes_any(self, number: int, cells: set[Scalar]) -> bool:
+        """Return whether every step of the action changes at least one of some flags or integers."""
 
         def keeps_all(effect: Effect) -> Truth:
             kept = [sc.same(cell, new) for cell, new in effect.changes.items() if cell in cells]
@@ -224,22 +253,22 @@ class Relations:
     # ------------------------------------------------------------ encoding
 
     def _run(self, number: int, action: y.Action) -> list[Way]:
+        """Return the symbolic paths through an action. Its choices get names that no other action uses."""
         return self._steps.by(action, self._state, {}, f"step{number}.")
 
     def _execute(self, number: int) -> list[Effect]:
-        """Return the effect of each way through an action."""
+        """Run an action symbolically, and return for each path the flags and integers that it overwrites."""
         effects = []
         for way in self._run(number, self._system.actions[number]):
-            changes = {
-                old: new
-                for name in sorted(self._assigned[number])
-                for old, new in v.pairs(self._get_type(name), self._state[name], way.state[name])
-                if not sc.known(old) and old is not new
-            }
+            changes: dict[Scalar, Scalar] = {}
+            for name in sorted(self._assigned[number]):
+                cells = v.pairs(self._get_type(name), self._state[name], way.state[name])
+                changes |= {old: new for old, new in cells if not sc.known(old) and old is not new}
             effects.append(Effect(way, changes, self._mentions))
         return effects
 
     def _is_same(self, number: int, state: State) -> Truth:
+        """Return the formula which says that `state`, reached by the action, equals the state before it."""
         names = sorted(self._assigned[number])
         return sc.both(v.equal(self._get_type(n), self._state[n], state[n]) for n in names)
 
@@ -252,7 +281,11 @@ def _is_constant(value: v.Symbolic) -> bool:
 
 
 def _differ(ours: Effect, theirs: Effect) -> Truth:
-    """Return where our step is enabled before or after theirs, but the two orders do not agree."""
+    """Return the condition, on the state before both, under which two steps do not commute.
+
+    They commute if ours is enabled both before and after theirs, theirs is enabled after ours, and both
+    orders give the same values. A state in which ours is enabled in neither order does not count.
+    """
     enabled_after = theirs.after(ours.taken)
     conditions = [ours.taken, enabled_after, ours.after(theirs.taken)]
     for cell in ours.changes | theirs.changes:
@@ -264,7 +297,11 @@ def _differ(ours: Effect, theirs: Effect) -> Truth:
 
 
 def _list_measures(of: t.Type, value: v.Symbolic) -> Iterator[Scalar]:
-    """Yield the cells that always have a meaning, unlike the contents of `none` or of a short sequence."""
+    """Yield the flags and integers of a symbolic value that can measure the progress of a run.
+
+    The contents of an option or a sequence are left out. They have no meaning while it is `none` or too
+    short, so a change to them need not be a change of the state.
+    """
     match of:
         case t.Map(_, entry):
             for part in value:

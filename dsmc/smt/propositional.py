@@ -46,6 +46,7 @@ class _Terms(dict[int, int]):
         self.constants: dict[int, tuple[Any, int]] = {}
 
     def __missing__(self, literal: int) -> int:
+        """Create Z3's terms for both literals of a variable, and return the address of the one asked for."""
         context = self._context
         variable = abs(literal)
         positive = -variable if variable in self._preferred else variable
@@ -56,6 +57,7 @@ class _Terms(dict[int, int]):
         return self[literal]
 
     def _keep(self, literal: int, term: Any) -> None:
+        """Record a literal's term in both directions, and take a reference so that Z3 does not free it."""
         z3.Z3_inc_ref(self._context, term)
         self[literal] = term.value
         self.literals[term.value] = literal
@@ -101,7 +103,11 @@ class SatSolver:
 
     @heeded()
     def solve(self, assumptions: Sequence[int]) -> bool:
-        """Return whether some literals can be true together."""
+        """Return whether the clauses have a solution in which all the `assumptions` are true.
+
+        Z3 pauses after a fixed number of conflicts, and is then called again. In between, `spend` may raise
+        to end the query.
+        """
         solver = self._solver
         packed = self._terms.pack(assumptions)
         work = _QUERY_WORK + _ASSUMPTION_WORK * len(assumptions)
@@ -138,6 +144,7 @@ class Assignment(dict[int, int]):
         self._true = true
 
     def __missing__(self, variable: int) -> int:
+        """Read a variable from Z3's model, and return its number, negated if the variable is false."""
         if variable not in self._terms.constants:  # nothing constrains it
             return -variable
         declaration, literal = self._terms.constants[variable]

@@ -47,7 +47,7 @@ class Queries:
             self._solver.pop()
 
     def check(self) -> bool:
-        """Are the assumptions satisfiable? Raises `UndecidedError`."""
+        """Return whether the assumed formulas are satisfiable. Raises `UndecidedError` at Z3's limit."""
         before = count_resources(self._solver)
         answer = check(self._solver, ())
         add_work((count_resources(self._solver) - before) / RESOURCE_UNITS)
@@ -56,7 +56,11 @@ class Queries:
         return bool(answer == z3.sat)
 
     def is_possible(self, formula: Truth) -> bool:
-        """Is it satisfiable, or undecided?"""
+        """Return whether a formula may be satisfiable. False is a proof that it is not.
+
+        Random assignments are tried before Z3. A query that Z3 leaves open counts as possible, which is the
+        safe answer for a caller that looks for a counterexample.
+        """
         if sc.known(formula):
             return bool(formula)
         if self.samples.satisfying(formula):
@@ -66,7 +70,7 @@ class Queries:
         return True
 
     def read_flags(self, *rows: Sequence[Truth]) -> Iterator[int]:
-        """Yield the values of each row of flags in the last model, as bits."""
+        """Yield the last model's values for each row of Boolean unknowns, as the bits of an integer."""
         model: Any = self._solver.model()
         for flags in rows:
             values = (model.eval(term(flag), model_completion=True) for flag in flags)

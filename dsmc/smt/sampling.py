@@ -42,7 +42,10 @@ class Samples:
         self._known: dict[t.Term, Any] = {}
 
     def satisfying(self, formula: Truth) -> int:
-        """The samples in which a formula is true."""
+        """Return the random assignments that satisfy a formula, as an integer with one bit for each.
+
+        A result other than 0 shows that the formula is satisfiable. A result of 0 proves nothing.
+        """
         if sc.known(formula):
             return ALL if formula else 0
         if formula not in self._known:
@@ -51,23 +54,34 @@ class Samples:
         return int(self._known[formula])
 
     def partition(self, samples: int, formulas: Sequence[Truth]) -> dict[int, int]:
-        """Group samples by which formulas are true in them: bit n of a key stands for formula n."""
+        """Group a set of samples by which of some formulas are true in them.
+
+        Bit n of a key stands for formula n. Each set of samples is an integer with one bit for each sample,
+        and empty groups are left out.
+        """
         groups = {0: samples} if samples else {}
         for n, true in enumerate(map(self.satisfying, formulas)):
             split = {}
             for key, group in groups.items():
-                if yes := group & true:
-                    split[key | 1 << n] = yes
-                if yes != group:
-                    split[key] = group ^ yes
+                where_true = group & true
+                where_false = group ^ where_true
+                if where_true:
+                    split[key | 1 << n] = where_true
+                if where_false:
+                    split[key] = where_false
             groups = split
         return groups
 
     def _spread(self, number: sc.Number) -> _Spread:
+        """Map each value of an evaluated term to the samples that give it. A constant has one value."""
         return self._known.get(number) or {number: ALL}
 
     def _evaluate(self, term: t.Term) -> int | _Spread:
-        """Return the samples that satisfy a formula, or the spread of a number. Its parts are known."""
+        """Evaluate a term in all samples at once, given that its operands have been evaluated.
+
+        A formula gives an integer with one bit for each sample in which it is true. A number gives its
+        *spread*, which maps each of its values to such a bit set. An unknown gets random values.
+        """
         known = self._known
         match term:
             case t.Not((inner,)):
@@ -75,6 +89,7 @@ class Samples:
             case t.And(parts):
                 return int(functools.reduce(operator.and_, map(known.__getitem__, parts)))
             case t.Choice((test, yes, no)) if term.ends is None:
+                # A formula has the bits of `yes` where the test is true, and those of `no` elsewhere.
                 return int(known[no] ^ (known[test] & (known[yes] ^ known[no])))
             case t.Choice((test, yes, no)):
                 if_true = _restrict(self._spread(yes), known[test])
@@ -94,14 +109,19 @@ class Samples:
                 return _combine(operator.mul, *map(self._spread, parts))
             case t.Quotient(parts):
                 return _combine(lambda a, b: a // b if b > 0 else 0, *map(self._spread, parts))
+
         assert isinstance(term, t.Name)
-        if term.ends is None:
+        if term.ends is None:  # a Boolean unknown, which is true in the samples that draw 1
             return self._draw(0, 1)[1]
         low, high = term.ends
         return self._draw(int(low), int(high if is_finite(high) else low + _MAX_UNBOUNDED))
 
     def _draw(self, low: int, high: int) -> _Spread:
-        """Distribute the samples at random over the values of a range."""
+        """Give an integer a random value in each sample, and return the bit set of samples for each value.
+
+        In one quarter of the samples it is usually `low`, and in another `high`. Uniform values would
+        almost never make a whole collection empty or full.
+        """
         values = [*range(low, min(high, low + _MAX_VALUES - 1)), high]
         noise = self._random()
         often = noise | noise >> _COUNT // 2  # three in four of its lower bits are set
@@ -117,10 +137,12 @@ class Samples:
 
 
 def _restrict(spread: _Spread, samples: int) -> list[tuple[int, int]]:
+    """Return each value of an integer with those of its samples that are also in `samples`."""
     return [(value, mask & samples) for value, mask in spread.items()]
 
 
 def _gather(pairs: Iterable[tuple[int, int]]) -> _Spread:
+    """Merge pairs of a value and a bit set of samples by value, and drop the values without a sample."""
     spread: _Spread = {}
     for value, mask in pairs:
         if mask:
@@ -129,4 +151,9 @@ def _gather(pairs: Iterable[tuple[int, int]]) -> _Spread:
 
 
 def _combine(operation: Callable[[int, int], int], left: _Spread, right: _Spread) -> _Spread:
-    return _gather((operation(a, b), m & n) for a, m in left.items() for b, n in right.items())
+    """Apply an operation to two integers in all samples. Each maps its values to bit sets of samples."""
+    return _gather(
+        (operation(left_value, right_value), left_samples & right_samples)
+        for left_value, left_samples in left.items()
+        for right_value, right_samples in right.items()
+    )

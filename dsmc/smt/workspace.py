@@ -33,9 +33,10 @@ current = _Workspace()
 
 @contextmanager
 def new_workspace() -> Iterator[None]:
-    """Give a block an empty workspace, and free it afterwards.
+    """Run a block with its own solver terms, Z3 context and caches, and free them afterwards.
 
-    It keeps all its terms, so that their order does not depend on when garbage is collected.
+    Z3's answers depend on what it has seen before, so this makes a check repeatable. The block's terms all
+    stay alive until its end, so that their order does not depend on when garbage is collected.
     """
     outer = current.terms, current.caches
     try:
@@ -54,7 +55,10 @@ def new_workspace() -> Iterator[None]:
 
 
 def bind_workspace(function: Callable[P, T]) -> Callable[P, T]:
-    """Return a callback that runs in the present workspace, even if a nested check calls it."""
+    """Return a callback that always runs with the solver terms and caches that are current now.
+
+    A nested check has its own, and terms of the two must not be mixed if it calls the callback.
+    """
     own = current.terms, current.caches
 
     def call(*args: P.args, **kwargs: P.kwargs) -> T:

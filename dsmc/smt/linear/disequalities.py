@@ -46,9 +46,13 @@ def drop_avoidable(constraints: Collection[Constraint]) -> Collection[Constraint
     if not pairs or is_nonlinear(constraints):
         return constraints
     add_work(_WORK * len(constraints))
+
+    # For each unknown, the number of disequalities that relate it to others.
     degrees = Counter(unknown for constraint in pairs for unknown, _ in constraint.form)
     intervals = collect_intervals(set(constraints).difference(pairs))
+    # The unknowns that have any other constraint than a bound of their own.
     tied = {unknown for form in intervals for unknown, _ in form if form != ((unknown, 1),)}
+
     free = set()
     for unknown in degrees.keys() - tied:
         low, high, excluded = intervals.get(((unknown, 1),), UNBOUNDED)

@@ -18,7 +18,10 @@ _BASE = 2 * UNKNOWNS
 
 
 def number_product(factors: Iterable[int]) -> int:
-    """Return the number of the product of some unknowns. That of a single unknown is its own."""
+    """Return the number that stands for a product of unknowns. That of a single unknown is its own.
+
+    The sorted factors are its digits in a large base, so `a * b` and `b * a` get the same number.
+    """
     first, *others = sorted(factors)
     if not others:
         return first

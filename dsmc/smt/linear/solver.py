@@ -94,7 +94,10 @@ class LinearSolver:
 
     @contextmanager
     def hurry(self, work: float) -> Iterator[None]:
-        """Give the queries with products only one attempt, with this much work. That suits optional ones."""
+        """Within the block, give each nonlinear query only one attempt, with this much work.
+
+        That suits a caller which can do without the answer.
+        """
         outer = self._hurried_work
         self._hurried_work = work
         try:
@@ -108,7 +111,11 @@ class LinearSolver:
             return self._check()
 
     def drop_implied(self, constraints: Sequence[Constraint]) -> tuple[Constraint, ...]:
-        """Leave out each constraint on several unknowns that the others imply, unless it is avoidable."""
+        """Return the constraints without those on several unknowns that the others imply.
+
+        A constraint is implied if the others contradict its negation. The disequalities that
+        `drop_avoidable` leaves out are kept without a query.
+        """
         kept = list(constraints)
         for constraint in drop_avoidable(constraints):
             if len(constraint.form) > 1:
@@ -160,6 +167,7 @@ class LinearSolver:
         targets: Sequence[Linear],
         count: int | None,
     ) -> list[int] | None:
+        """Minimise each of the first `count` targets in turn, and return the values of all, or None."""
         with self._assume(facts):
             if not self._check():
                 return None
@@ -200,6 +208,7 @@ class LinearSolver:
 
     @contextmanager
     def _assume(self, facts: Iterable[Constraint | Exclusion | bool]) -> Iterator[None]:
+        """Assert some facts until the end of a `with` block."""
         with heeded():
             z3.Z3_solver_push(self._ref, self._solver.solver)
             try:
@@ -214,9 +223,10 @@ class LinearSolver:
             z3.Z3_solver_assert(self._ref, self._solver.solver, self._translate(fact).ast)
 
     def _check(self) -> bool:
-        """Return whether the assumed facts have a solution.
+        """Return whether the assumed facts have a solution. Raises `OpenQueryError` if Z3 does not know.
 
-        With products, earlier queries can lead Z3 astray. So a new solver gets a second attempt.
+        On nonlinear facts, what Z3 has learnt from earlier queries can lead it astray. So the first attempt
+        is short, and a new solver gets a second one.
         """
         self.queries += 1
         first_work = (self._hurried_work or _FIRST_WORK) if self._is_nonlinear else QUERY_WORK
@@ -230,7 +240,10 @@ class LinearSolver:
         return answer
 
     def _attempt(self, solver: Any, work: float) -> bool | None:
-        """Run a solver with a limit on its work, and charge what Z3 has counted."""
+        """Run a solver with a limit on its work, and charge what Z3 has counted.
+
+        Return whether its facts have a solution, or None if it reached the limit.
+        """
         poll()
         add_work(_WORK_PER_QUERY)
         self._answering = solver
@@ -255,6 +268,7 @@ class LinearSolver:
         return int(term.as_long()) + value.offset
 
     def _translate(self, fact: Constraint | Exclusion | bool) -> Any:
+        """Return Z3's formula for a fact, from the cache if possible."""
         if isinstance(fact, bool):
             return z3.BoolVal(fact, self._context)
         if (formula := self._formulas.get(fact)) is None:
@@ -274,7 +288,11 @@ class LinearSolver:
         return z3.BoolRef(_COMPARE[relation](self._ref, left.ast, right.ast), self._context)
 
     def _make_exclusion(self, exclusion: Exclusion) -> Any:
-        """Return "for all quantified unknowns, not all constraints", with the quotients substituted."""
+        """Return Z3's formula for "no values of the quantified unknowns satisfy all the constraints".
+
+        An unknown that is defined as a quotient is replaced by it. The last goes first, because it may use
+        the earlier ones.
+        """
         parts = [self._translate(constraint).ast for constraint in exclusion.constraints]
         joined = z3.Z3_mk_and(self._ref, len(parts), (z3.Ast * len(parts))(*parts))
         formula = self._negate(z3.BoolRef(joined, self._context))
@@ -297,7 +315,7 @@ class LinearSolver:
         return self._make_sum(value.form) + offset if value.offset else self._make_sum(value.form)
 
     def _make_sum(self, form: Form) -> Any:
-        """Return Z3's term for a form. Its parts are cached too, since forms share them."""
+        """Return Z3's term for a weighted sum. Its parts are cached too, since sums share them."""
         if (term := self._sums.get(form)) is None:
             (unknown, weight), *others = form
             if others:
