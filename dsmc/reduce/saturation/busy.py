@@ -52,7 +52,11 @@ from dsmc.reduce.saturation.silent import find_silent
 
 
 def express_busy(system: y.System, facts: Facts) -> x.Expr:
-    """Return a condition under which the source is not quiescent, whatever its real values and messages."""
+    """Return a condition on a saturated state under which the original system is certainly not quiescent.
+
+    Saturation hides retransmissions, so its states seem to have nothing left to do. The condition says that
+    some step would still send, whichever of the possible values and messages are the real ones.
+    """
     work = [action for action in system.actions if action.origin.kind.is_work]
     conditions = _Conditions(system, facts, work)
     senders = [action for action in work if conditions.needs_no_fact(flatten(action))]
@@ -70,12 +74,20 @@ class _Conditions:
         self._numbers = itertools.count()
 
     def needs_no_fact(self, block: s.Block) -> bool:
-        """Return whether code runs in the same way whichever of the facts are really in flight."""
+        """Return whether code reads none of the channels in `facts`, apart from sending to or emptying them.
+
+        Those hold the messages that *may* be in flight. Code that depends on one need not really be
+        enabled.
+        """
         code = remove_uses(block, self._facts.channels)
         return self._facts.channels.isdisjoint(variables_in(evaluated(code)))
 
     def is_sending(self, action: y.Action) -> x.Expr:
-        """Return the condition that an action certainly keeps the source busy by sending a message."""
+        """Return the condition that an action certainly has work to do, namely to send a message.
+
+        "Certainly" means for all possible values of the *records*, the variables that saturation has
+        replaced by sets of values.
+        """
         channels = self._facts.channels
         # With no variable declared a record, the silent paths are those that only send.
         only_sending = find_silent(flatten(action), self._system, Facts(channels))
@@ -85,10 +97,10 @@ class _Conditions:
         return express_reaching(rename_locals(with_picks, own(f"sender{next(self._numbers)}")))
 
     def _mark_if_busy(self, send: Use) -> s.Block:
-        """Return code that gets to `REACHED` if the send, or else a receipt, would change the source.
+        """Replace a send by code that gets to `REACHED` if the system then has a step that changes its state.
 
-        `REACHED` is the marker that `express_reaching` looks for. A send that merges changes nothing, but
-        then an equal message is in flight, and a handler that consumes it has work to do.
+        `REACHED` is the marker that `express_reaching` looks for. A send usually is such a step. One that
+        merges with an equal message changes nothing, but then a handler that consumes that message does.
         """
         assert isinstance(send, Send)
         if send.channel.name not in self._merging:

@@ -53,7 +53,10 @@ def build_set_send(channel: x.Global, message: x.Expr) -> s.Statement:
 
 
 def build_set_sweep(sweep: Sweep) -> s.Statement:
-    """Return code that sweeps a bag, if that would change it, so that it stays a set."""
+    """Return code that drops or rewrites the messages of a bag as a *sweep* says, and leaves no duplicates.
+
+    The code first tests whether any message would change, because rebuilding a bag is costly.
+    """
     write = build_sweep(s.Place(sweep.channel), sweep.element, kept=sweep.kept, image=sweep.image)
     if not sweep.only_discards:  # two images may be equal
         write = replace(write, value=x.Apply(Op.BAG_DISTINCT, (write.value,), sweep.channel.type))
@@ -64,9 +67,10 @@ def build_set_sweep(sweep: Sweep) -> s.Statement:
 
 
 def classify(statement: s.Statement, channels: Collection[str]) -> Use | None:
-    """Return how a statement uses one of some bags, or None unless that is all it does.
+    """Recognise a statement that only sends to, takes from, or *sweeps* one of some channels, or return None.
 
-    Unlike `classify_write`, it ignores the number of copies, and accepts a sweep under a condition.
+    A sweep filters or rewrites all messages in flight, as a crash does. Unlike `classify_write`, this
+    ignores the number of copies, and accepts a sweep under a condition.
     """
     match classify_write(statement, channels) or statement:
         case Send() | Sweep() | Take(chosen=x.Local()) as use if not is_queued(use):
@@ -84,7 +88,10 @@ def classify(statement: s.Statement, channels: Collection[str]) -> Use | None:
 
 
 def _absorb_condition(condition: x.Expr, sweep: Sweep) -> Sweep | None:
-    """Return a single sweep that does the same as `if condition { sweep }`, if there is one."""
+    """Return a single filter of a channel that does the same as `if condition { sweep }`, or None.
+
+    A *sweep* keeps the messages that satisfy `kept`. The result keeps those with `condition implies kept`.
+    """
     match condition:
         case x.Fold(x.Quantifier.EXISTS, (binder,)):
             # Generated code searches the swept bag only to skip a sweep that would have no effect.
@@ -153,7 +160,11 @@ def list_unbounded(system: y.System) -> frozenset[str]:
 
 
 def list_monotone(system: y.System) -> frozenset[str]:
-    """Return the unbounded bags in which more messages only allow more steps."""
+    """Return the unbounded channels in which more messages only allow more steps.
+
+    Saturation may leave the received messages of such a channel in flight, since that loses no run. A
+    channel does not qualify if a property, a function or a branch depends on its contents.
+    """
     bags = list_unbounded(system)
     # `watched` has the channels in which one more message is already known to matter to a guard.
     inspected = set(system.watched)

@@ -56,7 +56,7 @@ class Facts(Frozen):
 
 
 def name_values(variable: str) -> str:
-    """Return the name of the variable that holds the possible values of a record."""
+    """Return the name of the variable that holds the possible values of an approximated variable."""
     return f"{variable}.{own('values')}"
 
 
@@ -136,7 +136,10 @@ class _Output:
         self.picked = dict(picked)
 
     def invalidate(self, statement: s.Statement) -> None:
-        """Forget the picked entries whose record or keys a statement of the source may change."""
+        """Forget the values that were picked for entries such as `acks[k]`, if a statement may change them.
+
+        It may do so by assigning the variable, or one that a key reads. A later read then picks again.
+        """
         written = s.assigned((statement,))
         self.picked = {
             entry: value
@@ -161,10 +164,11 @@ class Relaxer:
         self._derived: set[str] = set()
 
     def rewrite_action(self, action: y.Action) -> y.Action:
-        """Rewrite an action. Only a body can pick values, so its head moves there from the first read on.
+        """Return the action in which each read of an approximated variable picks one of its possible values.
 
-        The *head* is its parameters, the names that it binds, and its guard. For example, with the guard
-        `up and acks.len > 1`, only `up` stays. The body picks a value of `acks`, and requires the rest.
+        Only a body can pick. So the parameters and the guard move into the body, from the first one that
+        reads such a variable on. For example, of the guard `up and acks.len > 1`, only `up` stays. The body
+        picks a value of `acks`, and requires the rest.
         """
         without_guard = replace(action, guard=x.TRUE)
         if self._reads_record(*head_of(without_guard)):
@@ -185,7 +189,11 @@ class Relaxer:
         return replace(action, guard=conj(*staying), body=body)
 
     def rewrite(self, block: s.Block, picked: Mapping[x.Expr, x.Expr] | None = None) -> s.Block:
-        """Rewrite a block. `picked` has the entries whose values the enclosing code has chosen."""
+        """Over-approximate a block: received messages stay in flight, and *records* hold sets of values.
+
+        The first read of an entry of a record picks one of its possible values. `picked` has the entries
+        for which the enclosing code has done so, each with its local name.
+        """
         output = _Output(picked or {})
         for statement in block:
             if isinstance(statement, s.Pick) and self._reads_record(statement.where):
@@ -197,14 +205,18 @@ class Relaxer:
         return tuple(output.code)
 
     def reset(self, variable: y.Variable) -> s.Statement:
-        """Return the statement that makes the default the only possible value of a record."""
+        """Return the statement that makes the default the only possible value of an approximated variable."""
         record = x.Global(variable.name, variable.type)
         return self._store(record, default(variable.type), adds=False)
 
     # ------------------------------------------------------------ statements
 
     def _rewrite_statement(self, statement: s.Statement, output: _Output) -> None:
-        """Append the new form of a statement to the output, after the picks that it needs."""
+        """Append the over-approximation of a statement to the output, after the picks for its reads.
+
+        A send adds its message to a set, a receipt removes nothing, and an assignment to an approximated
+        variable updates its possible values.
+        """
         if isinstance(statement, s.Assign) and statement.place.base.name in self._facts.variables:
             self._rewrite_store(statement, output)
             return
@@ -226,7 +238,10 @@ class Relaxer:
         output.invalidate(statement)
 
     def _rewrite_parts(self, statement: s.Statement, output: _Output) -> None:
-        """Append a statement that keeps its form, with its expressions and inner blocks rewritten."""
+        """Append a statement in which each read of an approximated variable has become a picked name.
+
+        The picks come before it. Its inner blocks are rewritten too, and use the same picked values.
+        """
         if isinstance(statement, s.Let) and self._depends_on_record(statement.value):
             self._derived.add(statement.name)
 
@@ -238,10 +253,10 @@ class Relaxer:
         output.code.append(map_blocks(with_picks, lambda inner: self.rewrite(inner, output.picked)))
 
     def _rewrite_sweep(self, sweep: Sweep, output: _Output) -> None:
-        """Append a sweep that drops a message only if the source would for all possible values.
+        """Append a filter of a channel, which drops a message only if it is dropped for all possible values.
 
-        A *sweep* drops each message of a channel that is not `kept`, and replaces the others by their
-        `image`.
+        A *sweep* drops each message that is not `kept`, and replaces the others by their `image`. If `kept`
+        reads an approximated variable, the real value is unknown. Keeping too many messages is sound.
         """
         bound = {sweep.element.name, *x.bound_in(sweep.image)}
         image = self._replace_reads_under(bound, sweep.image, output)
@@ -253,7 +268,10 @@ class Relaxer:
         output.code.append(build_set_sweep(replace(sweep, kept=kept, image=image)))
 
     def _rewrite_store(self, store: s.Assign, output: _Output) -> None:
-        """Append code that makes the value that is assigned to a record one of its possible values."""
+        """Append the code for an assignment to a *record*, a variable that holds a set of possible values.
+
+        The new value either joins that set, or replaces it.
+        """
         keys, value = split_store(store)
         entry = look_up(store.place.base, [self._replace_reads(key, output) for key in keys])
         new_value = self._make_local(value.type)
@@ -272,7 +290,10 @@ class Relaxer:
         output.picked[entry] = new_value
 
     def _store(self, entry: x.Expr, value: x.Expr, *, adds: bool) -> s.Statement:
-        """Return code that `adds` a value to the possible ones of an entry, or makes it the only one."""
+        """Return code that `adds` a value to the possible ones of an entry, or makes it the only one.
+
+        A map has a set of possible values for each key, so the code loops over its keys.
+        """
         if isinstance(entry.type, t.Map):
             key = self._make_local(entry.type.key)
             store_at_key = self._store(get(entry, key), get(value, key), adds=adds)
@@ -287,23 +308,26 @@ class Relaxer:
     # ------------------------------------------------------------ expressions
 
     def _reads_record(self, *expressions: x.Expr) -> bool:
+        """Return whether an expression reads a variable that is approximated by its possible values."""
         return not self._facts.variables.isdisjoint(variables_in(expressions))
 
     def _depends_on_record(self, expr: x.Expr) -> bool:
+        """Return whether an expression reads an approximated variable, directly or through a `let`."""
         return self._reads_record(expr) or not self._derived.isdisjoint(x.free_names(expr))
 
     def _make_local(self, type_: t.Type) -> x.Local:
         return x.Local(own(f"possible{next(self._local_numbers)}"), type_)
 
     def _replace_reads(self, expr: x.Expr, output: _Output) -> x.Expr:
-        """Return an expression with local names in place of records, and append the picks of those names."""
+        """Replace each read of an approximated variable by a local name, and append that name's `pick`."""
         return self._replace_reads_under(set(x.bound_in(expr)), expr, output)
 
     def _replace_reads_under(self, bound: set[str], expr: x.Expr, output: _Output) -> x.Expr:
-        """Do `_replace_reads` for a part of a statement in which some names are `bound`.
+        """Replace each read of an approximated variable by a picked name, where quantifiers bind some names.
 
-        The picks come before the statement. If a key cannot be evaluated there, as in
-        `forall k in K: record[self][k]`, the code picks the whole map `record[self]`.
+        The picks are appended to the output, and so come before the statement. A key cannot be evaluated
+        there if it uses a `bound` name or may be undefined. So for `forall k in K: acks[self][k]`, the code
+        picks the whole map `acks[self]`.
         """
         base, keys = split_place(expr)
         if not (isinstance(base, x.Global) and base.name in self._facts.variables):
@@ -320,7 +344,10 @@ class Relaxer:
         return look_up(self._pick(entry, output), remaining_keys)
 
     def _pick(self, entry: x.Expr, output: _Output) -> x.Expr:
-        """Return the name for the value of a record's entry, and append its pick unless there is one."""
+        """Return a local name that holds one possible value of an approximated entry, such as `acks[self]`.
+
+        Its `pick` is appended to the output, unless the step has one already: all reads must agree.
+        """
         if entry in output.picked:
             return output.picked[entry]
 

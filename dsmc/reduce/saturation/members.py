@@ -34,7 +34,10 @@ Choice = TypeVar("Choice", y.Param, s.Pick)
 
 
 def split_sets(system: y.System, names: Collection[str]) -> y.System:
-    """Return the system with flags in the named variables, which only its actions and `init` may read."""
+    """Return the system in which each named `set<T>` is a `map<T, bool>`, with the same steps.
+
+    Only the actions and `init` are rewritten, so nothing else may read these variables.
+    """
     new_types = {name: _make_flag_type(system.variable(name).type) for name in names}
     variables = tuple(
         replace(variable, type=new_types.get(variable.name, variable.type))
@@ -66,6 +69,7 @@ class _Splitter:
         return tuple(code)
 
     def _rewrite_statement(self, statement: s.Statement) -> s.Block:
+        """Return code that does the same as a statement, with maps of flags in place of the split sets."""
         match statement:
             case s.Assign(place) if place.base.name in self._new_types:
                 return self._rewrite_store(statement)
@@ -79,22 +83,28 @@ class _Splitter:
         return (s.map_parts(statement, self._rewrite_expr, self.rewrite_block),)
 
     def _can_test_in_loop(self, loop: s.For) -> bool:
-        """Return whether a loop runs over a split set that stays the same during its iterations."""
+        """Return whether `for m in box` can become a loop over all values that tests the flag `box[m]`.
+
+        The body must not change the set, since the original loop visits the members that it had at the
+        start.
+        """
         if not _has_flags_for(loop.domain, loop.type) or self._find_flags(loop.domain) is None:
             return False
         return variables_in([loop.domain]).isdisjoint(s.assigned(loop.body))
 
     def _widen_choice(self, choice: Choice) -> Choice:
         """Turn `pick m in box` into `pick m in T where m in box`, which reads only one flag."""
-        if self._find_flags(choice.domain) is None or not _has_flags_for(
-            choice.domain, choice.type
-        ):
+        is_split_set = self._find_flags(choice.domain) is not None
+        if not (is_split_set and _has_flags_for(choice.domain, choice.type)):
             return choice
         is_member = apply(Op.IN, x.Local(choice.name, choice.type), choice.domain)
         return replace(choice, domain=x.whole(choice.type), where=conj(is_member, choice.where))
 
     def _rewrite_store(self, store: s.Assign) -> s.Block:
-        """Return code that sets the flags for an assignment to a split variable."""
+        """Translate an assignment to a set that is now a map of flags: `box += m` becomes `box[m] := true`.
+
+        Any other assignment computes the whole new set, and then sets each flag.
+        """
         keys, value = split_store(store)
         old_value = look_up(store.place.base, keys)
 
@@ -121,7 +131,10 @@ class _Splitter:
         return (*code, self._set_flags(flags, new_value))
 
     def _set_flags(self, flags: x.Expr, value: x.Expr) -> s.Statement:
-        """Return code that makes flags represent a value: one Boolean, a set, or a map of sets."""
+        """Return code that stores one Boolean, a set or a map of sets in Boolean flags.
+
+        For a set, that is `for m in T { flags[m] := m in value }`.
+        """
         if not isinstance(flags.type, t.Map):
             variable, keys = split_place(flags)
             assert isinstance(variable, x.Global)
@@ -148,7 +161,7 @@ class _Splitter:
         return x.map_children(self._rewrite_expr, expr)
 
     def _find_flags(self, expr: x.Expr) -> x.Expr | None:
-        """Return the flags for `variable[keys]`, or None if the expression is no part of a split variable."""
+        """Return `variable[keys]` as a map of flags, or None if it is no part of a set that is split."""
         base, keys = split_place(expr)
         if not (isinstance(base, x.Global) and base.name in self._new_types):
             return None
@@ -156,7 +169,7 @@ class _Splitter:
         return look_up(variable, map(self._rewrite_expr, keys))
 
     def _rebuild(self, flags: x.Expr, old_type: t.Type) -> x.Expr:
-        """Return the set, or the map of sets, that some flags represent."""
+        """Return `{m for m in T if flags[m]}`, the set that some flags stand for, or a map of such sets."""
         assert isinstance(flags.type, t.Map)
         key = self._make_local(flags.type.key)
         each_key = x.Binder(key.name, key.type, x.whole(key.type), x.TRUE)

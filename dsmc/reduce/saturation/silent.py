@@ -75,7 +75,12 @@ class _Path(Frozen):
 
 
 def find_silent(block: s.Block, system: y.System, facts: Facts, last: s.Block = ()) -> s.Block:
-    """Return code with the effects of the silent paths through a block, each followed by `last`."""
+    """Return code with the effects of the *silent* paths through a block, each followed by `last`.
+
+    A path is silent if it changes nothing but the approximated channels and variables in `facts`. If
+    `votes` is one, `votes += v; if votes.len >= 3 { leads := true }` is silent below 3 votes, or once
+    `leads` is set. Some silent paths may be missing from the result.
+    """
     return simplify_block(_Extractor(system, facts, last).follow(block, _Path()))
 
 
@@ -99,7 +104,12 @@ class _Extractor:
         self._branch_numbers = itertools.count()
 
     def follow(self, block: s.Block, path: _Path) -> s.Block:
-        """Return the code for the silent ways to continue a path through a block."""
+        """Execute a block symbolically, and return the code for its *silent* paths, if it has any.
+
+        A path is silent if it changes only approximated channels and variables. `path` holds the
+        assignments and sends so far, which the result defers until it has tested all conditions of the
+        path.
+        """
         if not block:
             return self._finish(path)
         first = block[0]
@@ -141,11 +151,14 @@ class _Extractor:
         return self._follow_straight(first, rest, path)
 
     def _splits_path(self, conditional: s.Statement) -> bool:
-        """Return whether the rest of the step has to be followed once for each branch of an `if`."""
+        """Return whether the rest of the step has to be followed once for each branch of an `if`.
+
+        That is so if a branch may choose, block or jump, or assigns a variable whose value the path tracks.
+        """
         return _has_control(conditional) or not self._tracked.isdisjoint(s.assigned((conditional,)))
 
     def _follow_if(self, condition: x.Expr, then: s.Block, orelse: s.Block, path: _Path) -> s.Block:
-        """Follow both branches of an `if`, each of which includes the rest of the step."""
+        """Return the code for the silent paths through an `if`. Each branch includes the rest of the step."""
         test = path.evaluate(condition)
         if isinstance(test, x.Lit):
             return self.follow(then if test.value else orelse, path)
@@ -162,7 +175,10 @@ class _Extractor:
         return rename_locals(self.follow(block, path), own(f"branch{number}"))
 
     def _follow_assuming(self, condition: x.Expr, rest: s.Block, path: _Path) -> s.Block:
-        """Follow the rest of the step under a condition on the state before the step."""
+        """Return `if condition { <the silent paths through the rest> }`, or no code if there are none.
+
+        The condition is about the state before the step. A *silent* path changes only approximated data.
+        """
         if condition == x.FALSE:
             return ()
         # Remember tests such as `pc[self] == 2`, so that later reads of the place become constants.
@@ -175,7 +191,12 @@ class _Extractor:
         return (s.If(condition, after),) if after else ()
 
     def _follow_store(self, store: s.Assign, rest: s.Block, path: _Path) -> s.Block:
-        """Add an assignment to the path, which defers it to the end, and follow the rest of the step."""
+        """Return the code for the silent paths through an assignment and the rest of the step.
+
+        The assignment must not happen unless the whole path turns out to be *silent*, that is, to change
+        only approximated data. So its keys and value are saved in local names, and it is deferred to the
+        end.
+        """
         is_record = store.place.base.name in self._facts.variables
         if not is_record and _never_changes_back(store, rest, path):
             return ()
@@ -198,10 +219,10 @@ class _Extractor:
         return (*bindings, *after) if after else ()
 
     def _follow_straight(self, statement: s.Statement, rest: s.Block, path: _Path) -> s.Block:
-        """Add the sends of straight code to the path, and go on if that code changes nothing else.
+        """Return the code for the silent paths through a *straight* statement and the rest of the step.
 
-        *Straight* code makes no choice, cannot block and does not jump, like a loop that sends to all
-        peers.
+        Straight code makes no choice, cannot block and does not jump, like a loop that sends to all peers.
+        Its sends to approximated channels join the path, which goes on only where it changes nothing else.
         """
         changes_state = express_reaching(self._project((statement,), path, self._mark_change))
         sends = self._project((statement,), path, self._keep_send)
@@ -209,7 +230,11 @@ class _Extractor:
         return self._follow_assuming(simplify(x.negation(changes_state)), rest, extended)
 
     def _finish(self, path: _Path) -> s.Block:
-        """Return the effects of a whole path, under the condition that it has restored all but records."""
+        """Return code that performs the deferred sends and assignments of a path, if the path is silent.
+
+        It is *silent* if each variable that is not approximated, such as a program counter, has its old
+        value again.
+        """
         record_stores = []
         other_places = []
         for store in path.stores:
@@ -232,10 +257,11 @@ class _Extractor:
     def _project(
         self, block: s.Block, path: _Path, translate: Callable[[Use | s.Statement, _Path], s.Block]
     ) -> s.Block:
-        """Keep the `let`, `if` and `for` statements of straight code, and translate the others.
+        """Keep the `let`, `if` and `for` statements of a block, and replace the others by `translate`.
 
-        The result runs each translation exactly when the original statement would run. Its tests are
-        evaluated at the end of `path`, which is right as long as the block itself has changed nothing.
+        The block must not choose, block or jump. The result runs each translation exactly when the original
+        statement would run. Its tests are evaluated at the end of `path`, which is right as long as the
+        block itself has changed nothing.
         """
         project_inner = functools.partial(self._project, path=path, translate=translate)
         code: list[s.Statement] = []
@@ -251,13 +277,13 @@ class _Extractor:
         return tuple(code) if has_effect else ()
 
     def _keep_send(self, statement: Use | s.Statement, path: _Path) -> s.Block:
-        """Return the send of a fact in terms of the state before the path, and nothing for other code."""
+        """Return a send to an approximated channel in terms of the state before the path. Drop other code."""
         if isinstance(statement, Send) and statement.channel.name in self._facts.channels:
             return (build_set_send(statement.channel, path.evaluate(statement.message)),)
         return ()
 
     def _mark_change(self, statement: Use | s.Statement, path: _Path) -> s.Block:
-        """Return code that gets to `REACHED` if a statement may do more than add facts.
+        """Return code that gets to `REACHED` if a statement may change something that is not approximated.
 
         `REACHED` is a marker, which `express_reaching` turns into the condition that the code gets there.
         An assignment of the value that a variable has already is no change.
@@ -295,9 +321,10 @@ def _mark_scope_end(name: str) -> s.Mark:
 
 
 def _never_changes_back(store: s.Assign, rest: s.Block, path: _Path) -> bool:
-    """Return whether an assignment leaves a known value, such as a control point, for the rest of the step.
+    """Return whether an assignment changes a place for good: no later one can restore its known first value.
 
-    This only saves time: `_finish` would reject each of those paths.
+    An example is `pc := 3` in a step that requires `pc == 2`, and only assigns other constants to it. This
+    test only saves time, since `_finish` would reject each of those paths.
     """
     start = dict(path.known).get(store.place.value)
     if start is None:

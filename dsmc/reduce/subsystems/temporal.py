@@ -21,7 +21,11 @@ from dsmc.reduce.subsystems.ownership import Extent, Owner, Ownership
 def find_shared_fairness(
     ownership: Ownership, owners: Iterable[tuple[y.Action, Owner]]
 ) -> y.Action | None:
-    """Return an action with a fairness constraint that steps of different owners can satisfy, if any."""
+    """Return an action with a fairness constraint that steps of different owners can satisfy, if any.
+
+    Such a constraint couples the subsystems: a fair run may serve one forever and starve another, which is
+    no longer fair once the first is idle. `owners` pairs each action with the subsystem of its steps.
+    """
     seen: dict[str, Owner | int] = {}
     for action, owner in owners:
         if action.fairness is y.Fairness.NONE:
@@ -35,7 +39,12 @@ def find_shared_fairness(
 
 
 def _locate_owner(ownership: Ownership, action: y.Action, owner: Owner) -> Owner | int:
-    """Return a constant owner itself, or else its position in the key of the constraint, or `SEVERAL`."""
+    """Say how the fairness constraint of an action determines the subsystem of its steps.
+
+    An action has one constraint for each value of the names in `action.key`. Return the position of the
+    name that is the `owner`, or the owner itself if it is constant. Return `SEVERAL` if one constraint
+    covers the steps of several subsystems.
+    """
     if isinstance(owner, Extent | x.Lit):
         return owner
 

@@ -57,7 +57,10 @@ def _may_rewrite_functions(system: y.System) -> bool:
 
 
 def _may_become_undefined(original: y.Property, rewritten: y.Reachable) -> bool:
-    """Return whether the rewriting has changed a goal, or may have changed a function that it calls."""
+    """Return whether a goal may have new range errors, now that quantifiers evaluate all their elements.
+
+    That is so if the rewriting has changed it, or may have changed a function that it calls.
+    """
     return rewritten != original or _has_call(rewritten.expr)
 
 
@@ -123,10 +126,10 @@ class _Rewriter:
         return map_blocks(statement, lambda inner: self._unorder_block(inner, origin))
 
     def _is_worth_unordering(self, element_type: t.Type, origin: y.Origin) -> bool:
-        """Estimate whether symmetry saves more states than a process's loop in any order adds.
+        """Estimate whether to let a process's loop run in any order, which restores symmetry but adds states.
 
-        With n elements, each node's loop can be at any of 2^n subsets, instead of n + 1 prefixes.
-        Symmetry divides the states by up to the number of permutations.
+        With n elements, each node's loop can be at any of 2^n subsets, instead of n + 1 prefixes. Symmetry
+        divides the states by up to the number of permutations.
         """
         role = self._roles[origin.role]
         length = t.size(element_type) or 0

@@ -77,7 +77,11 @@ class _Rewriter:
         return tuple(result)
 
     def _hoist_from_statement(self, statement: s.Statement) -> s.Statement:
-        """Hoist the choices from the expressions that a statement evaluates once, when it begins."""
+        """Replace each `choose` that a statement evaluates at most once by a name that is picked before it.
+
+        The picks are appended to `_hoisted`. A `choose` that is evaluated repeatedly stays, since one pick
+        could not stand for all its results.
+        """
 
         def hoist(expression: x.Expr) -> x.Expr:
             return self._hoist(expression, context=lambda candidates: candidates)
@@ -129,10 +133,11 @@ class _Rewriter:
                 del pending[function.name]
 
     def _hoist(self, expression: x.Expr, context: _Context) -> x.Expr:
-        """Replace the choices in an expression by picked names, and add the picks to `_hoisted`.
+        """Replace each `choose` in an expression by a picked name, and append the picks to `_hoisted`.
 
-        `context` says when the expression is evaluated. In `if c then (choose …) else …`, the candidates
-        are computed only where `c` holds, since elsewhere they might be undefined.
+        `context` wraps an expression in the conditions and bindings under which this one is evaluated. In
+        `if c then (choose …) else …`, the candidates are computed only where `c` holds, since elsewhere
+        they might be undefined.
         """
         if not self._contains_choice(expression):
             return expression
@@ -173,9 +178,10 @@ class _Rewriter:
         return body
 
     def _replace_by_pick(self, choice: x.Fold, context: _Context) -> x.Expr:
-        """Hoist the `pick` for a choice, and return the expression that reads the picked element.
+        """Append a `pick` that stands for a `choose` to `_hoisted`, and return the expression for its result.
 
-        Without a candidate, any element is picked. Reading it is then a range error, as the `choose` was.
+        `choose p in Peer: p.up` prefers the first peer, which breaks symmetry. The pick takes any that
+        fits. If none does, it takes any peer, and reading the result is a range error, as the `choose` was.
         """
         (binder,) = choice.binders
         element = x.Local(binder.name, binder.type)
@@ -183,23 +189,29 @@ class _Rewriter:
         candidates = x.Local(own(f"candidates{number}"), t.Set(element.type))
         chosen = x.Local(own(f"chosen{number}"), element.type)
 
-        # The three parts below build the three lines of the module's example.
+        # let candidates = {p for p in Peer if p.up}
         each_fitting = replace(binder, where=apply(Op.AND, binder.where, choice.body))
         all_fitting = x.Fold(x.Quantifier.SET, (each_fitting,), element, candidates.type)
         self._hoisted.append(s.Let(candidates.name, context(all_fitting)))
 
+        # pick chosen in Peer where chosen in candidates or candidates == {}
         has_no_candidate = x.equal(candidates, default(candidates.type))
         is_allowed = disj(apply(Op.IN, chosen, candidates), has_no_candidate)
         pick = s.Pick(chosen.name, chosen.type, x.whole(chosen.type), is_allowed)
         self._hoisted.append(pick.at(choice.span))
 
+        # the p in candidates: p == chosen
         each_candidate = x.Binder(element.name, element.type, candidates, x.TRUE)
         result = x.Fold(x.Quantifier.THE, (each_candidate,), x.equal(element, chosen), element.type)
         return result.at(choice.span)
 
 
 def _add_condition(context: _Context, condition: x.Expr) -> _Context:
-    """Return the context of a subexpression that is evaluated only where a condition holds."""
+    """Extend a *context*, which wraps a set of candidates in the conditions that lead to its `choose`.
+
+    The new one gives `if condition then candidates else {}` inside the old one, so the candidates are not
+    evaluated where the `choose` would not be.
+    """
 
     def wrap(candidates: x.Expr) -> x.Expr:
         empty = default(candidates.type)
@@ -209,5 +221,5 @@ def _add_condition(context: _Context, condition: x.Expr) -> _Context:
 
 
 def _add_binding(context: _Context, name: str, value: x.Expr) -> _Context:
-    """Return the context of the body of `let name = value`."""
+    """Extend a wrapper of the candidates of a `choose`, so that they can use `let name = value`."""
     return lambda candidates: context(x.Let(name, value, candidates, candidates.type))

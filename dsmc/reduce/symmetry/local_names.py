@@ -29,7 +29,11 @@ _SOME = 1
 
 
 def make_locals_optional(system: y.System) -> y.System:
-    """Return the system with an option for each local name whose default would break symmetry."""
+    """Return the system in which the local names that would break symmetry are options.
+
+    A process keeps `peer` from `pick peer in Peer` in a variable, and resets it to `Peer.1` outside its
+    scope. That singles out one node, whereas `none` does not.
+    """
     for variable in list_asymmetric_locals(system):
         system = _OptionalLocal(system, variable).rewrite()
     return system
@@ -94,12 +98,17 @@ class _OptionalLocal:
         return map_action(with_new_writes, self._rewrite_reads)
 
     def _rewrite_init(self, init: s.Block) -> s.Block:
+        """Rewrite the initial code, so that the default with which the variable starts becomes `none`."""
         length = self._resets.find_start(init)
         start = self._rewrite_writes(init[:length], is_start=True)
         return (*start, *self._rewrite_writes(init[length:]))
 
     def _rewrite_writes(self, block: s.Block, *, is_start: bool = False) -> s.Block:
-        """Let the assignments to the variable in a block write the option instead."""
+        """Let the assignments to the variable in a block write the option instead.
+
+        An assignment of the default becomes `none` if it is a *reset*, whose value is never read.
+        `is_start` marks the beginning of the initial code, where each such assignment is one.
+        """
         resets = (
             self._resets.list_candidates(block) if is_start else self._resets.list_resets(block)
         )

@@ -65,7 +65,11 @@ def _rewrite_loop(loop: s.For, types: Collection[Named], functions: Functions) -
 
 
 def _pick_order(loop: s.For, length: int) -> s.Block:
-    """Return code that picks an element or `none` for each of `length` positions, and then loops."""
+    """Return code that picks an element or `none` for each of `length` positions, and then loops.
+
+    The picked positions are a permutation of the loop's elements, padded with `none`. So the loop can run
+    in every order, including the original one, and no longer prefers any node or symbol.
+    """
     entry = x.Local(own(f"{loop.name}.order"), t.Option(loop.type))
 
     # let entries = {some(element) for element in <the domain>}

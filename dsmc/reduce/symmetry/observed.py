@@ -40,7 +40,11 @@ def find_all_events(system: System, observer: Observer) -> Iterator[x.Observe]:
 
 
 def find_observed(system: System, observer: Observer) -> frozenset[Named]:
-    """Return the roles and symbols whose values the state of an observer can depend on."""
+    """Return the roles and symbols whose values the state of an observer can depend on.
+
+    An *observer* follows the events of a history, so these are the types in the events' arguments. Symmetry
+    reduction must permute its state whenever it permutes one of them.
+    """
     records_crashes = observer.history.object in _RECORD_CRASHES
     types: set[Named] = set()
     for event in find_all_events(system, observer):

@@ -41,14 +41,18 @@ class Resets:
         return 0
 
     def list_candidates(self, block: s.Block) -> list[int]:
-        """Return the positions at which a block assigns the default, unless traces show it as a value."""
+        """Return the positions at which a block assigns the variable its default, and so may be resetting it.
+
+        If the block has a mark that shows the variable in traces, the spec itself has assigned it, so none
+        counts.
+        """
         marks = [mark for mark in block if isinstance(mark, s.Mark) and mark.kind == "set"]
         if any(self._variable.name in variables_in(mark.args) for mark in marks):
             return []
-        return [position for position, one in enumerate(block) if self._assigns_default(one)]
+        return [index for index, statement in enumerate(block) if self._assigns_default(statement)]
 
     def list_resets(self, block: s.Block) -> list[int]:
-        """Return the positions of the candidates that are certain to be resets."""
+        """Return the positions at which a block assigns the variable a default value that is never read."""
         return [
             position
             for position in self.list_candidates(block)
@@ -62,7 +66,10 @@ class Resets:
         return False
 
     def _follows_crash(self, before: s.Block) -> bool:
-        """A crash sets the program counter before the local names. A step of the thread moves it last."""
+        """Return whether the code `before` an assignment is a crash that sends the thread to its start.
+
+        A crash sets the program counter and then resets the local names. A step of the thread sets it last.
+        """
         for statement in reversed(before):
             if not isinstance(statement, s.Assign):
                 break
@@ -71,7 +78,10 @@ class Resets:
         return False
 
     def _ends_scope(self, after: s.Block) -> bool:
-        """Return whether some code jumps straight to a point at which the name is dead."""
+        """Return whether the code `after` an assignment moves the thread to where the name is not needed.
+
+        It must do so without a branch, and without reading the name on the way.
+        """
         for statement in after:
             is_straight = isinstance(statement, s.Assign | s.Mark)
             if not is_straight or self._variable.name in variables_in(s.exprs_of(statement)):
