@@ -43,7 +43,11 @@ class EffectObserver:
         self._check = functools.cache(check)
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
-        """See `Observer`."""
+        """Record an event. At a recovery, check the isolation of the transactions that the rows reflect.
+
+        An unfinished transaction may or may not have taken effect. So the result is `VIOLATED` only if some
+        choices of them give the recovered rows, and each of those violates the isolation level.
+        """
         assert isinstance(state, TransactionLog)
         if event.kind == "crash" and self._is_delegated:
             return state

@@ -65,7 +65,7 @@ class Linearizable:
         self.undecided_reason = ""
 
     def step(self, memory: ObserverState, event: HistoryEvent) -> ObserverState:
-        """See `Observer`."""
+        """Return the state after an event of an operation, or `VIOLATED` if no linearization is left."""
         assert isinstance(memory, Seen)
         match event.kind:
             case "begin":
@@ -85,13 +85,18 @@ class Linearizable:
                 raise AssertionError(event)
 
     def _begin(self, memory: Seen, event: HistoryEvent) -> Seen:
+        """Open an operation. From now on, it may take effect at any point until its response."""
         _reject_second(memory.begun, event)
         operation = Begun(event.client, event.object, event.method, event.value)
         begun = memory.begun | {operation}
         return self._update(memory, begun, event.object, self._get_configs(memory, event.object))
 
     def _end(self, memory: Seen, event: HistoryEvent) -> ObserverState:
-        """Keep the configurations that agree with a response. A refused operation must have no effect."""
+        """Close an operation, and keep only the linearizations in which it has returned this response.
+
+        Each *configuration* stands for some ways to linearize the history so far. A refused operation must
+        not have taken effect in it. Return `VIOLATED` if none is left.
+        """
         operation = _find_open(memory.begun, event)
         configs = self._get_configs(memory, operation.object)
         if event.kind == "refused":
@@ -118,7 +123,11 @@ class Linearizable:
         return self._update(memory, memory.begun - {operation}, operation.object, configs)
 
     def _detach(self, config: Config, operation: Begun) -> Config:
-        """Detach an operation from its client, and remember it only if it can still change the object."""
+        """Update a linearization for an operation that will get no response, which frees its client.
+
+        If it has taken effect, its result is forgotten. Otherwise it joins `left`, and may take effect at
+        any later time. That is not needed for a read, and not allowed under strict linearizability.
+        """
         answer = _find_answer(config, operation.client)
         if answer is not PENDING:
             return Config(config.state, config.done - {(operation.client, answer)}, config.left)
@@ -135,7 +144,10 @@ class Linearizable:
     def _update(
         self, memory: Seen, begun: frozenset[Begun], object: Value, configs: _Configs
     ) -> Seen:
-        """Return the state with new open operations, and new configurations for one object."""
+        """Return the state with the open operations `begun`, and with new linearizations for one object.
+
+        These `configs` are first extended by every order in which the open operations may take effect.
+        """
         others = frozenset((other, own) for other, own in memory.configs if other != object)
         running = [operation for operation in begun if operation.object == object]
         closed = self._close(configs, running)
@@ -144,7 +156,7 @@ class Linearizable:
         return Seen(begun, others | {(object, closed)})
 
     def _close(self, configs: _Configs, begun: list[Begun]) -> _Configs:
-        """Add all configurations that arise when open or abandoned operations take effect."""
+        """Return the linearizations so far, with all their extensions by open or abandoned operations."""
         reached = set(configs)
         waiting = list(configs)
         while waiting:
@@ -155,7 +167,11 @@ class Linearizable:
         return frozenset(reached)
 
     def _list_successors(self, config: Config, begun: list[Begun]) -> Iterator[Config]:
-        """Yield the configurations in which one more operation has taken effect."""
+        """Yield each way to extend a linearization by one operation.
+
+        An open operation records the result that its response must have. An abandoned one, from
+        `config.left`, has no response, so any result will do.
+        """
         functions = self._spec.functions
         served = {client for client, _ in config.done}
         for operation in begun:

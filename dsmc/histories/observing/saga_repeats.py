@@ -36,7 +36,10 @@ class SagaOnce:
         self.undecided_reason = ""
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
-        """See `Observer`."""
+        """Add an event to the set of effects so far, or return `VIOLATED` if `find_breach` objects to it.
+
+        A `cancel` of a step that has not taken effect undoes nothing, and so is not recorded.
+        """
         assert isinstance(state, frozenset)
         if self.find_breach(state, event):
             return VIOLATED

@@ -73,7 +73,10 @@ class Saga(Frozen):
         return f"the saga of {_name_orchestrator(self)}"
 
     def cite(self, method: str, *steps: Value) -> tuple[Value, ...]:
-        """Return events of this saga as evidence for a `Breach`."""
+        """Return the events of this saga that a report should point to: `method` for each of some steps.
+
+        A compensation may have been recorded as `compensate` or as `cancel`, so both are listed.
+        """
         methods = _UNDOING if method in _UNDOING else (method,)
         return tuple((self.orchestrator, name, step) for step in steps for name in methods)
 
@@ -112,7 +115,10 @@ class AllOrCompensated:
         self.undecided_reason = ""
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
-        """See `Observer`. A crash ends no saga."""
+        """Return the progress of all sagas after an event, or `VIOLATED`.
+
+        A crash ends no saga. The event `rest` says that the run is quiescent, so no saga may be half done.
+        """
         assert isinstance(state, frozenset)
         if event.kind == "crash":
             return state
@@ -157,12 +163,12 @@ class AllOrCompensated:
         return None
 
     def describe_repetition(self, state: ObserverState, event: HistoryEvent) -> str:
-        """Return the clause for a spurious compensation that the history has had before."""
+        """Return the text "… compensated step 1 twice", for a compensation whose step was already undone."""
         node = _name_orchestrator(self._find_saga(state, event))
         return f"{node} compensated {_name_steps(event.value)} twice"
 
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:
-        """All threads of a node work on one saga."""
+        """Return the saga of an event's node, or a new one. All threads of a node work on the same saga."""
         return _look_up(state, Saga(event.client[0]))
 
     def _perform(self, saga: Saga, step: Value) -> Saga:
@@ -178,6 +184,7 @@ class AllOrCompensated:
         return replace(saga, active=tuple(reversed(newest_first)))
 
     def _check(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        """Return the first violation that an event causes in a saga, among the clauses that are checked."""
         checks = {
             SAGA_EFFECTS: self._check_effects,
             SAGA_OUTCOME: self._check_outcome,
@@ -207,6 +214,7 @@ class AllOrCompensated:
                 return None
 
     def _check_order(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        """Return a violation if an event undoes a step while a later one is still in effect."""
         step = event.value
         if event.method not in _UNDOING or step not in saga.active or step == saga.active[-1]:
             return None
@@ -243,7 +251,11 @@ class AllOrCompensated:
                 return None
 
     def _check_stated_end(self, saga: Saga, arguments: Value) -> Breach | None:
-        """Check an `end(is_success)` or an `end(is_success, needed)`."""
+        """Return a violation if `end(is_success)` or `end(is_success, needed)` misstates a saga's outcome.
+
+        A success that names no steps needs all that the saga has performed, so it lacks those that were
+        undone. Under the stricter reading, it needs all the required steps.
+        """
         if isinstance(arguments, tuple):
             is_success, needed = arguments
         else:
@@ -257,7 +269,10 @@ class AllOrCompensated:
         return self._ending.states_outcomes and step not in saga.active
 
     def advise(self, state: ObserverState, event: HistoryEvent) -> str:
-        """Return how to record a saga that does on purpose what a violating event shows, or ""."""
+        """Return a hint for a violating event, in case the saga does this on purpose. It may be empty.
+
+        For example, a saga that may skip a step has to state its outcome with `end(true, steps)`.
+        """
         saga = self._find_saga(state, event)
         if event.method == "end" and event.value in _NO_ARGUMENTS and not saga.has_failed:
             missing = _name_steps(*self._list_missing(saga))
@@ -309,6 +324,7 @@ class SagaEffects(AllOrCompensated):
         return saga if step in saga.active else super()._perform(saga, step)
 
     def _compensate(self, saga: Saga, step: Value, /) -> Saga:
+        """Undo a step. If the compensation has overtaken its step, note that the step must not follow."""
         if step not in saga.active:
             return replace(saga, cancelled=saga.cancelled | ({step} - saga.undone))
         others = tuple(other for other in saga.active if other != step)
@@ -321,6 +337,7 @@ class SagaEffects(AllOrCompensated):
         return super()._check_order(saga, event) if self._is_ordered else None
 
     def _check_outcome(self, saga: Saga, event: HistoryEvent) -> Breach | None:
+        """Return a violation if a saga ends half done, or is compensated after it has ended in success."""
         if event.method == "end" and event.value not in _NO_ARGUMENTS:
             return self._check_stated_end(saga, event.value)
         if event.method == "end":
@@ -408,7 +425,7 @@ def _look_up(state: ObserverState, new: Saga) -> Saga:
 
 
 def _name_orchestrator(saga: Saga) -> str:
-    """A spec without roles has no nodes."""
+    """Return the name of the node that runs a saga, or "the system" in a spec without roles."""
     return saga.orchestrator if isinstance(saga.orchestrator, str) else "the system"
 
 

@@ -126,7 +126,10 @@ class BroadcastMonitor(Monitor):
         return (assign(self._crashed, is_crash, event.node),)
 
     def _for_receiver(self, node: x.Expr, record: Callable[[x.Expr], s.Block]) -> s.Block:
-        """Return code that records something for all workers of a node's pool, or else for the node."""
+        """Return code that runs `record` for a node, or for every worker if the node belongs to a pool.
+
+        A pool of competing workers counts as one receiver, so what one of them delivers counts for all.
+        """
         code = record(node)
         for pool in self.observer.history.pools:
             if self.node_type == pool:
@@ -302,9 +305,10 @@ class BroadcastMonitor(Monitor):
         return self.exists(self._receivers, awaits)
 
     def _diverges(self, node: x.Expr, delivered: x.Expr, message: x.Expr) -> x.Expr:
-        """Return the condition that the node and another have each delivered what the other lacks.
+        """Return the condition that the node and another have each delivered a message that the other lacks.
 
-        Only messages that are ordered with `message` count. `delivered` has those of the node.
+        Neither sequence of deliveries is then a prefix of the other. `delivered` has the node's messages.
+        If the order is per key, only those with the key of `message` count.
         """
 
         def diverges_from(other: x.Expr) -> x.Expr:

@@ -98,6 +98,7 @@ class CommitMonitor(Monitor):
         return code
 
     def _crash_or_recover(self, event: Event) -> s.Block:
+        """Return code that records a fault, and that a node need not decide while it is down."""
         code = self._record_fault()
         if _TERMINATION in self.checks:
             is_crash = x.Lit(event.kind == "crash", t.BOOL)
@@ -132,6 +133,7 @@ class CommitMonitor(Monitor):
         return conj(is_subset(self.members, read(self._in_favour)), x.negation(read(self._vetoed)))
 
     def _record_fault(self) -> s.Block:
+        """Return code that records a fault, if the monitor checks that each abort has a reason."""
         if _NO_NEEDLESS_ABORT not in self.checks:
             return ()
         return (assign(self._any_fault, x.TRUE),)

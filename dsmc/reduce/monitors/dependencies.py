@@ -170,9 +170,10 @@ class DependencyMonitor(Monitor):
         return apply(Op.LT, read(self._used, *client), x.number(self._capacity))
 
     def _run_in_slot(self, client: Client, body: Callable[[x.Expr], s.Block]) -> s.Statement:
-        """Return code that runs `body` for the slot of a client's open transaction.
+        """Return code that runs `body` for the *slot* of a client's open transaction, its node in the graph.
 
-        If it has no slot, nothing happens: the alarm has rung already.
+        The slot is the client, with the number of its earlier transactions if it has room for several. If
+        it has no room left, nothing happens: the alarm has rung already.
         """
         parts = client
         if self._capacity > 1:
@@ -203,7 +204,11 @@ class DependencyMonitor(Monitor):
         return tuple(code)
 
     def _crash(self, client: Client) -> s.Block:
-        """Return code that ends a crashed client's transaction. Its writes, if any, remain readable."""
+        """Return code that ends a crashed client's open transaction.
+
+        If it has written, it stays in the graph: another may still read that write and commit, which makes
+        it count as committed too. Otherwise it can never count, so it is removed.
+        """
 
         def free_or_keep(slot: x.Expr) -> s.Block:
             wrote_nothing = is_empty(read(self._writes, slot))
@@ -259,7 +264,11 @@ class DependencyMonitor(Monitor):
         )
 
     def _withdraw(self, writer: x.Expr, key: x.Expr) -> s.Block:
-        """Return code that removes a transaction's version of a key, if any, and dooms its readers."""
+        """Return code that removes a transaction's version of a key, at its abort or its next write of it.
+
+        Whoever has read that version is *doomed*: it has made a dirty read, which is a violation if it
+        commits.
+        """
 
         def detach(other: x.Expr) -> s.Block:
             has_read_it = has(read(self._sources, other, key), writer)
@@ -276,9 +285,11 @@ class DependencyMonitor(Monitor):
     # ------------------------------------------------------------ the graph
 
     def is_alarmed(self) -> x.Expr:
-        """Return the condition that the monitor has lost track, or that the graph has a violation.
+        """Return the condition that the monitor has lost track, or that the dependency graph has a violation.
 
-        A transaction counts if it has committed, or if one that counts has read from it.
+        Only the transactions that *count* are judged: those that have committed, or from which one that
+        counts has read. They must have no forbidden cycle, and none may be *doomed* by reading an invalid
+        version.
         """
 
         def has_violation(counted: x.Expr) -> x.Expr:

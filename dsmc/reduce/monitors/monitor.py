@@ -150,10 +150,10 @@ class Monitor(abc.ABC):
     def declare(
         self, name: str, value_type: t.Type, keys: tuple[t.Type, ...] = (), *, early: bool = False
     ) -> y.Variable:
-        """Add a variable that has a value for each combination of `keys`.
+        """Add a ghost variable of the monitor, which has a value for each combination of `keys`.
 
-        A step that writes an `early` variable may run ahead of other nodes' steps, although the alarm
-        reads the variable. See "Early events" in docs/design/monitors.md.
+        Other reductions may let a step that writes an `early` variable run ahead of other nodes' steps,
+        although the alarm reads the variable. See "Early events" in docs/design/monitors.md.
         """
         variable_type = value_type
         for key in reversed(keys):

@@ -94,7 +94,11 @@ class ReplicaMonitor(Monitor):
         return ()
 
     def _drop_outdated_sample(self) -> s.Block:
-        """Return code that drops the sample once every replica has applied an update outside it."""
+        """Return code that forgets the saved `show` event, the *sample*, once no replica can contradict it.
+
+        Only a replica with exactly the sampled updates can, and none gets back to those after applying
+        another.
+        """
         can_forget = any(occasion.method == "forget" for occasion in self.observer.occasions)
         if can_forget:
             return ()  # a replica may start again and reach the sampled updates
@@ -106,7 +110,11 @@ class ReplicaMonitor(Monitor):
         return (unless(is_useful, clear(self._sampled_updates), clear(self._sampled_value)),)
 
     def _compare_or_sample(self, node: x.Expr, value: x.Expr) -> s.Block:
-        """Return code that compares a shown value with the sample, or may sample it if there is none."""
+        """Return code that rings the alarm if the same updates have given another value before.
+
+        The monitor remembers only one earlier `show` event, the *sample*. While it has none, it may choose
+        this one.
+        """
         applied = read(self._applied, node)
         sampled_value = read(self._sampled_value)
         has_same_updates = x.equal(applied, read(self._sampled_updates))
@@ -145,7 +153,10 @@ class ReplicaMonitor(Monitor):
         return self.exists(x.whole(self.node_type), self._disagrees)
 
     def _disagrees(self, node: x.Expr) -> x.Expr:
-        """Return the condition that a replica shows a value that another does not have."""
+        """Return the condition that a replica shows a value that another does not have.
+
+        The other may have shown a different one, or be *silent*: it has shown nothing, and has not crashed.
+        """
         shown = read(self._shown, node)
 
         # A silent replica holds the default until the first update, and then agrees with no value.

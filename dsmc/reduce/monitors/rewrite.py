@@ -140,7 +140,11 @@ def _monitor_outcomes(
     wanted: Collection[int],
     false_alarms: Sequence[int],
 ) -> Monitored:
-    """Replace the observers of atomicity and durability by their monitors."""
+    """Replace the observers of atomicity and durability by cheaper ones that may raise false alarms.
+
+    Properties are given by their numbers. Each of a guarantee's `false_alarms` moves it on to its next
+    monitor, and in the end back to the observer. One that is not `wanted` only rejects misplaced events.
+    """
     alarms: set[int] = set()
     removable: set[int] = set()
     for observer, properties in properties_of.items():

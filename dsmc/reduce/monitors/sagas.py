@@ -57,7 +57,7 @@ class _Ending:
         return (*code, assign(self._underway, x.FALSE, *saga)) if self._underway else code
 
     def is_unfinished(self, is_half_done: x.Expr, *saga: x.Expr) -> x.Expr:
-        """Return the condition that a saga may not rest, given what its steps say."""
+        """Return the condition that a run must not stop here: a saga is half done, or has yet to end."""
         return disj(is_half_done, read(self._underway, *saga)) if self._underway else is_half_done
 
 
@@ -83,7 +83,11 @@ class SagaMonitor(Monitor):
         self._ending = _Ending(self, self._ended, per_node)
 
     def translate(self, event: Event) -> s.Block:
-        """Return the code that checks and records an event."""
+        """Return code that records an event of a node's saga, and rings the alarm if it may be a violation.
+
+        The steps in effect are kept as a set of numbers, without their order. So the alarm also rings
+        unless they are taken in ascending order, which makes the largest the latest.
+        """
         if not self.checks or not event.method:
             return ()
         node = event.node
@@ -100,11 +104,13 @@ class SagaMonitor(Monitor):
         in_effect = read(self._in_effect, node)
         this_step = self.make_local(_STEP_SET)
         this_and_later = self.make_local(_STEP_SET)
+
+        def is_not_earlier(step: x.Expr) -> x.Expr:
+            return apply(Op.GE, step, number)
+
         code = [
             s.Let(this_step.name, _select_step(self, number)),
-            s.Let(
-                this_and_later.name, self.select(in_effect, lambda step: apply(Op.GE, step, number))
-            ),
+            s.Let(this_and_later.name, self.select(in_effect, is_not_earlier)),
             self.alarm_if(is_empty(this_step)),  # its number is out of range
         ]
 
@@ -174,7 +180,11 @@ class SagaEffectMonitor(Monitor):
         self._ending = _Ending(self, self._ended, self.clients)
 
     def translate(self, event: Event) -> s.Block:
-        """Return the code that checks and records an event."""
+        """Return code that records an event of a saga, and rings the alarm if it may be a violation.
+
+        A step must not take effect twice, after its compensation, or after the end. Unless any order is
+        allowed, steps must ascend by number, and be compensated from the highest down.
+        """
         if not self.checks:
             return ()
         saga = event.client
@@ -262,7 +272,10 @@ class SagaOnceMonitor(Monitor):
         self._in_effect = self.declare("done", _STEP_SET, sagas)
 
     def translate(self, event: Event) -> s.Block:
-        """Return the code that checks and records a step or a compensation."""
+        """Return code that rings the alarm if a step is performed twice, or compensated while not in effect.
+
+        A `cancel` undoes a step too, but is allowed if the step is not in effect.
+        """
         if not self.checks or event.method in ("", "end", BEGIN_SAGA):
             return ()
         saga = event.client if self.observer.history.delegated else (event.node,)
@@ -287,7 +300,11 @@ class SagaOnceMonitor(Monitor):
 def _contradicts(
     monitor: Monitor, end: Event, in_effect: x.Expr, has_compensated: x.Expr
 ) -> x.Expr:
-    """Return the condition that the outcome which an `end` states may not fit the steps in effect."""
+    """Return the condition that the outcome in `end(is_success)` or `end(is_success, needed)` may be wrong.
+
+    A failure must leave no step in effect. A success must have the needed steps in effect. It also counts
+    as wrong after any compensation, which may be a false alarm.
+    """
 
     def is_missing(step: x.Expr) -> x.Expr:
         number = _number_step(step)

@@ -77,9 +77,10 @@ class SessionMonitor(Monitor):
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
-        """Return the checks for the whole group, and then those for this guarantee alone.
+        """Return the sets of checks to try: those for all guarantees on the history, then this one's alone.
 
-        One monitor for the group has fewer states than one for each guarantee.
+        One monitor for the whole `group` has fewer states than one for each guarantee. But it cannot tell
+        which of them is violated, so the second set takes over after a false alarm.
         """
         own = _choose_checks(observer)
         if not own:
@@ -132,7 +133,10 @@ class SessionMonitor(Monitor):
         return self._respond(event)
 
     def _crash(self, client: Client) -> s.Block:
-        """Return code that ends a session. That matters for an idle client only if it restarts."""
+        """Return code that ends a client's session at a crash, by forgetting what it has seen and written.
+
+        If the client is idle and never restarts, nothing reads that again, so the code leaves it alone.
+        """
         variables = [self._writing, self._reading, self._known, self._stale]
         if "writers" in self.checks:
             variables.append(self._next_past)
@@ -186,7 +190,7 @@ class SessionMonitor(Monitor):
         return x.Field(write, case=0, index=0, type=self._key_type)
 
     def _select_known(self, client: Client, key: x.Expr) -> x.Expr:
-        """Return the writes of one key that a session knows."""
+        """Return the writes of one key that a client's session has made or seen, as far as it tracks them."""
         known = read(self._known, *client)
         if t.size(key.type) == 1:
             return known
@@ -231,7 +235,11 @@ class SessionMonitor(Monitor):
         return tuple(code)
 
     def _learn_own_write(self, client: Client, write: x.Expr) -> s.Block:
-        """Return code that adds a successful write to what its session knows."""
+        """Return code that records a successful write in its session, so that later reads must respect it.
+
+        The write becomes *known* to the session, and the known writes of its key become *stale*: to read
+        one rings the alarm. Each part is generated only if the chosen checks need it.
+        """
         if self.checks == _SEQUENTIAL:
             return self._advance(client, write)
 
@@ -266,8 +274,9 @@ class SessionMonitor(Monitor):
     def _check_read(self, client: Client, key: x.Expr, write: x.Expr) -> s.Block:
         """Return code that rings the alarm unless the session may read this write.
 
-        The write must exist and must not be stale. Depending on the checks, the session must also know no
-        write of the same key that follows it in the common order, or has it in its past.
+        The write must exist, and must not be *stale*, that is, overwritten as far as the session knows.
+        Depending on the checks, the session must also know no write of the same key that follows it in the
+        order common to all sessions, or whose writer had seen it.
         """
 
         def is_writer(other: Client) -> x.Expr:
@@ -292,7 +301,11 @@ class SessionMonitor(Monitor):
         return tuple(code)
 
     def _learn_from_read(self, client: Client, key: x.Expr, write: x.Expr) -> s.Block:
-        """Return code that adds a write that was read to what the reader's session knows."""
+        """Return code that records in the reader's session that it has seen a write.
+
+        Under `causal`, it also learns all that the writer knew. Under `reads`, the other writes of the key
+        that it knows become *stale*, so that going back to one rings the alarm.
+        """
         if self.checks == _SEQUENTIAL:
             return self._advance(client, write)
 
@@ -319,7 +332,11 @@ class SessionMonitor(Monitor):
         return union(writes, predecessors)
 
     def _order_after(self, write: x.Expr, known: x.Expr) -> s.Block:
-        """Return code that orders a write after the other `known` ones. A cycle rings the alarm."""
+        """Return code that puts a write after the other `known` ones, in the order that all sessions share.
+
+        A session that knows those writes has just read this one, so it must be the newest. If it already
+        precedes one of them, the order has a cycle, and the alarm rings.
+        """
         before = self.make_local(known.type)
         after = self.make_local(known.type)
         written = read(self._written)

@@ -74,10 +74,10 @@ class _Conditions:
         self._numbers = itertools.count()
 
     def needs_no_fact(self, block: s.Block) -> bool:
-        """Return whether code reads none of the channels in `facts`, apart from sending to or emptying them.
+        """Return whether code uses the channels in `facts` only to add or remove messages.
 
-        Those hold the messages that *may* be in flight. Code that depends on one need not really be
-        enabled.
+        Those channels hold the messages that *may* be in flight. Code that depends on their contents need
+        not be enabled in the original system.
         """
         code = remove_uses(block, self._facts.channels)
         return self._facts.channels.isdisjoint(variables_in(evaluated(code)))
