@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, program_of
 from dsmc.checker.plan.unordered import without_order
 from dsmc.checker.run.incidents import STRICT
@@ -65,6 +66,51 @@ def test_a_proof_announced_for_the_remaining_properties_stays_with_its_property(
         ("never", "unknown"),
         ("won", "holds"),
     ]
+
+
+#: The second `finish` sends a message twice, which is a range error of the guarantee's observer.
+SENDS_TWICE = """history b: broadcast<0..1>
+role R {{ var n: 0..{depth}
+  action guess(k in 0..3) when n < {depth} {{ n := if k == n mod 4 then n + 1 else 0 }}
+  action finish when n == {depth} {{ b.send(0); b.deliver(0) }} }}
+guarantee reliable(b)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("depth", [1, 40], ids=["shallow", "deep"])
+def test_an_observer_that_the_unordered_network_lacks_can_fail(monkeypatch, depth):
+    """The audit's random runs meet only the shallow error, which is no fault of the unordered network."""
+    monkeypatch.setattr("dsmc.checker.plan.variants.STATES_IN_QUEUES", 2)
+    options = Options(hunt=False, minimise=False, reductions=at_once(Reductions()))
+    report = check(load_text(SPEC + SAFE + SENDS_TWICE.format(depth=depth)), options)
+    assert any("unordered network" in note for note in report.notes)
+    assert words(report) == {"safe": "holds", "reliable": "unknown", "no_range_error": "violated"}
+
+
+#: `serializable` is violated at once. Its observer fails later, at a write outside a transaction.
+VIOLATED_EARLY = """history h: transactions<bool, 0..2> = 0
+role R { var n: 0..9
+  action misread when n == 0 { n := 9; h.begin; h.read(true, 2); h.commit }
+  action count when n < 8 { n += 1 }
+  action write when n == 8 { h.write(true, 1) } }
+guarantee serializable(h)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("asked_by", ["model", "flag"])
+def test_the_observer_of_a_violated_guarantee_can_fail(monkeypatch, asked_by):
+    monkeypatch.setattr("dsmc.checker.plan.variants.STATES_IN_QUEUES", 10)
+    text = SPEC + SAFE + VIOLATED_EARLY
+    options = Options(hunt=False, minimise=False, reductions=at_once(Reductions()))
+    if asked_by == "model":
+        text += "model m { expect no_range_error holds }"
+    else:
+        options = replace(options, properties=("safe", "no_range_error"))
+    report = check(load_text(text), options)
+    assert any(entry.variant == "unordered network" for entry in report.attempts)
+    assert words(report)["no_range_error"] == "violated"
 
 
 @pytest.mark.parametrize(("handler", "warnings"), [("done += p", []), ("done -= p", ["D820"])])

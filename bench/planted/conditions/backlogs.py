@@ -100,6 +100,18 @@ FAULTS = {
         f"{_RETRIES}a_growing_queue_is_tried_as_unordered",
         Edit(_VARIANTS, " - other.ledger.with_run", ""),
     ),
+    "approximations: the unordered network needs all observers to exclude range errors": Fault(
+        "checker/test_fifo_as_unordered.py::test_an_observer_that_the_unordered_network_lacks_can_fail[deep]",
+        Edit(_VARIANTS, " and not has_all_observers", " and False"),
+    ),
+    "approximations: FIFO links keep the observer of a violated guarantee": Fault(
+        "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[model]",
+        Edit(_VARIANTS, "violated.intersection(observer.properties)", "()"),
+    ),
+    "approximations: FIFO links keep the observers for a selected `no_range_error`": Fault(
+        "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[flag]",
+        Edit(_VARIANTS, "names.append(program.error_name)", "pass"),
+    ),
     "queues: the guard of the head is the weakest": Fault(
         f"{_BLOCKS}[guard]", Edit(_QUEUES, "is_weakest and ", "")
     ),

@@ -23,14 +23,9 @@ def audit_unordered(runner: Runner, length: int, source: y.System, program: Prog
     from dsmc.checker.audit.reductions import audit_reductions
 
     began = time.perf_counter()
-    proves = list_names(prop for prop in source.properties if isinstance(prop, PRESERVED))
-    # Describe the change as a reduction, so that the audit of reductions can test it.
-    record = Applied(
-        ("quorums",), source, ByEvents(), proves, exact=frozenset(), shortest=frozenset()
-    )
     try:
         with catch_stop(runner.notice) as caught:
-            part = Reduced(lower(program), (record,))
+            part = _describe_as_reduction(source, lower(program))
             tested = audit_reductions([part], length * scale_effort(source))
             doubt = tested.doubt
     except ReductionError as error:
@@ -45,3 +40,16 @@ def audit_unordered(runner: Runner, length: int, source: y.System, program: Prog
     seconds = time.perf_counter() - began
     runner.log.append(LogEntry(name, name, LABEL, seconds, prepared=outcome))
     return not doubt
+
+
+def _describe_as_reduction(source: y.System, unordered: y.System) -> Reduced:
+    """Describe the change of network as a reduction, so that the audit of reductions can test it."""
+    preserved = [prop for prop in source.properties if isinstance(prop, PRESERVED)]
+    if len(unordered.observers) < len(source.observers):
+        # A missing observer may cause a range error, so the plan takes no proof that there is none.
+        preserved = [prop for prop in preserved if not isinstance(prop, y.NoError)]
+    proves = list_names(preserved)
+    record = Applied(
+        ("quorums",), source, ByEvents(), proves, exact=frozenset(), shortest=frozenset()
+    )
+    return Reduced(unordered, (record,))
