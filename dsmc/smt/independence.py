@@ -81,13 +81,16 @@ class Relations:
         self._queries = Queries(_EFFORT)
         self._count = 0
 
+        # All questions are about one arbitrary state. But a variable that no action assigns, and that has
+        # a single initial value, has that value in every reachable state.
         self._starts = self._steps.initial("start.")
         self._assigned = [s.assigned(action.body) for action in system.actions]
         first = self._starts[0].state if len(self._starts) == 1 else {}
         unchanged = first.keys() - frozenset().union(*self._assigned)
         constants = {name: first[name] for name in unchanged if _is_constant(first[name])}
         self._state = {**self._steps.any_state("state."), **constants}
-        # Each instalment of work repeats the questions of the one before.
+
+        # If the allowance of work runs out, the caller later starts again and repeats its questions.
         self._is_possible = functools.cache(self._solve)
         self._list_effects = functools.cache(self._execute)
         self._encode = functools.cache(lambda e: self._steps.truth(e, self._state))

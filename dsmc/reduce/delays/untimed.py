@@ -23,7 +23,11 @@ from dsmc.reduce.protocol.instant import match_renumbering
 
 
 def hide_ageing(system: y.System) -> y.System:
-    """Return a system in which messages stay as they were sent, and time does not wait for them."""
+    """Return a system in which messages stay as they were sent, and time does not wait for them.
+
+    This serves the proof of termination, which counts sends and receipts. A tick that ages messages would
+    look like a write to their whole channel, although each message ages only until it is due.
+    """
     actions = []
     for action in system.actions:
         if _only_lifts_bound(action, system):

@@ -152,6 +152,7 @@ class BroadcastMonitor(Monitor):
         if destinations is not None and destinations_matter:
             code += self._record_destinations(message, destinations)
 
+        # FIFO order: the message follows the sender's earlier ones. Causal order: also its deliveries.
         if "order" in self.checks:
             sent_earlier = self._restrict_to_key(read(self._sent_by, node), message)
             code.append(assign(self._before, sent_earlier, message))
@@ -207,7 +208,10 @@ class BroadcastMonitor(Monitor):
     # ------------------------------------------------------------ deliveries
 
     def _deliver(self, node: x.Expr, message: x.Expr) -> s.Block:
-        """Return code that checks and records a delivery."""
+        """Return code that records a delivery, and rings the alarm if it fails one of the chosen checks.
+
+        It may be a duplicate, may not have been sent to the node, or may be out of order.
+        """
         code: list[s.Statement] = []
         if "once" in self.checks:
             is_duplicate = has(read(self._delivered, node), message)

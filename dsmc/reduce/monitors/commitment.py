@@ -114,7 +114,11 @@ class CommitMonitor(Monitor):
         return (s.If(is_yes, (approve,), (veto,)),)
 
     def _decide(self, node: x.Expr, is_commit: x.Expr) -> s.Block:
-        """Return code that checks and records a decision."""
+        """Return code that records a decision, and rings the alarm if it is wrong.
+
+        It is wrong if an earlier decision differs, or if it is a commit without a yes vote from every
+        member.
+        """
         code = []
         if self.checks & {_AGREEMENT, _FINALITY}:
             disagrees = has(read(self._outcomes), x.negation(is_commit))

@@ -124,7 +124,11 @@ class DependencyMonitor(Monitor):
     # ------------------------------------------------------------ events
 
     def translate(self, event: Event) -> s.Block:
-        """Return the code for an event. A client has one open transaction at a time."""
+        """Return the code that records an event in the dependency graph.
+
+        A client has one open transaction at a time, whose node in the graph is its *slot*. An event other
+        than `begin` without an open transaction is a range error.
+        """
         client = event.client
         if event.kind == "crash":
             return self.for_clients(self._crash, client)
@@ -152,7 +156,11 @@ class DependencyMonitor(Monitor):
         return tuple(code)
 
     def _begin(self, client: Client) -> s.Block:
-        """Return code that opens a transaction, and rings the alarm if the client has no free slot."""
+        """Return code that opens a transaction, and rings the alarm if the graph has no room for it.
+
+        Each client has a fixed number of nodes, its *slots*. For real-time order, the code also records
+        which transactions have committed so far.
+        """
         code = [
             self.reject_if(read(self._open, *client)),
             when(x.negation(self._has_slot(client)), assign(self._is_full, x.TRUE)),

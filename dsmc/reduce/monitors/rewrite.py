@@ -437,7 +437,10 @@ def _list_used_variables(system: y.System) -> set[str]:
 
 
 def _translate_event(monitor: Monitor, event: x.Observe) -> s.Block:
-    """Return the monitor's code for an event of its observer."""
+    """Return the monitor's code in place of an event that was passed to its observer.
+
+    The client and the arguments are first bound to local names, and the monitor then translates the event.
+    """
     occasion = monitor.observer.occasions[event.event]
     if occasion.kind == FAULT:
         return monitor.translate_fault()

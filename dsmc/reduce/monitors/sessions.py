@@ -199,7 +199,10 @@ class SessionMonitor(Monitor):
     # ------------------------------------------------------------ writes
 
     def _begin_write(self, client: Client, key: x.Expr, value: x.Expr) -> s.Block:
-        """Return code that makes a write readable, and records the writes that precede it."""
+        """Return code that makes a write readable, and records the writes that precede it in its session.
+
+        A read may return the value before the write has ended, so this happens at the invocation.
+        """
         write = x.Make(self._write_type, (key, value))
         is_initial = x.equal(some(value), self._initial_value)
         is_repeated = has(read(self._written), write)
@@ -256,7 +259,10 @@ class SessionMonitor(Monitor):
     # ------------------------------------------------------------ reads
 
     def _end_read(self, client: Client, key: x.Expr, answer: x.Expr) -> s.Block:
-        """Return code that checks and records the answer to a read, which is an option."""
+        """Return code that records the answer to a read, and rings the alarm if the session may not get it.
+
+        The answer is an option. It is either the initial value, or identifies the write that was read.
+        """
         write = self.make_local(self._write_type)
         read_of_write = (
             s.Let(write.name, x.Make(self._write_type, (key, unwrap(answer)))),

@@ -164,7 +164,10 @@ def blank_fields(system: y.System, order: Order, blanks: Sequence[Blank]) -> y.S
 
 
 def _build_sweep(blank: Blank, local_name: str) -> s.Statement:
-    """Return code that replaces each old message on a route by its blanked form."""
+    """Return code that gives the unread fields of each message from a past round their fixed values.
+
+    For example, every `Ask(t, v)` in flight whose round `t` is over becomes `Ask(0, 0)`.
+    """
     route = blank.route
     channel = route.channel
     element = x.Local(local_name, route.element)

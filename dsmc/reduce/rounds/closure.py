@@ -432,7 +432,11 @@ class _Proof:
         return names
 
     def _may_depend_on(self, follower: Step, step: Step) -> bool:
-        """Return whether a step may enable another, or change what it does. Disabling it is harmless."""
+        """Return whether `step` may enable `follower`, or change what it does.
+
+        If not, the follower can be taken before the step as well. It does not matter if the step can
+        disable it.
+        """
         written = step.writes - self._buffers
         *choices, _guard = follower.head
         inputs = self._network.reads(*evaluated((*choices, *follower.body)))

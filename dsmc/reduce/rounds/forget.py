@@ -93,7 +93,10 @@ def forget_variables(
 
 
 def _list_candidates(system: y.System, order: Order, kept: Collection[str]) -> list[y.Variable]:
-    """Return the changing variables of nodes that only steps read."""
+    """Return the variables of nodes that may be reset wherever no step will read them.
+
+    They must be written by some step, be read by no property, and be neither a clock nor `kept`.
+    """
     needed = set(kept)
     # The front end inlines the functions that read variables, so no read is hidden in a call.
     needed |= variables_in(list_conditions(system))
@@ -129,7 +132,10 @@ def _name_node(variable: y.Variable) -> x.Local:
 
 
 def _guess_conditions(system: y.System, order: Order, variable: y.Variable) -> list[x.Expr]:
-    """Return conditions on a node under which its variable might be dead. This is a heuristic."""
+    """Guess conditions on a node under which it will not read a variable again before overwriting it.
+
+    One example is "its term is over". The caller proves each guess, so a wrong one does no harm.
+    """
     node = _name_node(variable)
     stamps = order.closure.stamps
     conditions = []

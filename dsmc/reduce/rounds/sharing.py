@@ -89,6 +89,7 @@ class Sharing:
         _check_properties(system)
         self._check_channels()
 
+        # The choice of the Byzantine nodes precedes all other steps, and so needs no sorting.
         steps = [step for step in network.steps if not self._is_setup(step)]
         #: The variables through which the order of two steps may matter.
         self._changing: set[str] = set()
@@ -100,6 +101,7 @@ class Sharing:
 
         #: The steps of nodes, which are the ones to sort.
         self.steps = [step for step in steps if not self._is_transport(step)]
+        #: The variables that several nodes use. Steps may only extend them, as in `chosen += v`.
         self.growing: set[str] = set()
         for step in self.steps:
             self.growing |= self._list_shared(step)

@@ -99,7 +99,11 @@ class TagProver:
     def _holds_when_sent(
         self, route: Route, equation: x.Expr, assumed: Mapping[Route, x.Expr]
     ) -> bool:
-        """Return whether each message sent on a route meets an equation, if received ones are as assumed."""
+        """Return whether every message that is sent on a route satisfies an equation about its fields.
+
+        This is the step of an induction over the sends: a received message may be `assumed` to satisfy
+        those of its own route.
+        """
 
         def claim(message: Envelope) -> x.Expr:
             return x.substitute(equation, route.bind(message))

@@ -105,7 +105,7 @@ def _absorb_condition(condition: x.Expr, sweep: Sweep) -> Sweep | None:
 def map_uses(
     block: s.Block, channels: Collection[str], change: Callable[[Use], s.Block]
 ) -> s.Block:
-    """Replace each statement that sends to, takes from or sweeps one of some bags."""
+    """Replace each statement that sends to, takes from or filters one of some channels by `change(use)`."""
     code: list[s.Statement] = []
     for statement in block:
         use = classify(statement, channels)

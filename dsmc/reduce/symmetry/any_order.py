@@ -112,7 +112,10 @@ class _Rewriter:
         return tuple(self._unorder(statement, origin) for statement in block)
 
     def _unorder(self, statement: s.Statement, origin: y.Origin) -> s.Statement:
-        """Let the loops of a process, and those that a crash interrupts, run in any order."""
+        """Let the loops of a process, and those that a crash interrupts, run in any order.
+
+        Either kind visits `Peer.1` first, and can be observed halfway, so its order would break symmetry.
+        """
         match statement:
             case s.Let(name, x.Fold(binders=(unvisited,)) as value) if is_first_of(value):
                 # A step of a process takes the first element that its loop has not yet visited.

@@ -36,7 +36,11 @@ _ANY_SIZE = t.Int(0, (1 << 31) - 1)
 
 
 def pick_orders(system: y.System, types: Collection[Named]) -> y.System:
-    """Let the outermost loops over sets of these types run in any order, where it may matter."""
+    """Let the outermost loops over sets of these types run in any order, where it may matter.
+
+    A loop that visits `Key.1` first breaks symmetry, unless its iterations commute. The original order
+    remains possible, so no run is lost.
+    """
 
     def rewrite(block: s.Block) -> s.Block:
         result: list[s.Statement] = []

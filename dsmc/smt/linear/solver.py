@@ -79,7 +79,11 @@ class LinearSolver:
         self.queries = 0
 
     def is_satisfiable(self, constraints: Iterable[Constraint]) -> bool:
-        """Return whether some integers satisfy all the constraints."""
+        """Return whether some integers satisfy all the constraints.
+
+        Raises `OpenQueryError` if Z3 does not know. Answers are cached, and None there stands for such a
+        query.
+        """
         key = frozenset(drop_avoidable(frozenset(constraints)))
         if key not in self._answers:
             try:
@@ -177,7 +181,11 @@ class LinearSolver:
             return [self._read(target, model) for target in targets]
 
     def _minimise(self, target: Linear, model: Any) -> Any:
-        """Fix an expression at its value nearest to zero, by bisection. Return a solution with that value."""
+        """Fix an expression at its possible value nearest to zero, and return a solution with that value.
+
+        `model` is a solution of the assumed facts. The search bisects on the absolute value, and prefers
+        the positive sign. If Z3 leaves a query open, the best value so far is taken.
+        """
 
         def find(*facts: Constraint | bool) -> Any:
             with self._assume(facts):
@@ -280,6 +288,7 @@ class LinearSolver:
         return formula
 
     def _make_comparison(self, constraint: Constraint) -> Any:
+        """Return Z3's formula for a constraint. `!=` is written as the negation of `==`."""
         form, relation, bound = constraint
         if relation is DIFFERENT:
             return self._negate(self._translate(constraint.negate()))
@@ -309,6 +318,7 @@ class LinearSolver:
         return z3.BoolRef(z3.Z3_mk_not(self._ref, formula.ast), self._context)
 
     def _make_value(self, value: Linear) -> Any:
+        """Return Z3's term for a weighted sum of unknowns plus a constant."""
         offset = z3.IntVal(value.offset, self._context)
         if not value.form:
             return offset
