@@ -82,7 +82,9 @@ def turn_at_start(
 ) -> EarlyTurns:
     """Move the Byzantine faults of each role to the start, if that preserves the given properties.
 
-    With `keep_lengths`, shortest traces must be preserved too, so runs with fewer turns are kept.
+    A *turn* is the step in which a node becomes Byzantine. Each role is analysed and rewritten separately.
+    Runs with fewer turns than the fault's budget allows may be left out too. That adds needless turns to a
+    counterexample, so `keep_lengths` forbids it.
     """
     network = Network(replace(system, properties=tuple(properties)))
     steps = [
@@ -144,7 +146,7 @@ class _Turn:
         self._private = written - bookkeeping - self._powers
 
     def _is_step_of_correct_node(self, step: Step) -> bool:
-        """Return whether a node of the role takes the step, and only before it has turned."""
+        """Return whether a node of the role takes the step, and can do so only until it is Byzantine."""
         return me(self.role) in step.locals and self._is_correct in x.conjuncts(step.guard)
 
     def _is_own_entry(self, place: x.Expr) -> bool:
@@ -163,13 +165,18 @@ class _Turn:
 
     @cached_property
     def _prover(self) -> Prover:
+        """A prover for the system, which also knows the unconstrained variables of `_arbitrary`."""
         variables = (*self._system.variables, *self._arbitrary.values())
         return Prover(replace(self._system, variables=variables))
 
     # ------------------------------------------------------------ conditions 1 to 7
 
     def list_obstacles(self) -> Iterator[Refusal]:
-        """Yield the reasons why it may matter when a node turns. Those that need the solver come last."""
+        """Yield the reasons why it may matter at which point of a run a node turns Byzantine.
+
+        If there are none, its turn can be moved to the start. The caller takes only the first reason, so the
+        checks that need the solver come last.
+        """
         yield from self._list_run_observers()
 
         span = self._step.action.origin.span
@@ -197,7 +204,11 @@ class _Turn:
                 yield Refusal(reason, prop.span, Remedy.CORRECT_NODES)
 
     def _list_run_observers(self) -> Iterator[Refusal]:
-        """Yield a refusal for each declaration that depends on more than the values at the end of a run."""
+        """Yield a refusal for each declaration that depends on more than the values at the end of a run.
+
+        Turning a node earlier keeps the values in the last state, but changes the states on the way there.
+        A `transition` property or `explore while` would notice that.
+        """
         for prop in self._system.properties:
             if not isinstance(prop, _PRESERVED):
                 reason = f"`{prop.name}` is not a property of single states"
@@ -208,7 +219,11 @@ class _Turn:
             yield Refusal(reason, self._system.within.span, Remedy.GUARDS)
 
     def _is_unconditional(self) -> bool:
-        """Return whether a turn needs only a correct node and a budget, which nothing else observes."""
+        """Return whether any correct node can turn Byzantine for as long as the fault's budget lasts.
+
+        A `when` condition might be false in the initial state, so the turn could not be moved there. The
+        budget is then spent earlier too, so nothing else may read it.
+        """
         has_budget = [apply(Op.GT, read(budget), x.number(0)) for budget in self._budgets]
         if self._step.guard != simplify(conj(*has_budget, self._is_correct)):
             return False
@@ -282,7 +297,11 @@ class _Turn:
         return x.Make(tuple_type, tuple(parts))
 
     def _list_unforgeable(self, step: Step) -> Iterator[Refusal]:
-        """Yield a refusal for each send of a step that an earlier turn could not reproduce."""
+        """Yield a refusal for each message of a step that a node could not forge if it had turned earlier.
+
+        The reduction replaces the messages that a node sent while it was correct by forged ones. It can forge
+        only in its own name, and forging evaluates none of the original code.
+        """
         span = step.action.origin.span
         for statement in s.walk(without_drops(step.block)):
             message = self._network.sent_by(statement)
@@ -295,9 +314,11 @@ class _Turn:
                 yield Refusal("a field of a message may be undefined", span, Remedy.NONE)
 
     def _tolerates_turn(self, step: Step) -> bool:
-        """Return whether a step stays enabled, with the same effect, if another node has turned.
+        """Return whether a step stays enabled, with the same effect, if another node turns Byzantine first.
 
-        The step may read signatures only in guards and `require`, and a turn must keep those true.
+        All that the step can see of that turn is the node's new *powers*: the variables that say what it may
+        forge and has signed. So the step may read those only in guards and `require`, and a turn must keep
+        these true. `require signed(…)` passes, while `require not signed(…)` and `if signed(…)` do not.
         """
         # Of a turn, only the part that grants powers can matter: the rest is private to its node.
         grants = [
@@ -326,7 +347,11 @@ class _Turn:
         return not self._powers.isdisjoint(self._network.reads(*expressions))
 
     def _ignores_past(self, condition: x.Expr) -> bool:
-        """Return whether a condition is independent of what a Byzantine node did while it was correct."""
+        """Return whether a condition is independent of what a Byzantine node did while it was correct.
+
+        A node that turns at the start does none of that. So a condition may read a variable that survives
+        the turn only for the correct nodes.
+        """
         # A variable that the turn resets has the same value whenever the node turned. The others keep a
         # record of its past.
         reset = set()
@@ -347,7 +372,11 @@ class _Turn:
     # ------------------------------------------------------------ conditions 8 and 9
 
     def can_use_whole_budget(self) -> bool:
-        """Return whether the runs with as many Byzantine nodes as possible decide every property."""
+        """Return whether the runs with as many Byzantine nodes as possible decide every property.
+
+        It is so if any counterexample can be extended by further turns until the budget is spent, and remains
+        a counterexample.
+        """
         return self._has_spare_node() and all(
             self._survives_turn(prop)
             for prop in self._system.properties
@@ -355,7 +384,11 @@ class _Turn:
         )
 
     def _has_spare_node(self) -> bool:
-        """Return whether this fault can always spend its whole budget, and still leave a correct node."""
+        """Return whether this fault can always spend its whole budget, and still leave a correct node.
+
+        With `byzantine Replica at most 1` and four replicas, it can. The spare node matters for a failed
+        assertion: the node that fails it must stay correct while others use up the budget.
+        """
         spenders = self._network.writers(*map(read, self._budgets))
         # Another fault with the same budget could use it up.
         if len(spenders) > 1:
@@ -392,9 +425,10 @@ class _Turn:
         return self._prover.proves_after(budget_lasts, [try_each_node], safe)
 
     def _build_trial(self, condition: x.Expr) -> s.Block:
-        """Return code that turns the node `self`, requires a condition, and then undoes the turn.
+        """Return code that turns the node `self` Byzantine, requires a condition, and then undoes the turn.
 
-        Only the writes that the condition can see are made.
+        It completes exactly if the condition would hold after that turn. Since it restores the state, the
+        trials of all nodes can run in a row. Only the writes that the condition can see are made.
         """
         used = self._network.reads(condition)
         effect = tuple(statement for statement in self._effect if s.assigned((statement,)) & used)
@@ -413,9 +447,12 @@ class _Turn:
     def move_to_start(
         self, system: y.System, all_turns: set[str], *, whole_budget: bool
     ) -> y.System:
-        """Return a system that chooses initially how many nodes turn, and lets them do so first.
+        """Return a system that chooses initially how many nodes turn Byzantine, and lets them do so first.
 
-        `all_turns` names the turns of every role. They stay enabled, or two roles would block each other.
+        A new variable counts the turns that are still pending. Each turn lowers it, and other steps wait
+        until it is 0. With `whole_budget` it starts at the most that the fault allows, and otherwise at
+        any number. `all_turns` names the turns of every role. They do not wait, or two roles would block
+        each other.
         """
         count_type = t.Int(0, self._max_turns)
         pending = internal(f"{self.role.name}.{TURNING}", count_type, None, y.Purpose.TURNING)

@@ -38,7 +38,10 @@ class RangeErrors:
         self._prover = prover
 
     def are_impossible(self) -> bool:
-        """Return whether no step has a range error. `Network` has checked the transport faults."""
+        """Return whether no step has a range error.
+
+        The faults that lose, copy or reorder messages are skipped, because `Network` has checked them.
+        """
         return all(
             self.are_impossible_in(step.block, known=[])
             for step in self._network.steps
@@ -46,7 +49,11 @@ class RangeErrors:
         )
 
     def are_impossible_in(self, block: s.Block, known: list[x.Expr]) -> bool:
-        """Return whether a block is free of range errors where the `known` conditions hold before it."""
+        """Return whether a block is free of range errors where the `known` conditions hold before it.
+
+        Each `require` adds to what is known, and each write removes the conditions that it could falsify. So
+        `require n < 3; n += 1` is safe for `n: 0..3`, but a second `n += 1` is not.
+        """
         for statement in block:
             if isinstance(statement, s.Mark):
                 continue  # it only annotates traces

@@ -49,12 +49,20 @@ class Measure(Frozen):
 
 
 def list_measures(variable: y.Variable) -> list[Measure]:
-    """Return measures that together determine the value of a variable."""
+    """Split a variable into parts, each of which a termination proof can try to show monotonic.
+
+    If all these *measures* are constant, so is the variable. For `option<0..3>` they are whether it is none,
+    whether it is some, and its number.
+    """
     return list(_split(variable, read(variable), keys=()))
 
 
 def _split(variable: y.Variable, part: x.Expr, keys: tuple[x.Local, ...]) -> Iterator[Measure]:
-    """Yield measures that determine a part of a variable. `keys` index the maps around that part."""
+    """Yield *measures* for a part of a variable: simpler values that together determine that part.
+
+    A termination proof shows for each that it moves in only one direction. That often holds for a field or a
+    length where it does not for the whole. `keys` are the bound names that index the maps around the part.
+    """
     match part.type:
         case t.Map() as map_type if _count_entries(map_type, keys) <= _MAX_ENTRIES:
             key = _name_key(variable, len(keys), map_type)
@@ -108,7 +116,11 @@ def _list_components(value: x.Expr) -> Iterator[x.Expr]:
 
 
 def list_orders(of: t.Type) -> Sequence[_Order]:
-    """Return partial orders along which a value of a type can change only finitely often."""
+    """Return partial orders along which a value of a type can change only finitely often.
+
+    Each is a function that builds the condition "`new` is equal to `old`, or beyond it". Types are finite, so
+    a value that every step moves along one such order is eventually constant.
+    """
 
     def list_directions(at_most: Op) -> Sequence[_Order]:
         return [

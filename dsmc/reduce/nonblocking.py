@@ -58,7 +58,12 @@ def prove_no_deadlock(
 def _prove_progress(
     system: y.System, finals: Mapping[int, x.Expr], generation: Generation
 ) -> frozenset[int]:
-    """Return the numbers of the conditions in `finals` outside which the system can always take a step."""
+    """Prove that the system can take a step in every state in which it is not allowed to stop.
+
+    `finals` maps the number of each `no deadlock` property to its condition for being allowed to stop. Return
+    the numbers for which the proof succeeds. It first finds the *passable* control points, at which a thread
+    can always move on. The solver then shows that some other step is possible in all remaining states.
+    """
     from dsmc.smt.abstraction import Prover
     from dsmc.smt.interrupts import heeded
 
@@ -92,7 +97,11 @@ def _prove_progress(
 def _moves_unless(
     condition: x.Expr, actions: Sequence[y.Action], system: y.System, prover: Prover
 ) -> bool:
-    """Return whether one of the actions can move a program counter wherever a condition is false."""
+    """Return whether one of the actions can move a program counter wherever a condition is false.
+
+    Two things are proved for all states: where the condition is false, the guard of some action holds; and
+    each of these actions changes a program counter. So such a state is no deadlock.
+    """
     counters = y.Purpose.COUNTER.select(system.variables)
     writers = [action for action in actions if counters.keys() & s.assigned(action.body)]
     steps = list(filter(_needs_only_guard, writers))
@@ -108,7 +117,11 @@ def _moves_unless(
 
 
 def _needs_only_guard(action: y.Action) -> bool:
-    """Return whether an action is no fault, binds no `names`, and only its guard can disable it."""
+    """Return whether an action is sure to be possible wherever its guard holds, and is no fault.
+
+    A fault does not resolve a deadlock. With `names`, the guard uses definitions outside it, and so cannot be
+    tested alone.
+    """
     may_block = any(
         isinstance(statement, s.Pick | s.Require | s.While) or statement == s.Choose(())
         for statement in s.walk(action.body)
@@ -117,10 +130,10 @@ def _needs_only_guard(action: y.Action) -> bool:
 
 
 def _decline_waits(steps: Mapping[Start, Sequence[y.Action]], passable: Sequence[Start]) -> None:
-    """Name the line of each control point that is not passable.
+    """Record, for `--explain-reductions`, each line at which a thread may have to wait.
 
-    This tells the user why the proof failed. If there is no such point, a node that does not run is the
-    likely cause.
+    These are the control points that are not `passable`, and they tell the user why `no deadlock` could
+    not be proved. If there is no such point, a node that does not run is the likely cause.
     """
     passed = {start.point for start in passable}
     origins: dict[ControlPoint, y.Origin] = {}

@@ -57,8 +57,10 @@ from dsmc.smt.interrupts import heeded
 def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     """Return a system in which `quiescent` properties replace the temporal ones of the same names.
 
-    If one of them holds without a range error, so does the temporal property. Of the other
-    undecided properties, the system keeps those that are `reachable`.
+    If every run ends, `eventually decided` can be checked in the last states, by a safety search. If such
+    a property holds without a range error, so does the temporal one. Of the other undecided properties,
+    the system keeps those that are `reachable`. Return None if termination is not proved, or nothing can
+    be restated.
     """
     undecided = goal.select(system)
     temporal = _select_restatable(system, undecided)
@@ -128,7 +130,11 @@ def restate_as_stalls(system: y.System, names: Collection[str], *, fair: bool) -
 
 
 def can_restate(system: y.System, prop: y.Temporal) -> bool:
-    """Return whether the last state of a run can show that the run satisfies a property."""
+    """Return whether the last state of a run can show that the run satisfies a property.
+
+    It can for `eventually q`, `p leads to q` and `always eventually q`. It cannot for `always p`, because `p`
+    may have been false earlier.
+    """
     if f.has_next(prop.formula):
         return False
     return all(
@@ -193,7 +199,11 @@ def _weaken_to_end(clause: Clause) -> Clause:
 
 
 def _classify_by_fairness(action: y.Action, *, fair: bool) -> y.Action:
-    """Make an action prevent quiescence if and only if it has a fairness constraint, and `fair` is set."""
+    """Make an action prevent quiescence if and only if it has a fairness constraint, and `fair` is set.
+
+    A fair run may stop wherever only actions without fairness are enabled. After this change, these are
+    exactly the quiescent states, so a `quiescent` property tests each state in which a fair run can stop.
+    """
     if not fair or action.fairness is y.Fairness.NONE:
         return _ignore_unfair(replace(action, fairness=y.Fairness.NONE))
     kind = action.origin.kind if action.origin.kind.is_work else y.Kind.ACTION
@@ -217,7 +227,10 @@ class _Restater:
         self._prover = Prover(system)
 
     def restate(self, prop: y.Temporal, clauses: Iterable[Clause]) -> y.Property:
-        """Return the `quiescent` property that stands for the clauses of a temporal one."""
+        """Return a `quiescent` property which says that the last state of a run satisfies a temporal one.
+
+        `clauses` are the conjuncts of its formula. One with a bound node must hold for every node.
+        """
         conditions = []
         for clause in clauses:
             condition = self._build_condition(clause)
@@ -226,7 +239,12 @@ class _Restater:
         return y.Quiescent(prop.name, conj(*conditions)).at(prop.span)
 
     def _build_condition(self, clause: Clause) -> x.Expr:
-        """Return a condition on the last state of a run that implies the formula of a clause."""
+        """Return a condition on the last state of a run that implies the formula of a clause.
+
+        For `p leads to q`, that is `p implies q` if `p` stays true until `q`. Otherwise a request could
+        be forgotten unserved, so a ghost variable must remember it. For `eventually q` it is `q`, if `q`
+        stays true.
+        """
         obligation = match_obligation(clause.formula)
         if obligation is None:
             return find_sufficient(clause.formula)
@@ -261,7 +279,12 @@ class _Restater:
         return is_defined and self._prover.proves_after(before, steps, after)
 
     def _add_ghost(self, obligation: Obligation, nodes: tuple[x.Local, ...]) -> x.Expr:
-        """Add a variable that is true while the goal of an obligation is awaited, and return its value."""
+        """Add a ghost variable for `trigger leads to goal`, and return the expression that reads it.
+
+        The variable becomes true with the trigger, and false with the goal. So a run that ends satisfies
+        the formula exactly if it is false in the last state. If `nodes` binds a node, each node has its
+        own entry.
+        """
         system = self.system
         trigger, goal = obligation
         ghost_type = t.Map(nodes[0].type, t.BOOL) if nodes else t.BOOL

@@ -64,7 +64,11 @@ def find_safe_states(system: y.System, properties: Sequence[y.Property]) -> x.Ex
 
 
 def _list_claims(properties: Sequence[y.Property]) -> list[x.Expr]:
-    """Return the conditions that the search tries to falsify, or nothing if it looks for more than that."""
+    """Return the conditions that the search tries to falsify, or nothing if it looks for more than that.
+
+    These are the invariants, and the negations of the `reachable` goals. Any other property could still be
+    violated after they have all become true for good, so no state could be skipped.
+    """
     if not all(isinstance(prop, y.Invariant | y.Reachable | y.NoError) for prop in properties):
         return []
     invariants = [prop.expr for prop in properties if isinstance(prop, y.Invariant)]
@@ -134,7 +138,11 @@ class _Analysis:
         return x.FALSE
 
     def _strengthen_quantifier(self, fold: x.Fold, truth: bool) -> x.Expr:
-        """Return a condition under which a `forall` or `exists` keeps a truth value forever."""
+        """Return a condition under which a `forall` or `exists` keeps a truth value forever.
+
+        `forall n: p(n)` stays true if each `p(n)` does, and stays false if one `p(n)` does. `exists` is
+        the dual.
+        """
         is_forall = fold.quantifier is x.Quantifier.FORALL
         # A filter may change from state to state, so it is strengthened as a part of the body.
         where = _join_filters(fold)
@@ -153,7 +161,10 @@ class _Analysis:
         return replace(count, binders=(*outer, innermost))
 
     def _find_stable(self, goal: x.Expr, tests: list[x.Expr]) -> x.Expr:
-        """Return a Boolean combination of the tests that implies the goal, and that no step falsifies."""
+        """Return a Boolean combination of the tests that implies the goal, and that no step falsifies.
+
+        For the goal `pc != critical`, that may be `pc == done`. The solver finds it by predicate abstraction.
+        """
         split = chain.from_iterable(map(_split_test, tests))
         predicates = list(dict.fromkeys(split))
         steps = blocks(self._network.writers(*predicates))
@@ -184,7 +195,7 @@ def _binds_names(expr: x.Expr) -> bool:
 
 
 def _is_count(fold: x.Fold) -> bool:
-    """Return whether a fold is a sum of ones, to which `count` is lowered."""
+    """Return whether a fold is a sum of ones, which is what a spec's `count` compiles to."""
     adds_one = isinstance(fold.body, x.Lit) and fold.body.value == 1
     return fold.quantifier is x.Quantifier.SUM and adds_one
 

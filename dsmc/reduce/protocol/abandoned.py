@@ -65,7 +65,13 @@ class Abandoned(Frozen):
 def find_abandoned(
     network: Network, prover: Prover, echoes: Iterable[Echo], dead: Mapping[Route, x.Expr]
 ) -> Iterator[Abandoned]:
-    """Yield the echoed numbers that can be merged, given the conditions of `dead` messages."""
+    """Yield the fields that number requests, and whose values can be merged once no reply is awaited.
+
+    `echoes` are the fields that a server only copies into its replies. `dead` has, for each kind of
+    message, the condition that it can never have an effect again. A client has *abandoned* a number once
+    all replies with it are dead. For a field that fails a condition, the reason is recorded for the
+    report.
+    """
     variables_in_use = network.reads(*dead.values())
     for echo in echoes:
         store_names = echo.store.names if echo.store else set()
@@ -94,9 +100,11 @@ def find_abandoned(
 
 
 def _build_all_dead_test(reply: ReplyField, is_dead: x.Expr, number_type: t.Type) -> x.Expr:
-    """Return the test that all replies to `_CLIENT` with `_NUMBER` are dead, whatever else they carry.
+    """Return the condition that a client has abandoned a request number: every reply with it is dead.
 
-    It is false if the number does not matter, has another type than in the request, or the test is costly.
+    `is_dead` says when one reply can never have an effect again. The result quantifies over the reply's
+    other parts, and has the free names `_CLIENT` and `_NUMBER`. It is false if the number does not
+    matter, has another type than in the request, or the quantifier would be costly.
     """
     used = unbound(is_dead)
     if reply.number.name not in used or reply.number.type != number_type:
@@ -118,7 +126,10 @@ def _build_all_dead_test(reply: ReplyField, is_dead: x.Expr, number_type: t.Type
 
 
 def _is_store_free(echo: Echo, variables_in_use: set[str]) -> bool:
-    """Return whether the server's copy of the number can change without affecting another reduction."""
+    """Return whether the server's copy of a request number can be renumbered without side effects.
+
+    It cannot if its variable is in use: a test for dead messages reads it, or another renumbering writes it.
+    """
     return echo.store is None or variables_in_use.isdisjoint(echo.store.names)
 
 
@@ -131,7 +142,10 @@ def _stays_abandoned(network: Network, prover: Prover, abandoned: Abandoned) -> 
 
 
 def _dies_alike(prover: Prover, abandoned: Abandoned, is_request_dead: x.Expr) -> bool:
-    """Return whether a request that is dead with one abandoned number is dead with any other."""
+    """Return whether a request that is dead with one abandoned number is dead with any other.
+
+    Dead requests are discarded. If that depended on the number, renumbering could discard a live request.
+    """
     client = abandoned.echo.request.sender_local
     number = abandoned.echo.number
     other = x.Local(own("abandoned.other"), number.type)
@@ -144,7 +158,8 @@ def _dies_alike(prover: Prover, abandoned: Abandoned, is_request_dead: x.Expr) -
 def _is_never_resent(network: Network, prover: Prover, abandoned: Abandoned) -> bool:
     """Return whether no request with an abandoned number is sent where it may merge with an equal one.
 
-    Renumbering changes which requests are equal, and so whether such a send adds a message.
+    Some channels keep only one of two equal messages. Renumbering changes which requests are equal, and
+    so could change whether such a send adds a message.
     """
     request = abandoned.echo.request
     field_index = request.field_locals.index(abandoned.echo.number)
@@ -168,9 +183,10 @@ def _is_never_resent(network: Network, prover: Prover, abandoned: Abandoned) -> 
 
 
 def merge_abandoned(system: y.System, found: Sequence[Abandoned]) -> tuple[y.System, s.Block]:
-    """Make every step that may need it end by renumbering the abandoned requests.
+    """Make the steps of a system give all abandoned requests of a client the same number.
 
-    Return the new system, and all the code that renumbers, with which its runs are lifted.
+    A request is *abandoned* if no reply to it can have an effect, so its number no longer matters. Return
+    the new system, and the code that renumbers, which is needed to map its runs back to the original.
     """
     renumberings = [_build_renumbering(abandoned) for abandoned in found]
 
@@ -189,7 +205,10 @@ def merge_abandoned(system: y.System, found: Sequence[Abandoned]) -> tuple[y.Sys
 
 
 def _may_abandon(abandoned: Abandoned, body: s.Block) -> bool:
-    """Return whether code can abandon a number, or put an abandoned one in a request or in the store."""
+    """Return whether a step must end by renumbering the requests to which no client awaits a reply.
+
+    It must if it sends a request, or writes a variable that stores a number or says which are awaited.
+    """
     requests = {abandoned.echo.request.channel.name}
     for assignment in list_assignments(body):
         if isinstance(classify_write(assignment, requests), Send):
@@ -250,7 +269,11 @@ def _renumber_store(abandoned: Abandoned, store: Store) -> s.Statement:
 
 
 def _build_representative(abandoned: Abandoned, client: x.Expr, number: x.Expr) -> x.Expr:
-    """Return `if the number is abandoned then the client's lowest abandoned number else the number`."""
+    """Return `if the number is abandoned then the client's lowest abandoned number else the number`.
+
+    A number is abandoned once no reply with it can have an effect. Giving all of these one value merges
+    the states that differ only in which requests timed out.
+    """
     type_ = number.type
     if isinstance(type_, t.Int) and type_.high - type_.low >= t.MAX_DENSE:
         # The type is too wide to search. Any abandoned number will do, so only its ends are tried.

@@ -12,24 +12,33 @@ from dsmc.reduce.protocol.network import Network, Route, Step
 
 
 def may_block_queue(network: Network) -> bool:
-    """Return False if the head of a queue can be received whenever any of its messages could."""
+    """Return whether a message at the head of a FIFO queue may hold up one that could be received."""
     return any(_may_hold_up_others(network, route) for route in network.routes if route.is_fifo)
 
 
 def _may_hold_up_others(network: Network, route: Route) -> bool:
-    rivals: list[Step] = []
+    """Return whether a kind of message may be stuck at the head of a queue while another is receivable.
+
+    It is never stuck if one of its handlers accepts any content, and has a guard that is a part of the
+    guard of every handler of that queue. Whenever one of those is enabled, so is this one.
+    """
+    queue_handlers: list[Step] = []
     for other in network.list_sharing_queue(route):
-        rivals += _list_work(network, other)
+        queue_handlers += _list_work(network, other)
 
     for step in _list_work(network, route):
         conditions = set(x.conjuncts(step.guard)) - {x.TRUE}
-        is_weakest = all(conditions.issubset(x.conjuncts(rival.guard)) for rival in rivals)
+        is_weakest = all(
+            conditions.issubset(x.conjuncts(other_handler.guard))
+            for other_handler in queue_handlers
+        )
         if is_weakest and _takes_any_content(step, route):
             return False
     return True
 
 
 def _list_work(network: Network, route: Route) -> list[Step]:
+    """Return the steps that receive a kind of message, apart from faults, which resolve no deadlock."""
     return [step for step in network.deliveries(route) if step.action.origin.kind.is_work]
 
 

@@ -21,9 +21,11 @@ from dsmc.reduce.protocol.network import Step
 
 
 def join_branches(steps: Sequence[Step]) -> Step | None:
-    """Return one step with the transitions of all, or None. It has the action of the first.
+    """Join steps that differ only in the outcome of a test into one step with an `if`, or return None.
 
-    The test may be in the guards, or in a `require` after the code that computes its operands.
+    `when c { A }` and `when not c { B }` become `if c { A } else { B }`. The test may be in the guards,
+    or in a `require` after the code that computes its operands. The result has the action of the first
+    step.
     """
     signatures = {(step.locals, step.params, step.route) for step in steps}
     if len(signatures) > 1:

@@ -59,9 +59,11 @@ class Decisions:
         self.assumed: set[Route] = set()
 
     def may_settle(self, route: Route) -> bool:
-        """Guess whether an invariant could show that a repeated message on a route has no effect.
+        """Guess whether a repeated message of some kind could be proved to have no effect.
 
-        That is likely if a delivery overwrites a place of its receiver that no other sender writes.
+        That is likely for `on Decide(d) { state := d }`, which overwrites a place that no other sender
+        writes. The proof needs an invariant saying that all such messages agree, and this guess saves
+        looking for one in vain.
         """
         network = self.network
         for step in network.deliveries(route):
@@ -82,7 +84,11 @@ class Decisions:
         return route.sender.size == 1 or FROM in unbound(assignment.place.value)
 
     def find_invariant(self, route: Route) -> x.Expr:
-        """Return a condition that every message on the route satisfies while it is in flight."""
+        """Return a proved condition that every message of some kind satisfies while it is in flight.
+
+        It relates the message to a *decision*: a variable that its sender never changes again. For
+        `Decide(d)`, it may be `sender.log == some(d)`. If there is no decision, it is `true`.
+        """
         if route not in self._invariants:
             senders = [step for step in self.network.steps if self._sends_on(route, step)]
             decisions = self._list_decisions(route, senders)
@@ -98,7 +104,8 @@ class Decisions:
     def restrict_writers(self, condition: x.Expr) -> tuple[Network, set[Route]]:
         """Let the steps that may change a condition receive only messages that satisfy their invariant.
 
-        Return the resulting network, and the routes whose invariants it assumes.
+        No other messages are ever in flight, so a proof that the condition is stable may ignore them.
+        Return the resulting network, and the kinds of message whose invariants it assumes.
         """
         writers = self.network.writers(condition)
         routes = [step.route for step in writers if step.route]
@@ -119,7 +126,11 @@ class Decisions:
         return self._prover.proves_after(condition, writers, condition)
 
     def _list_decisions(self, route: Route, senders: Sequence[Step]) -> Iterator[_Decision]:
-        """Yield the variables of a route's sender that never change again once some condition holds."""
+        """Yield the variables of a message's sender that never change again once some condition holds.
+
+        An example is `log`, once `log != none`. `senders` are the steps that send on the route. The
+        conditions are guessed, and the solver checks each guess.
+        """
         places = self._find_candidate_places(route, senders)
         final_tests = {name: self._list_final_tests(place) for name, place in places.items()}
 
@@ -133,7 +144,10 @@ class Decisions:
                     break
 
     def _find_candidate_places(self, route: Route, senders: Sequence[Step]) -> dict[str, x.Expr]:
-        """Return, by name, the sender's value of each simple variable that the sending steps use."""
+        """Return the variables that a message may announce, each with the expression for its sender's entry.
+
+        They are the sender's variables without collections that the sending steps (`senders`) read or write.
+        """
         expressions = [expression for step in senders for expression in evaluated(step.block)]
         used = self.network.reads(*expressions)
         for step in senders:
@@ -192,9 +206,11 @@ class Decisions:
     def _relate_to_message(
         self, route: Route, senders: Sequence[Step], decision: _Decision
     ) -> x.Expr:
-        """Return an invariant that says how the decided value follows from a message, or else true.
+        """Return an invariant that links a message in flight to what its sender has decided, or else true.
 
-        `senders` are the steps that send on the route.
+        For `Decide(v)` it may be "the sender has decided, and its value is `v`". Candidates are proved to
+        hold at the end of the steps that send the message (`senders`). They stay true, because a decision
+        never changes.
         """
 
         def find_proved(claims: Iterable[x.Expr]) -> x.Expr | None:
@@ -252,9 +268,10 @@ class Decisions:
         return self._flagging_prover.proves_after(x.TRUE, list_counterexamples(), x.FALSE)
 
     def _flag_sends(self, block: s.Block, route: Route, witness: Mapping[str, x.Expr]) -> s.Block:
-        """Replace each send on a route by code that sets `_SENT` if the message matches the witness.
+        """Instrument a block for a proof, so that it sets the flag `_SENT` in place of sending some message.
 
-        The witness has values for some of the names in `route.locals`.
+        That message is on the route, and has the sender, receiver or fields that `witness` gives, by
+        their names in `route.locals`. Other sends on the route are dropped.
         """
 
         def set_flag(message: Envelope, send: s.Statement) -> s.Block:

@@ -34,7 +34,11 @@ _Assigned: TypeAlias = dict[x.Expr, x.Expr]
 
 
 def find_detours(network: Network) -> Iterator[Detours]:
-    """Yield the detours of each process that has one thread and receives messages."""
+    """Yield the detours of each process that has one thread and receives messages.
+
+    A *detour* is what a process does with a message that it ignores, such as a stale answer: it takes
+    some steps that nothing can observe, and returns to the same `receive`.
+    """
     for name, counter in y.Purpose.COUNTER.select(network.system.variables).items():
         receives = any(step.route and name in step.writes for step in network.steps)
         if not receives:
@@ -64,10 +68,11 @@ class Detours:
     def _find_return_condition(
         self, step: Step, assigned: _Assigned, path: tuple[int, ...]
     ) -> x.Expr:
-        """Return the condition that a step, and those that must follow it, complete a detour.
+        """Return the condition that a step and its successors return to a `receive` without any effect.
 
-        `path` has the control points visited so far, beginning with that of the receipt.
-        `assigned` has the effect of the earlier steps, and this step's effect is added to it.
+        The process has then ignored the message that it received there. The condition refers to the state
+        before that receipt. `path` has the control points visited so far, beginning with that of the
+        `receive`. `assigned` has the values written on the way, and this step's writes are added to it.
         """
         process = self.process
         targets = list(process.list_targets(step.body))

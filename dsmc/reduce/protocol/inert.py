@@ -64,7 +64,12 @@ class _Translator:
     def _translate(
         self, statement: s.Statement, rest: x.Expr, exits: Mapping[str, x.Expr]
     ) -> x.Expr:
-        """Return the condition that a statement has no effect, and that `rest` holds after it."""
+        """Return the condition that a statement has no effect, and that `rest` holds after it.
+
+        This is a weakest precondition, but simpler: without an effect the state never changes, so
+        `a := v` only adds the test `a == v`. `exits` has the condition for the code after each label that
+        a jump may lead to.
+        """
         if message := self._network.sent_by(statement):
             parts = (message.sender, message.receiver, *message.fields)
             return conj(defined(*parts), self._is_dead(message), rest)

@@ -40,7 +40,11 @@ from dsmc.smt.abstraction import Prover
 
 
 def find_discardable(system: y.System, reset: Collection[str]) -> Iterator[y.PrivateCalls]:
-    """Yield the instances whose late replies can be discarded. Earlier reductions `reset` some variables."""
+    """Yield the `RemoteCall` components in which a reply can be discarded once its call has ended.
+
+    Only the channels that the general analysis of dead messages leaves alone are considered. `reset`
+    names the variables that earlier reductions reset.
+    """
     unrouted = find_renumbered_channels(system).union(system.watched)
     checks_liveness = any(isinstance(prop, y.Temporal) for prop in system.properties)
     for calls in system.private_calls:
@@ -59,6 +63,10 @@ def find_discardable(system: y.System, reset: Collection[str]) -> Iterator[y.Pri
 
 
 def _is_intact(system: y.System, calls: y.PrivateCalls, reset: Collection[str]) -> bool:
+    """Return whether earlier reductions have left the replies and the numbers of pending calls exact.
+
+    If those numbers were removed or reset, a reply that is still awaited could look late.
+    """
     exact = {variable.name for variable in system.variables}.difference(reset)
     return exact.issuperset((calls.replies, *calls.pending))
 
@@ -81,13 +89,22 @@ def _is_dropping_noticed(
 
 
 def _shares_fairness(system: y.System, dropping: Sequence[y.Action]) -> bool:
+    """Return whether the actions that drop late replies share a fairness constraint with another action.
+
+    A run could then satisfy it by dropping replies forever, and starve that action. Discarding the
+    replies would hide this run.
+    """
     constraints = {action.owed or action.name for action in dropping}
     others = (action for action in system.actions if action not in dropping)
     return any(action.owed in constraints for action in others)
 
 
 def discard_late_replies(system: y.System, instances: Sequence[y.PrivateCalls]) -> y.System:
-    """Make each step that sends a reply or ends a call discard the replies that are late."""
+    """Make each step that sends a reply or ends a call discard the replies that are late.
+
+    A reply is late once its call is no longer pending. Dropping one was a step that changed no variable,
+    so another such step is added if a `transition` property could notice its absence.
+    """
     sweeps: dict[y.PrivateCalls, s.Statement] = {}
     for calls in instances:
         bag = system.variable(calls.replies)
@@ -108,7 +125,10 @@ def discard_late_replies(system: y.System, instances: Sequence[y.PrivateCalls]) 
 
 
 def _build_late_test(system: y.System, calls: y.PrivateCalls, reply: x.Local) -> x.Expr:
-    """Return the condition that the receiver of a reply has no call in progress with its number."""
+    """Return the condition that the receiver of a reply has no call in progress with its number.
+
+    Calls share the highest number once they run out of numbers, so a reply with that one is never late.
+    """
     _server, client, number, _response = fields_of(reply)
     assert isinstance(number.type, t.Int)
 

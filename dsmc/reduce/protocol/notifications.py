@@ -42,7 +42,11 @@ _DETERMINISTIC = (s.Assign, s.Let, s.If, s.For, s.Scoped, s.Leave, s.Mark)
 
 
 def find_notifications(network: Network, prover: Prover) -> Iterator[Step]:
-    """Yield the deliveries that may happen as soon as their message is sent."""
+    """Yield the handlers that can run in the very step that sends their message.
+
+    Such a handler only records something for the properties, as `on Ack(id) { acked += id }` does. No
+    other step can tell when it ran, and running it early hides no violation.
+    """
     properties = network.system.properties
     for route in network.routes:
         deliveries = network.deliveries(route)
@@ -61,7 +65,10 @@ def find_notifications(network: Network, prover: Prover) -> Iterator[Step]:
 def deliver_at_once(
     network: Network, deliveries: Sequence[Step], action: y.Action
 ) -> tuple[y.Action, set[str]]:
-    """Replace each send of a notification by its handler. Also return the names of those handlers."""
+    """Replace each send in an action by the code of its handler, if that is one of the `deliveries`.
+
+    Return the new action, and the names of the handlers that were inlined.
+    """
     if not deliveries or action.name in network.transport or _may_leave_constraint(network, action):
         return action, set()
 
@@ -119,7 +126,11 @@ def _is_isolated(network: Network, handler: Step) -> bool:
 
 
 def _keeps_decided(network: Network, prover: Prover, handler: Step, prop: y.Property) -> bool:
-    """Return whether a state that violates or witnesses the property still does after the handler."""
+    """Return whether a state that violates or witnesses the property still does after the handler.
+
+    The reduced system runs the handler early, so it skips the states in which the message is in flight. A
+    violation in one of those must still show afterwards.
+    """
     if handler.writes.isdisjoint(network.reads(*of_property(prop))):
         return True
     match prop:
@@ -131,7 +142,10 @@ def _keeps_decided(network: Network, prover: Prover, handler: Step, prop: y.Prop
 
 
 def _ignores_order_and_repetition(prover: Prover, handler: Step) -> bool:
-    """Return whether the deliveries of any two messages commute, and each is idempotent."""
+    """Return whether the deliveries of any two messages commute, and each is idempotent.
+
+    The result of handling some messages then depends neither on their order nor on duplicates.
+    """
     # Pick two arbitrary messages, and make a copy of the handler for each. Suffixes keep them apart.
     suffixes = (own(".first"), own(".second"))
     message_parts: list[x.Local] = []

@@ -53,7 +53,10 @@ _MAX_VALUES = 1_000
 
 
 def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
-    """Return whether the quorum's messages can wait in flight. If not, tell the user why."""
+    """Return whether a quorum's votes can wait in flight, until one step receives them all at once.
+
+    If not, record the reason for the report.
+    """
     obstacle = _find_obstacle(network, prover, quorum)
     if obstacle:
         decline("quorums", *obstacle)
@@ -82,7 +85,11 @@ def _find_obstacle(network: Network, prover: Prover, quorum: Quorum) -> Refusal 
 
 
 def _may_absorb_duplicate(network: Network, quorum: Quorum, route: Route) -> bool:
-    """Return whether a run could be lost because a second, equal vote merges with one that waits."""
+    """Return whether a run could be lost because a second, equal vote merges with one that waits.
+
+    Some channels keep only one of two equal messages. The original may have taken the first vote out
+    before the second is sent, and so can receive both.
+    """
     if route.channel.name not in network.merging:
         return False
     if network.checks_rest:
@@ -93,15 +100,17 @@ def _may_absorb_duplicate(network: Network, quorum: Quorum, route: Route) -> boo
 
 
 def list_queued(quorum: Quorum) -> set[int]:
-    """Return the kinds of message that the quorum receives from FIFO queues."""
+    """Return the kinds of vote that a quorum receives from FIFO queues, as cases of the message type."""
     routes = (step.route for step in quorum.steps)
     return {route.case for route in routes if route and route.case is not None}
 
 
 def _can_wait_in_queues(network: Network, quorum: Quorum) -> bool:
-    """Return whether the votes can move to the back of their queues without any step noticing.
+    """Return whether a quorum's votes can wait at the back of their FIFO queues without any step noticing.
 
-    Their positions matter to transport faults, to a firing that receives a vote, and to other handlers.
+    There they block no other message. But their positions matter to a fault that loses or reorders
+    messages, to a quorum handler that depends on the last vote, and to any other handler of the same
+    messages.
     """
     if network.transport or not fires_late(network, quorum):
         return False
@@ -111,15 +120,16 @@ def _can_wait_in_queues(network: Network, quorum: Quorum) -> bool:
 
 
 def _list_rivals(network: Network, quorum: Quorum, route: Route) -> list[Step]:
-    """Return the deliveries on a route that do not belong to the quorum."""
+    """Return the other handlers that compete with a quorum for the messages on a route."""
     return [step for step in network.deliveries(route) if step not in quorum.steps]
 
 
 def keeps_messages(network: Network, quorum: Quorum) -> bool:
-    """Return whether a firing leaves its votes in flight.
+    """Return whether the step that receives a whole quorum at once leaves its votes in flight.
 
-    It does if a partner may still need them, or if they wait in queues. It also does for a `counted`
-    message if deadlocks are checked, since the original discards the repeats of such a vote.
+    It does if another quorum (a *partner*) may still need them, or if they wait in FIFO queues. It also
+    does for a `counted` message if deadlocks are checked, since the original discards the repeats of such
+    a vote.
     """
     if quorum.partners or list_queued(quorum):
         return True
@@ -131,10 +141,12 @@ def keeps_messages(network: Network, quorum: Quorum) -> bool:
 
 
 def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
-    """Return whether a firing prevents its own repetition with the votes that it leaves in flight.
+    """Return whether running a quorum's handler (a *firing*) keeps it from running again on the same votes.
 
-    Repetitions are spurious runs. If they could fill a large variable, they must be prevented for good.
-    Otherwise they end soon, and it is enough that an immediate repetition is unlikely to have an effect.
+    The reduced system leaves these votes in flight, so repetitions would be spurious runs. That is sound
+    but useless, so this is a heuristic. If repetitions could fill a large variable, they must be
+    prevented for good. Otherwise they end soon, and it is enough that an immediate one is unlikely to
+    have an effect.
     """
     # The handler is idle if it is disabled or would change nothing, whatever the votes.
     is_idle = _build_idle_condition(network, quorum)
@@ -155,6 +167,7 @@ def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
         return strengthen_until_stable(network, prover, route, goal, hidden, ignored=budgeted)
 
     def prevents_repetition(firing: Step) -> bool:
+        """Return whether, after this run of the handler, the same votes cannot give it an effect again."""
         updates_own_guard = firing.writes & network.reads(quorum.ready)
         if repeats_end_soon and updates_own_guard:
             return True
@@ -179,7 +192,10 @@ def _has_large_updates(network: Network) -> bool:
 
 
 def _list_budgeted_steps(network: Network) -> list[Step]:
-    """Return the faults that a budget limits, and also the restarts if every crash is among them."""
+    """Return steps that can occur only a few times in a run: the faults with a budget (`at most N`).
+
+    If every crash has a budget, the restarts are limited too, and are included.
+    """
     budgets = set(y.Purpose.BUDGET.select(network.system.variables))
     faults = [step for step in network.steps if budgets & step.writes]
     if any(step.crashes and step not in faults for step in network.steps):
@@ -191,7 +207,10 @@ def _list_budgeted_steps(network: Network) -> list[Step]:
 
 
 def _build_idle_condition(network: Network, quorum: Quorum) -> x.Expr:
-    """Return a condition under which the handler is disabled or changes nothing, whatever the votes."""
+    """Return a condition under which a quorum's handler is disabled or changes nothing, whatever the votes.
+
+    For `on 3 of Vote { is_leader := true }`, it is that the node is the leader already.
+    """
     # Every firing clears its collection. That is bookkeeping, and does not count as an effect.
     clear_votes = assign(quorum.variable, default(quorum.held.type), quorum.node, *quorum.keys)
     conditions = []
@@ -210,11 +229,11 @@ def _build_idle_condition(network: Network, quorum: Quorum) -> x.Expr:
 def holds_after_firing(
     prover: Prover, quorum: Quorum, firing: Step, claim: Callable[[Route, x.Expr], x.Expr]
 ) -> bool:
-    """Return whether, after a firing, a claim holds of each vote that the firing could have used.
+    """Return whether, after a quorum's handler has run (`firing`), a claim holds of each vote it could use.
 
-    `claim` is given the vote's route and the condition under which the vote is usable.
-    For each kind of vote, this builds code that picks a usable vote, runs the firing, and then requires
-    the claim to be false. The claim holds if no such code can run to its end.
+    `claim` is given the vote's route and the condition under which the vote is usable. For each kind of
+    vote, this builds code that picks a usable vote, runs the handler, and then requires the claim to be
+    false. The claim holds if no such code can run to its end.
     """
     counterexamples = []
     for collector, is_usable in quorum.lasting.items():
@@ -241,9 +260,11 @@ def holds_after_firing(
 def preserves_rest(
     network: Network, prover: Prover, quorum: Quorum, dead: Mapping[Route, x.Expr]
 ) -> bool:
-    """Return whether a state without enabled work still has none if its collected votes are in flight.
+    """Return whether leaving a quorum's votes in flight hides no deadlock and no quiescent state.
 
-    If that cannot be shown, tell the user why.
+    Where the original has collected some votes and is stuck, the reduced system still has them as
+    messages. These must not enable any step. `dead` says when a message is discarded. A failure is
+    recorded for the report.
     """
     span = locate_quorum(network, quorum.variable)
     if not _fires_when_complete(quorum):
@@ -267,9 +288,10 @@ def preserves_rest(
 
 
 def _fires_when_complete(quorum: Quorum) -> bool:
-    """Return whether a ready node cannot be stuck with enough entries.
+    """Return whether a quorum's handler can always run once its guard holds and enough votes are collected.
 
-    If it could, a quorum transition might go on by choosing only some of them.
+    If it could reject the collected votes, the original would be stuck. The reduced system chooses among
+    the votes in flight, so it might go on with only some of them, and hide that deadlock.
     """
     if guard_reads_votes(quorum) or _may_reject_votes(quorum):
         return False
@@ -285,10 +307,11 @@ def _is_reserved(
     route: Route,
     is_dead: x.Expr,
 ) -> bool:
-    """Return whether a collected vote that is left in flight enables nothing that its entry does not.
+    """Return whether a vote that waits in flight enables no step that it would not enable once collected.
 
-    The original has received the vote and holds its entry, while the reduced system still has the
-    message. `is_dead` is the condition under which that message is discarded.
+    The original has received the vote in the step `collector`, and holds an *entry* for it. The reduced
+    system still has the message, which must not hide a deadlock. `is_dead` is the condition under which
+    that message is discarded.
     """
     takes_only_new_senders = any(map(quorum.newcomer, x.conjuncts(collector.step.guard)))
     if not takes_only_new_senders:
@@ -317,7 +340,7 @@ def _is_reserved(
 
 
 def _build_rival_test(network: Network, quorum: Quorum, route: Route) -> x.Expr:
-    """Return a condition that holds whenever another handler accepts a message on the route."""
+    """Return a condition that holds whenever a handler other than the quorum's accepts one of its votes."""
     collections = list_collections(network.system)
     guards = []
     for rival in _list_rivals(network, quorum, route):
@@ -330,9 +353,10 @@ def _build_rival_test(network: Network, quorum: Quorum, route: Route) -> x.Expr:
 
 
 def _list_consuming_firings(quorum: Quorum) -> list[Step]:
-    """Return the firings that clear only the collection whose votes they use.
+    """Return the steps that run a quorum's handler, and discard only the collected votes that they use.
 
-    A `receive` on equal values also drops the entries for the other values, whose votes stay in flight.
+    A `receive` of a quorum on equal values also drops the votes for the other values. In the reduced
+    system, those would stay in flight.
     """
     if not quorum.keys:
         return list(quorum.firings)
@@ -349,9 +373,11 @@ def _stays_counted(
     route: Route,
     is_dead: x.Expr,
 ) -> bool:
-    """Return whether the sender of a received vote counts for as long as a firing could use that vote.
+    """Return whether the sender of a received vote counts towards the quorum for as long as that matters.
 
-    The copy that stays in flight then gives the reduced system no voter that the original lacks.
+    The reduced system keeps a copy of the vote in flight. If the original stopped counting its sender,
+    that copy could complete a quorum where the original is stuck, and hide a deadlock. `is_dead` is the
+    condition under which the copy is discarded.
     """
     # A vote is useless if it is dead, the handler is idle, or a test that a firing needs is false.
     needed = x.conjuncts(conj(quorum.ready, quorum.lasting[collector]))
@@ -379,7 +405,7 @@ def _may_reject_votes(quorum: Quorum) -> bool:
 
 
 def guard_reads_votes(quorum: Quorum) -> bool:
-    """Return whether the guard of a firing tests more than the number of distinct voters."""
+    """Return whether the guard of a quorum's handler tests more than the number of distinct voters."""
     for firing in quorum.firings:
         for test in x.conjuncts(firing.guard):
             if quorum.is_read_by(test) and not (quorum.newcomer(test) or quorum.threshold(test)):
@@ -388,14 +414,14 @@ def guard_reads_votes(quorum: Quorum) -> bool:
 
 
 def list_late_firings(quorum: Quorum) -> list[Step]:
-    """Return the firings that receive no message themselves."""
+    """Return the steps that run a quorum's handler on votes collected earlier, and receive no message."""
     return [step for step, threshold in quorum.firings.items() if not threshold.arriving]
 
 
 def fires_late(network: Network, quorum: Quorum) -> bool:
-    """Return whether the firings that receive no message can stand for those that receive the last vote.
+    """Return whether the steps that receive a quorum's last vote and run its handler are redundant.
 
-    Receiving the last vote and firing is then the same as collecting that vote, and firing afterwards.
+    They are if the same can be done in two steps: collect that vote, and run the handler afterwards.
     """
     if network.checks_rest or not list_late_firings(quorum):
         return False
@@ -403,7 +429,7 @@ def fires_late(network: Network, quorum: Quorum) -> bool:
 
 
 def drop_unused_votes(quorum: Quorum, body: s.Block) -> s.Block:
-    """Remove from a firing's body the `let` that builds the bag of votes, if nothing uses it."""
+    """Remove from the body of a quorum's handler the `let` that builds the bag of votes, if it is unused."""
     used: set[str] = set()
     for expr in s.all_exprs(body):
         used |= x.free_names(expr)
@@ -415,11 +441,15 @@ def drop_unused_votes(quorum: Quorum, body: s.Block) -> s.Block:
 
 
 def _binds_votes(quorum: Quorum, statement: s.Statement) -> bool:
+    """Return whether a statement is a `let` that reads the votes which a quorum has collected."""
     return isinstance(statement, s.Let) and quorum.is_read_by(statement.value)
 
 
 def _uses_last_vote(quorum: Quorum, firing: Step) -> bool:
-    """Return whether a firing depends on its message or parameters, other than through the bag of votes."""
+    """Return whether a quorum's handler depends on which vote came last, and not only on the bag of all.
+
+    It does if it uses the message that it receives, or a parameter of its step.
+    """
     names = {local.name for local in firing.locals} | {param.name for param in firing.params}
     names -= quorum.scope  # the node and the keys are the same for all votes
     body = tuple(statement for statement in firing.body if not _binds_votes(quorum, statement))

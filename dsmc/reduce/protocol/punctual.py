@@ -46,7 +46,12 @@ _RECEIVER = 1
 def find_punctual_processes(
     network: Network, taken: Collection[str], operations: Operations
 ) -> Iterator[Process]:
-    """Yield the punctual processes that have movers. Other reductions move the actions that are `taken`."""
+    """Yield the punctual processes in which some steps can be merged.
+
+    A process is *punctual* if time waits for its steps, so no tick can come between them. `taken` names
+    the actions that other reductions have already moved, and `operations` the events of histories that
+    may move.
+    """
     system = network.system
     counters = _list_punctual_counters(network)
     ticks = [action for action in system.actions if action.origin.construct is y.Construct.TICK]
@@ -104,7 +109,11 @@ class _PunctualProcess(Process):
         super().__init__(instant.network, counter, operations, taken)
 
     def _classify(self) -> None:
-        """Fill in the tables of movers: first those of every state, then those of a quiet node."""
+        """Find the steps that commute with other threads (*movers*), and so can be merged with others.
+
+        Some do so in every state. Those of a remote call do so only while their node is *quiet*: none of
+        its requests or replies is in flight.
+        """
         # If the node can pause, lowering has added `not paused[self]` to the guards of its steps.
         is_paused = read(status_of(self.role, "paused"), self.node)
         self._is_running = simplify(x.negation(is_paused))
@@ -126,7 +135,10 @@ class _PunctualProcess(Process):
             self._add_quiet_movers(urgent, own_calls)
 
     def _add_unconditional_movers(self, urgent: Mapping[int, list[Step]]) -> None:
-        """Add the steps that move whatever is in flight. `urgent` has each point's urgent steps."""
+        """Record the steps that commute with other threads whatever messages are in flight.
+
+        `urgent` has, for each control point, its steps if time waits for them all, and otherwise none.
+        """
         for point, steps in self.points.items():
             if any(step.action.name in self._instant.renumbered for step in steps):
                 continue  # the analysed body lacks the renumbering, so it is right only if quiet
@@ -139,7 +151,10 @@ class _PunctualProcess(Process):
     def _add_quiet_movers(
         self, urgent: Mapping[int, list[Step]], calls: Sequence[CallChannels]
     ) -> None:
-        """Add the urgent steps that move while no message of the node's remote calls is in flight."""
+        """Record the steps that commute with other threads while no message of the node's calls is in flight.
+
+        `urgent` has, for each control point, its steps if time waits for them all, and otherwise none.
+        """
         # The handlers of late replies cannot run then, so sharing a variable with them is harmless.
         replies = self._list_routes(*(call.replies for call in calls))
         reply_handlers = [step for step in self.other_steps if step.route in replies]
@@ -152,10 +167,11 @@ class _PunctualProcess(Process):
                 self._open_point(point, steps, is_quiet)
 
     def _open_point(self, point: int, steps: list[Step], condition: x.Expr) -> None:
-        """Let transactions take the steps of a point where a condition holds.
+        """Let a merged action continue with the steps of a control point, in states where a condition holds.
 
-        An earlier entry for the point has a weaker condition. It stays, unless only the new
-        condition makes the steps move right.
+        They go into `open`, and also into `local` if they can be taken early (they move left), and
+        `right` if they can be delayed. An earlier entry for the point has a weaker condition. It stays,
+        unless only the new condition makes the steps move right.
         """
         guarded = [replace(step, guard=conj(step.guard, condition)) for step in steps]
         self.open.setdefault(point, guarded)
@@ -169,9 +185,10 @@ class _PunctualProcess(Process):
             self.right |= names
 
     def _list_urgent_steps(self, point: int) -> list[Step]:
-        """Return the steps of a point if time waits for each and they may continue a transaction.
+        """Return the steps of a control point, if they can run in the same action as the step before them.
 
-        Otherwise return no steps. The branches of a test are joined into one step where possible.
+        That requires that time waits for each, so that no tick can come in between. Otherwise return no
+        steps. The branches of a test are joined into one step where possible.
         """
         steps = self.points[point]
         if not all(_is_urgent(step) and not self._must_stay_apart(step) for step in steps):
@@ -226,7 +243,10 @@ class _PunctualProcess(Process):
         return not any(has_mark(step.body, "disown") for step in self.network.steps)
 
     def _is_every_crash_final(self) -> bool:
-        """Return whether every step that stops or restarts the node discards the messages to it."""
+        """Return whether every step that stops or restarts the node discards the messages to it.
+
+        A receipt can then be delayed past a crash, since the message is gone either way.
+        """
         for step in filter(self.stops_or_restarts, self.network.steps):
             if not any(map(self._discards_incoming, step.body)):
                 return False
@@ -264,7 +284,10 @@ class _PunctualProcess(Process):
         return [route for route in self.network.routes if route.channel.name in channels]
 
     def _is_only_caller(self, call: CallChannels) -> bool:
-        """Return whether each message of a remote call stems from a request of a node's only thread."""
+        """Return whether each message of a remote call stems from a request of a node's only thread.
+
+        Then a node without such messages in flight gets none until that thread sends its next request.
+        """
         requests = self._list_routes(call.requests)
         replies = self._list_routes(call.replies)
         if not requests or not replies or self.has_several_threads:

@@ -54,7 +54,10 @@ class Calls:
         self._own_actions = {step.action.name for step in chain.from_iterable(points.values())}
 
     def waits_for(self, point: int, request: Route) -> bool:
-        """Return whether a process that reaches a point with this request waits until it is handled."""
+        """Return whether a process that sends a request and reaches a point does nothing until it is handled.
+
+        The send can then be merged with the server's step.
+        """
         network = self._network
         requests = self.find_requests(point) or set()
         # Another kind of message in the same queue could be ahead of the request.
@@ -66,7 +69,12 @@ class Calls:
         return not (network.checks_rest and may_be_lost)
 
     def find_requests(self, point: int) -> set[Route] | None:
-        """Return the requests whose single reply the process awaits at a point. None if it is no call."""
+        """Return the kinds of request whose reply the process awaits at a point, if it does nothing else.
+
+        After `send Ask; receive { Value(n) { … } }`, that is `Ask`. Return None unless the reply is sure
+        to have no competitor: no timeout, no second reply and no other receiver. Its receipt can then be
+        merged with the step that sends it.
+        """
         steps = self._points.get(point)
         if not steps or not self._only_receives(steps):
             return None
@@ -180,9 +188,10 @@ class Calls:
     def _has_one_outstanding(
         self, waiting_point: int, replies: Collection[Route], requests: Collection[Route]
     ) -> bool:
-        """Return whether a node that is at the point has at most one request or reply in flight.
+        """Return whether a node has at most one request or reply in flight whenever it is at `waiting_point`.
 
-        A forward data-flow analysis bounds that number, by 0, 1 or `_MANY`, at each control point.
+        Sending a request adds one, and receiving a reply removes one. A forward data-flow analysis bounds
+        that number, by 0, 1 or `_MANY`, at each control point.
         """
         bounds = dict.fromkeys(self._points, 0)
         pending = list(bounds)

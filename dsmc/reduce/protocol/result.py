@@ -56,7 +56,11 @@ class Rewriting(Frozen):
     trusts_calls: bool = False
 
     def keeps_length(self, prop: y.Property) -> bool:
-        """Return whether a shortest reduced run that decides the property is a shortest run of the source."""
+        """Return whether a shortest reduced run that decides the property is a shortest run of the source.
+
+        It may not be if steps were merged or left out, or if a message may be received with other
+        contents than were sent.
+        """
         skips_steps = self.combined or self.shortens_queues or isinstance(prop, NEED_IDLE_STEPS)
         alters_messages = self.rejections or self.blanked
         return not (skips_steps or alters_messages)

@@ -73,7 +73,11 @@ def _require(condition: object, step: Step, reason: str, remedy: Remedy = Remedy
 
 
 def find_tallies(network: Network, prover: Prover, taken: Collection[Step]) -> list[Tally]:
-    """Return tallies that share no action with each other, and use no step `taken` by another reduction."""
+    """Find the variables that count messages, and whose receipts can wait until a step reads the count.
+
+    An example of such a *tally* is `votes` in `on Vote from v { votes += v }`. The tallies that are
+    returned share no action with each other, and use no step that is `taken` by another reduction.
+    """
     candidates = dict.fromkeys(_list_candidates(network))
     if not candidates or not _can_messages_wait(network):
         return []
@@ -138,7 +142,7 @@ def _count_other_senders(route: Route) -> int:
 
 
 def _list_silent_stores(network: Network, block: s.Block, role: t.Role) -> Iterator[s.Assign]:
-    """Yield the assignments in those branches of a handler that only write possible tallies.
+    """Yield the assignments in those branches of a handler that only update unobserved variables.
 
     In `votes += v; if votes.len == 2 { won := true; send Won }`, that is only `votes += v`.
     """
@@ -232,7 +236,11 @@ class Tally:
         return not any(_is_visible(self._network, statement) for statement in step.body)
 
     def _add_recorder(self, step: Step) -> None:
-        """Check that a recorder can be postponed, and note the variables and tests that it depends on."""
+        """Check that a handler which records a message in the tally can be delayed, or give up on the tally.
+
+        Also note what must not change meanwhile: the variables that decide what it records (`_inputs`),
+        and the tests that keep it enabled (`_enabling_tests`).
+        """
         network = self._network
         self._check_channel(step)
 
@@ -257,7 +265,10 @@ class Tally:
         _require(is_handler, step, "the message is received by a process", Remedy.PLAIN_TALLY)
 
     def _check_channel(self, recorder: Step) -> None:
-        """Give up if a message that waits in flight could affect another step, or absorb an equal one."""
+        """Give up on the tally unless the message that a handler records can wait in flight unnoticed.
+
+        It cannot if a guard reads its channel, or if an equal message that is sent later would merge with it.
+        """
         if recorder.route is None:
             return  # a Byzantine node makes the message up, so it is never in flight
         channel = recorder.route.channel.name
@@ -267,9 +278,10 @@ class Tally:
         _require(not may_absorb, recorder, "equal messages are merged")
 
     def _check_whole_actions(self) -> None:
-        """Give up unless all steps of a recording action are recorders.
+        """Give up on the tally if a handler records the messages of some roles, but not those of others.
 
-        An action has a step for each role that sends to it, but takes the lock for all of them.
+        An action has a step for each role that sends to it. But it is rewritten as a whole, so all its
+        steps would be delayed.
         """
         for step in self._network.steps:
             if step.action.name in self._recording_actions:
@@ -277,9 +289,11 @@ class Tally:
                 _require(step in self.recorders, step, reason)
 
     def _is_reader(self, step: Step) -> bool:
-        """Return whether the postponed receipts of a node must happen before this step.
+        """Return whether a node's delayed receipts must happen before this step, because they do not commute.
 
-        Give up on the tally if the step conflicts with the receipts of a node other than its own.
+        That is so if the step uses the tally, changes what a receipt records, may disable one, or takes
+        the same messages. Give up on the tally if the step conflicts with the receipts of a node other
+        than its own.
         """
         conflicting_writes = step.writes & (self.variables | self._inputs)
         conflicting_writes |= self._find_disabling_writes(step)
@@ -294,7 +308,11 @@ class Tally:
         return reads_tally or not self._resets(step)
 
     def _find_disabling_writes(self, step: Step) -> set[str]:
-        """Return the variables by which a step may falsify a recorder's guard. They must be private."""
+        """Return the variables by which a step may falsify the guard of a receipt that records a message.
+
+        The receipt cannot be delayed past such a step. Give up on the tally if the guard reads one of
+        these variables at another node.
+        """
         disabling: set[str] = set()
         for test in self._enabling_tests:
             written = step.writes & self._network.reads(test)
@@ -304,13 +322,16 @@ class Tally:
         return disabling
 
     def _takes_same_messages(self, step: Step) -> bool:
-        """Return whether a step receives on the route of a recorder."""
+        """Return whether a step receives a kind of message that the tally records, and so competes for it."""
         if step.route is None:
             return False
         return any(step.route == recorder.route for recorder in self.recorders)
 
     def _may_do_more(self, recorder: Step) -> bool:
-        """Return whether a recorder may have an effect besides recording, or a range error."""
+        """Return whether a handler that updates the tally may also have another effect, or a range error.
+
+        `votes += v; if votes.len == 2 { send Won }` does. The earlier receipts must then come before it.
+        """
         has_effects = self._release_before_effects(recorder.body) != recorder.body
         return has_effects or not self._errors.are_impossible_in(recorder.block, [])
 
@@ -370,9 +391,10 @@ class Tally:
         )
 
     def _relax_guard(self, reader: Step) -> x.Expr:
-        """Return a condition on the node alone that holds whenever a reader can run or have an error.
+        """Weaken the guard of a step that reads the tally to a condition that the receipts cannot change.
 
-        It reads neither the tally nor a channel, so it already holds before the postponed receipts.
+        Receipts are held back until it holds, so it must be true whenever the step can run or have a
+        range error. For `when leading and votes.len >= 2`, it is `leading`.
         """
         errors = self._errors
         if not errors.are_impossible_in(picks(reader.params), []):
@@ -397,9 +419,11 @@ class Tally:
     # ------------------------------------------------------------ rewriting
 
     def _release_before_effects(self, block: s.Block, *, truncate: bool = False) -> s.Block:
-        """Make a recorder's code release the lock before each effect other than recording.
+        """Make a handler release the tally's lock before each effect other than updating the tally.
 
-        With `truncate`, a block ends at its first certain effect, which leaves the code that records.
+        The lock holds other steps back until the tally is read. That is right only while the handler has
+        done nothing that they could notice. With `truncate`, a block ends at its first certain effect,
+        which leaves the code that only records.
         """
 
         def rewrite_inner(inner: s.Block) -> s.Block:
@@ -427,7 +451,11 @@ class Tally:
         return store.place.base.name in self.variables or is_removal
 
     def use_lock(self, action: y.Action) -> y.Action:
-        """Make a recorder wait until a reader may follow and take the lock. Make a reader release it."""
+        """Rewrite an action so that messages are recorded in the tally only just before a step reads it.
+
+        A handler that records waits until such a reader may follow (`ready`), and takes a lock that keeps
+        all unrelated steps out. A reader releases the lock. Other actions are returned unchanged.
+        """
         if action.name in self._recording_actions:
             take_lock = assign(self.lock, x.Make(self.lock.type, (self._node,), SOME))
             guard = conj(self.ready, action.guard)
@@ -439,7 +467,11 @@ class Tally:
         return action
 
     def allows(self, action: y.Action) -> x.Expr:
-        """Return the condition that the lock is free, or that the action uses its holder's tally."""
+        """Return the condition under which the tally's lock lets an action run.
+
+        A node holds the lock from recording a message until it reads the tally. Meanwhile only its own
+        steps that use the tally may run.
+        """
         lock = read(self.lock)
         cases: list[x.Expr] = [x.IsCase(lock, NONE)]
         if action.name in self.actions:

@@ -26,7 +26,10 @@ from dsmc.smt.abstraction import Prover
 
 
 def drop_unread_collections(network: Network) -> tuple[Network, list[str]]:
-    """Return the network without the stores to unread collections, and the names of those."""
+    """Stop collecting the votes of quorums that never use them, such as one whose guard is always false.
+
+    Return the network without these stores, and the names of the variables that held the votes.
+    """
     system = network.system
     collections = [variable.name for variable in system.variables if may_be_collection(variable)]
     if not collections:

@@ -22,7 +22,12 @@ from dsmc.reduce.protocol.network import Network, Step
 
 
 def attribute_receipts(network: Network) -> Network:
-    """Return a network in which the receipts of threads show their control points, even without a route."""
+    """Return a network in which each `receive` is recognisable as a step of its thread.
+
+    `Network` does not restate the receipts from a channel that a guard or property inspects. Such a step
+    would look like foreign code that moves the thread's program counter, and no step of the thread could
+    be merged.
+    """
     system = network.system
     unrouted = network.list_unrouted_channels()
     program_counters = y.Purpose.COUNTER.select(system.variables)
