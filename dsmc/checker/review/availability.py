@@ -41,7 +41,11 @@ class FailedRequest(Frozen):
 def warn_of_availability(
     check: Check, program: Program, results: Iterable[Result]
 ) -> Iterator[Diagnostic]:
-    """Yield the warnings about the results of a check of the job's own program."""
+    """Warn of each verdict on `available` that says nothing about the design.
+
+    It may hold only because no partition was tried, or fail only because a client is cut off from all
+    servers.
+    """
     promises = {p.property: p for p in program.promises if p.guarantee == "available"}
     if not promises:
         return
@@ -73,6 +77,7 @@ def find_failed_request(trace: Trace, topology: Topology) -> FailedRequest:
 def _warn_of_isolated_client(
     program: Program, promise: Promise, trace: Trace
 ) -> Iterator[Diagnostic]:
+    """Warn if the partition in a counterexample to `available` leaves the waiting client no server at all."""
     topology = find_topology(program, [promise.history])
     servers = _list_lanes(trace, topology.servers)
     request = find_failed_request(trace, topology)
@@ -94,6 +99,7 @@ def _warn_of_isolated_client(
 
 
 def _suggest_fault(topology: Topology, promise: Promise) -> str:
+    """Return the advice on how to test availability under a partition that leaves each client a server."""
     if len(list_nodes(topology.servers)) == 1:
         return (
             "with only one server, even `partition servers` cuts a client off; add a server, or excuse"
@@ -103,5 +109,6 @@ def _suggest_fault(topology: Topology, promise: Promise) -> str:
 
 
 def _list_lanes(trace: Trace, roles: Iterable[Role]) -> tuple[int, ...]:
+    """Return the numbers of the lanes of a trace, one for each node, that belong to some roles."""
     names = {role.name for role in roles}
     return tuple(number for number, lane in enumerate(trace.lanes) if lane.role in names)

@@ -24,7 +24,10 @@ _EVALUATION_SECONDS = 1.0
 
 @phase("looking for warnings")
 def add_basis(check: Check, report: Report) -> Report:
-    """Add the configuration and the notes on its scope. Every report has them, even after a limit."""
+    """Add to a report what its verdicts rest on: the sizes, constants and faults, and notes on their scope.
+
+    Every report has these, so they are evaluated even after a limit.
+    """
     options = check.find_options_left()
     with hurry():
         notes = (*list_unseen_rows(report.system), *report.notes)

@@ -31,9 +31,10 @@ _ADVICE = "write `punctual` or `not punctual` before it, or before the handler o
 
 
 def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
-    """Return a warning for each inferred thread that reaches no wait.
+    """Warn of each thread that is taken to be punctual because of a `sleep` or timeout that no run reaches.
 
-    If the search is inconclusive, there is a warning only if the inference `is_relied_on`.
+    No time passes between a punctual thread's steps, which removes runs and may hide a race. If the search is
+    inconclusive, there is a warning only if a proof relies on that (`is_relied_on`).
     """
     threads = _find_inferred(check.job)
     if not threads:
@@ -75,7 +76,7 @@ def _find_inferred(job: Job) -> Mapping[str, PunctualThread]:
 
 
 def _search(check: Check, names: Sequence[str]) -> list[Result]:
-    """Return the results of the witnesses that a search does not reach either."""
+    """Search for runs in which the named threads reach a wait. Return the results for which none is found."""
     if not names:
         return []
     variant = derive(check.job, properties=names, rewrite=partial(add_wait_witnesses, names))

@@ -20,7 +20,11 @@ from dsmc.ir.protocol import Program
 
 
 def list_unchecked_progress(program: Program, results: Iterable[Result]) -> Iterator[Caveat]:
-    """Yield at most one note for each history. The `program` has all properties of the spec."""
+    """Yield a note for each history whose guarantee holds, while nothing checks that it makes progress.
+
+    Example: `fifo_order` holds even if every message is dropped. The `program` has all properties of the
+    spec.
+    """
     verdicts = {result.name: result.verdict for result in results}
     for history in program.histories:
         promises = [promise for promise in program.promises if promise.history == history.name]

@@ -11,7 +11,11 @@ from dsmc.reduce.symmetry.observed import find_events
 
 
 def list_unseen_rows(system: System) -> list[Caveat]:
-    """Return a caveat for each thing that a guarantee cannot see in the rows that it was given."""
+    """Return the assumptions behind each guarantee that compares a store's rows, like `atomicity(tx, rows)`.
+
+    It cannot judge a key that the rows leave out. Without `recover`, it cannot see what a restart has rolled
+    back.
+    """
     lines = []
     for observer in system.observers:
         promise = observer.promise

@@ -35,7 +35,11 @@ class _Counter(Frozen):
 
 
 def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Iterator[Diagnostic]:
-    """Warn if the run ends because an integer that no step lowers has reached the end of its range."""
+    """Warn if the run ends because an integer that no step lowers has reached the end of its range.
+
+    Example: a term in `0..3` that each election increments. A larger range would only postpone the error, so
+    the warning suggests an `explore while` bound, low enough that the largest increment still fits.
+    """
     error = OUT_OF_RANGE.match(trace.steps[-1].error)
     if not error or not trace.execution or not trace.execution.steps:
         return
@@ -89,13 +93,19 @@ def _is_lowered(variable: y.Variable, system: y.System) -> bool:
 
 
 def _read_values(variable: y.Variable, trace: Trace) -> _Counter:
+    """Return the values that a variable has in the states of a trace."""
     return _Counter(variable.short_name, (), [state[variable.name] for state in trace.states])
 
 
 def _find_counters(
     whole: _Counter, of: t.Type, high: int, variable: y.Variable | None = None
 ) -> Iterator[_Counter]:
-    """Yield the integers up to `high` in a value, which is a whole `variable` if one is given."""
+    """Yield each integer with the upper bound `high` inside a value, with an expression that names it.
+
+    Example: in a role's record `lease`, that may be `node.lease.term` under `forall node in Replica`.
+    `variable` is given if the value is a whole variable, whose outermost map may be over the nodes of its
+    role.
+    """
     match of:
         case t.Int() if of.high == high:
             yield whole

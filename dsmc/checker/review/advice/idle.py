@@ -32,7 +32,11 @@ class _Wait(Frozen):
 
 
 def advise_on_idle(written: Program, trace: Trace, system: y.System) -> Iterator[Diagnostic]:
-    """Warn if every blocked process waits for work and has none. A spec with `final` has decided."""
+    """Warn if a deadlock consists only of processes that wait for new work, and suggest a `final` for it.
+
+    Such a server is idle, and probably not stuck. There is no warning if a message to it is in flight, or if
+    the spec has a `final` already, since its author has then said which ends are valid.
+    """
     if any(isinstance(p, y.NoDeadlock) and p.final != x.FALSE for p in written.properties):
         return
     program = procs(written)
@@ -115,6 +119,7 @@ def _is_endless(loop: s.Statement) -> TypeGuard[s.Loop | s.While]:
 
 
 def _breaks(block: s.Block) -> bool:
+    """Return whether a loop's body has a `break` of that loop. One in a nested loop does not count."""
     own = (st for st in block if not isinstance(st, s.Loop | s.While | s.For))
     return any(isinstance(st, s.Break) or any(map(_breaks, s.blocks_of(st))) for st in own)
 
@@ -131,7 +136,11 @@ def _find_head(block: s.Block, label: str = "") -> Iterator[tuple[s.Statement, s
 
 
 def _list_blocked(trace: Trace, system: y.System) -> Iterator[tuple[t.Role, int, list[Span]]]:
-    """Yield the role, the lane and the next statements of each thread that is up and unfinished."""
+    """Yield each thread that is up and unfinished at the end of a deadlock's trace.
+
+    It is given by its role, its node's lane in the trace, and the places of the steps that it could take
+    next.
+    """
     state = trace.states[-1]
     for counter in y.Purpose.COUNTER.select(system.variables).values():
         role = counter.owner
@@ -152,7 +161,11 @@ def _contains(outer: Span, inner: Span) -> bool:
 
 
 def _write_clause(code: RoleCode, waits: list[_Wait], system: y.System, edits: list[str]) -> str:
-    """Return the condition that a role's processes are idle or finished. Adds the `edits` it needs."""
+    """Return the text of the condition that each process of a role is idle or finished.
+
+    Example: `forall node in Server: not node.up or node.at(idle)`. If the condition needs a name for a
+    process, the advice to add one is appended to `edits`.
+    """
     role = code.role
     is_alone = len(code.processes) == 1
     node = f"{role.name}.1" if role.size == 1 else "node"

@@ -50,6 +50,7 @@ def _list_untyped_assignments(
 
 
 def _describe(declaration: s.SetLocal, value: int) -> Diagnostic:
+    """Build the warning that a `value` does not fit an untyped local, and suggest an ample range."""
     name = written(declaration.name)
     high = 10 ** (len(str(abs(value))) + 1)
     low = -high if value < 0 else 0

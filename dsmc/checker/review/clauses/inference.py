@@ -21,7 +21,11 @@ def find_observer(system: y.System, result: Result) -> y.Observer | None:
 
 
 def judge_clauses(system: y.System, result: Result) -> tuple[ClauseResult, ...]:
-    """Return what is known of each clause of a property, the most serious first."""
+    """Return a result for each clause of a guarantee, the most serious first, without any search.
+
+    If the guarantee holds, so do all its clauses. A counterexample violates the clauses that its diagnosis
+    names, and leaves the others unknown.
+    """
     if result.clauses:
         return result.clauses
     observer = find_observer(system, result)
@@ -38,7 +42,11 @@ def may_hide_worse(system: y.System, result: Result) -> bool:
 
 
 def _list_reported(observer: y.Observer, result: Result) -> list[Clause]:
-    """Return the clauses whose verdicts may differ from that of the property."""
+    """Return the clauses of a guarantee that the report lists separately under one of its results.
+
+    These are the safety clauses if there are several. Those about states at rest are listed only if the
+    counterexample at rest merely repeats a safety violation.
+    """
     from dsmc.frontend.clauses import list_clauses
 
     clauses = list_clauses(observer.promise, observer.history)
@@ -55,6 +63,7 @@ def _list_reported(observer: y.Observer, result: Result) -> list[Clause]:
 
 
 def _infer(clause: Clause, whole: Result) -> Result:
+    """Return what the result of a `whole` guarantee says about one of its clauses."""
     if whole.verdict is not Verdict.VIOLATED:
         return inherit_verdict(whole)
 
@@ -70,4 +79,5 @@ def _infer(clause: Clause, whole: Result) -> Result:
 
 
 def _violates(trace: Trace | None, clause: Clause) -> bool:
+    """Return whether a trace was diagnosed with one of the anomalies that a clause forbids."""
     return bool(trace and trace.diagnosis and trace.diagnosis.name in clause.anomalies)

@@ -15,7 +15,10 @@ from dsmc.traces.record.events import Entry, list_entries
 
 
 def suggest_atomicity(promise: Promise, clauses: Sequence[ClauseResult]) -> str:
-    """Return the help for a guarantee if AC3 alone is violated, and by a timeout. Otherwise, nothing."""
+    """Suggest the weaker guarantee `atomicity` if a commit protocol's only flaw is to abort after a timeout.
+
+    That violates clause AC3 (non-triviality), but is often intended. In all other cases, return "".
+    """
     violated = {clause: result for clause, result in clauses if result.verdict is Verdict.VIOLATED}
     if violated.keys() != {NON_TRIVIALITY}:
         return ""
@@ -34,7 +37,11 @@ def suggest_atomicity(promise: Promise, clauses: Sequence[ClauseResult]) -> str:
 
 
 def _find_timeout(trace: Trace, history: str) -> Step | None:
-    """Return the last timeout that happens before the first abort, unless it only asks for votes."""
+    """Return the timeout that leads to the first abort of a trace, if there is one.
+
+    It is the last that causally precedes the abort. A timeout that also precedes a vote is skipped, because
+    it only asked for votes.
+    """
     assert trace.execution is not None
     story = [(), *(step.events for step in trace.execution.steps)]
     entries = [entry for entry in list_entries(story) if entry.history == history]

@@ -28,7 +28,12 @@ _serial_numbers = count()
 def find_half_transaction(
     job: Job, with_rows: Promise, search: ReadingSearch, *, is_full: bool
 ) -> Answer:
-    """Check the reading for an `atomicity` that has rows."""
+    """Search for a run whose final rows keep a part of a transaction that was never committed.
+
+    `atomicity` allows an unfinished transaction to take effect. That is suspicious if no run commits one with
+    the same keys and place (its *shape*). So two searches alternate: one for rows that no known shape
+    explains, and one for a commit of a new shape, which may explain them after all.
+    """
     without_rows = Promise(with_rows.property, with_rows.guarantee, with_rows.history).at(
         with_rows.span
     )
@@ -46,17 +51,22 @@ def find_half_transaction(
 
 
 def learn_shapes(with_rows: Promise) -> Promise:
-    """Return the reading for a search that finds all commits first, and only then judges the rows."""
+    """Return a form of the guarantee whose observer collects the shapes of the commits that it sees.
+
+    It serves a search that visits all states first, and only then judges the rows.
+    """
     # All searches of a process share equal observers, so this one is made unlike any other.
     return replace(with_rows, words=(LEARNT_SHAPES, str(next(_serial_numbers))))
 
 
 def _derive(job: Job, promise: Promise, word: str, shapes: Collection[str]) -> JobVariant:
+    """Return the job with one form of the guarantee, selected by `word`, that is given the known `shapes`."""
     stated = replace(promise, words=(word, *sorted(shapes)))
     return derive(job, properties=[promise.property], guarantees=[stated])
 
 
 def _sample_shapes(job: Job, promise: Promise) -> set[str]:
+    """Return the shapes of the transactions that some random runs commit."""
     learner = learn_shapes(promise)
     system = derive(job, properties=[promise.property], guarantees=[learner]).system
     if list_wide_choices(system):

@@ -45,7 +45,7 @@ class BreaksReading(Frozen):
 
     @property
     def judges_progress(self) -> bool:
-        """The steps of a saga matter only for its safety part."""
+        """Whether the reading is also judged at rest. Requiring all steps of a saga affects only safety."""
         return self.premise is not Premise.UNDECLARED_STEPS
 
 
@@ -64,9 +64,10 @@ def list_stuck_candidates(program: Program, results: Sequence[Result]) -> list[s
 def list_shared_readings(
     job: Job, results: Sequence[Result], *, is_exact: bool
 ) -> dict[BreaksReading, Promise]:
-    """Return the readings that only add an observer to a spec, each with a guarantee of its own name.
+    """Return the stricter forms of the holding guarantees that one shared state graph can decide.
 
-    Unless the search `is_exact`, it has runs that the spec does not have.
+    These only add an observer to the spec, while others need different faults or a search for cycles. Each
+    gets a unique name. Unless the search `is_exact`, it has runs that the spec does not have.
     """
     program = unchosen(job)
     readings: dict[BreaksReading, Promise] = {}
@@ -86,6 +87,7 @@ def list_shared_readings(
 
 
 def _list_questions(program: Program, results: Sequence[Result]) -> Iterator[BreaksReading]:
+    """Yield a question for each stricter reading of each guarantee whose properties all hold."""
     holding = {result.name for result in results if result.verdict is Verdict.HOLDS}
     for promise in program.promises:
         if holding.issuperset(list_properties(program, promise)):

@@ -73,7 +73,11 @@ _CHANGED_MODELS = {
 
 
 def add_excuses(check: Check, report: Report) -> Report:
-    """Return a report whose results say what they excuse, without the warnings that were refuted."""
+    """Add to each property that holds the suspicious runs that its definition allows: its *excuses*.
+
+    Example: `atomicity` holds if a shard never decides. Such a run is found by checking a *stricter reading*
+    of the guarantee. If that reading holds, a static warning that suspected the same is dropped.
+    """
     review = _Review(check, report)
     system = report.system
     review.check_stuck_states()
@@ -135,7 +139,10 @@ class _Review:
         return unchosen(self._job)
 
     def check_stuck_states(self) -> None:
-        """Look for stuck states, for all properties that hold at rest together."""
+        """Check whether the properties that hold at rest hide a stuck run, which never comes to rest.
+
+        Such a run becomes an excuse. An endless loop that is not shown to be stuck gets a warning or a note.
+        """
         holding = list(filter(needs_reading, self.results))
         if not holding:
             return
@@ -175,7 +182,10 @@ class _Review:
         return survey is not None and survey.answers.get(question) is False
 
     def _recall_stuck_readings(self, names: list[str]) -> dict[str, StuckReading]:
-        """Return the readings with saga ends of some properties, if the shared search has all of them."""
+        """Return the answers for some properties if the shared search has proved that none can get stuck.
+
+        Otherwise return nothing, and they need a search of their own.
+        """
         if not all(self._is_ruled_out(GetsStuck(name)) for name in names):
             return {}
         busy = [name for name in names if not self._is_ruled_out(StaysBusy(name))]
@@ -185,9 +195,10 @@ class _Review:
         return any(excuse.name == STUCK for excuse in self._excuses.get(name, ()))
 
     def _read_with_saga_ends(self, names: list[str], *, is_full: bool) -> dict[str, StuckReading]:
-        """Return the readings of some properties, and record those in which their sagas must end.
+        """Search for stuck states of the named properties, and return the answer for each.
 
-        A saga that can always end is never stuck, so one search usually answers both questions.
+        The search also demands that each saga can always reach its end. That is stricter, so if it holds, one
+        search has answered both questions. A saga that fails it is searched again as the spec states it.
         """
         readings = self._recall_stuck_readings(names)
         if not readings:
@@ -209,7 +220,11 @@ class _Review:
     def _read_stuck(
         self, variant: JobVariant, *, is_full: bool, has_own_budget: bool = False
     ) -> dict[str, StuckReading]:
-        """Return the readings of a variant's selected properties, within the time that is left."""
+        """Search a variant for stuck states, and return the answer for each selected property.
+
+        These searches share one budget of work, unless this one `is_full` or `has_own_budget`. A limit leaves
+        a doubt.
+        """
         report = self._report
         runner = self._check.runner
         names = variant.properties or ()
@@ -236,6 +251,7 @@ class _Review:
     def _excuse_stuck(
         self, result: Result, reading: StuckReading, statement: str, name: str
     ) -> Excuse:
+        """Turn a stuck run into an excuse. `statement` is the line with which the spec could forbid it."""
         excuse = Excuse(reading.run, statement, name=name, counterexample=reading.counterexample)
         return self._select_trace(result, excuse)
 
@@ -247,7 +263,11 @@ class _Review:
         return replace(excuse, counterexample=None)
 
     def _revise_vacuity(self, result: Result) -> None:
-        """Test a property for vacuity as `never stuck`, since it was judged although no run rests."""
+        """Test a property for vacuity again, in its form `never stuck`.
+
+        It looked vacuous because no run comes to rest. But the search for stuck states has judged those runs
+        after all.
+        """
         restate = partial(restate_progress, ProgressForm.NEVER_STUCK)
         variant = derive(self._job, properties=[result.name], rewrite=restate)
         compiled = ProgramVariant.compile(variant, add_vacuous_guarantees)
@@ -259,7 +279,11 @@ class _Review:
             self.results = adopt_vacuity(self.results, restated)
 
     def check_guarantees(self) -> None:
-        """Check the stricter readings of each guarantee that holds, and not just vacuously."""
+        """Check the stricter forms of each guarantee that holds, and record each violated one as an excuse.
+
+        A vacuous guarantee is skipped. If a model gives up only the progress part, the safety part is still
+        examined.
+        """
         for promise in self._program.promises:
             names = list_properties(self._program, promise)
             parts = [result for result in self.results if result.name in names]
@@ -273,7 +297,11 @@ class _Review:
                 self._check_guarantee(promise, parts[0], readings)
 
     def _check_saga_ends(self, promise: Promise, result: Result) -> None:
-        """Excuse a saga that has no step in effect but retries forever. `result` is the part at rest."""
+        """Add an excuse if a saga can retry forever, which is allowed while it has no step in effect.
+
+        `result` is that of its part about states at rest. A saga that has an excuse or a doubt already is
+        skipped.
+        """
         is_reported = self._excuses[result.name] or self._doubts[result.name]
         if is_reported or not isinstance(result.prop, Quiescent):
             return
@@ -282,6 +310,10 @@ class _Review:
             self._excuses[result.name].append(excuse)
 
     def _find_endless_saga(self, promise: Promise, result: Result) -> Excuse | None:
+        """Search for a run in which a saga can never end, and return it as an excuse.
+
+        An inconclusive search, or one that rests on an assumption, is recorded for the report.
+        """
         from dsmc.released.saga_starts.search import SagaEndSearch
 
         is_full = self._needs_full_search(result, STUCK)
@@ -304,7 +336,11 @@ class _Review:
         return self._select_trace(result, finding.excuse) if finding.excuse else None
 
     def _relies_only_on_safety(self, parts: list[Result]) -> bool:
-        """Does a model give up a part such as `…_at_rest`? That must not also accept a double refund."""
+        """Return whether a model expects a guarantee's safety part to hold, but not its part `…_at_rest`.
+
+        Giving up progress must not also accept a double refund, so the safety part still gets its stricter
+        checks.
+        """
         match parts:
             case [safety, progress] if safety.verdict is Verdict.HOLDS:
                 is_given_up = not should_hold(self._job, progress, self.results)
@@ -312,6 +348,7 @@ class _Review:
         return False
 
     def _is_safety_reading(self, stated: StatedReading) -> bool:
+        """Return whether a stricter reading concerns only safety, and demands no progress."""
         if stated.reading.premise is Premise.UNDECLARED_STEPS:
             return True  # only its safety part is checked
         return not any(part.progress for part in find_parts(self._program, stated.promise))
@@ -319,7 +356,11 @@ class _Review:
     def _check_guarantee(
         self, promise: Promise, result: Result, readings: Iterable[StatedReading]
     ) -> None:
-        """Check some readings of one guarantee. `result` is that of its first part."""
+        """Check the stricter `readings` of a guarantee in turn. Each violated one becomes an excuse.
+
+        Once a reading is violated or accepted by the model, its own stricter forms are skipped, since they
+        would fail too.
+        """
         accepted = list_accepted_excuses(self._job, result.name)
         # One excuse is enough for a warning. But an accepted one must not hide the others.
         needs_all = self._is_strict(result) or bool(accepted)
@@ -344,7 +385,11 @@ class _Review:
     def _check_reading(
         self, promise: Promise, stated: StatedReading, result: Result
     ) -> Excuse | None:
-        """Return the excuse that a reading shows. If it is undecided, record the doubt."""
+        """Check one stricter reading of a guarantee, and return an excuse if some run violates it.
+
+        If it holds, the static warning that suspected such a run is dropped. If it is undecided, a doubt is
+        recorded.
+        """
         warning = self._find_warning(promise, stated.reading)
         if self._is_ruled_out(BreaksReading.from_reading(stated)):
             if stated.reading.premise is Premise.UNNAMED_KEYS:
@@ -388,13 +433,17 @@ class _Review:
         return None
 
     def _find_half_transaction(self, promise: Promise, *, is_full: bool) -> Answer:
-        """Check that reading. Either answer replaces the warnings that only suspect the same."""
+        """Search for rows that keep part of an uncommitted transaction.
+
+        A definite answer replaces the static warnings (D865) that only suspect this.
+        """
         answer = find_half_transaction(self._job, promise, self._search, is_full=is_full)
         if not answer.doubt:
             self._drop_suspected_half_transactions(promise)
         return answer
 
     def _drop_suspected_half_transactions(self, promise: Promise) -> None:
+        """Remove the static warnings that this guarantee's history may keep half a transaction."""
         refuted = {("D865", event.span) for event in list_events(self._program, promise.history)}
         self.warnings = [kept for kept in self.warnings if (kept.code, kept.span) not in refuted]
 
@@ -403,7 +452,10 @@ class _Review:
         return self._check.options.fail_on_caveats and should_hold(self._job, result, self.results)
 
     def _needs_full_search(self, result: Result, reading: str) -> bool:
-        """Does the exit code depend on a reading? It then gets the full limits, and keeps its trace."""
+        """Return whether a reading can fail the check: that is strict, and the model does not accept it.
+
+        Its search then has no budget but the user's limits, and keeps its trace.
+        """
         is_accepted = reading in list_accepted_excuses(self._job, result.name)
         return self._is_strict(result) and not is_accepted
 
@@ -424,14 +476,21 @@ class _Review:
         return None
 
     def _may_get_stuck(self, promise: Promise, stated: StatedReading) -> bool:
-        """Is a reading judged at rest, and has no stuck run of the guarantee itself been reported?"""
+        """Return whether a stricter reading that holds at rest also needs a search for stuck states.
+
+        It does not if a stuck run is already reported for the guarantee itself.
+        """
         if stated.reading.premise in _CHANGED_MODELS:
             return False
         is_reported = self._has_stuck_run(list_properties(self._program, promise)[-1])
         return has_quiescent_part(self._program, stated.promise) and not is_reported
 
     def _derive_variant(self, stated: StatedReading) -> tuple[JobVariant, str]:
-        """Return the variant that checks a reading, and the line with which a spec does the same."""
+        """Return the variant of the job that checks a stricter reading, and the line to write for it.
+
+        Usually it has a stricter guarantee. It may instead require all steps of a saga, or let partitions
+        last forever.
+        """
         promise = stated.promise
         names = list_properties(self._program, promise)
         if stated.reading.premise is Premise.UNDECLARED_STEPS:
@@ -452,13 +511,18 @@ class _Review:
         return variant, f"faults {{ {faults.text} }}"
 
     def _find_warning(self, promise: Promise, reading: Reading) -> Diagnostic | None:
+        """Return the static warning at a guarantee that suspects what a reading tests, if any."""
         for warning in self.warnings:
             if warning.code == reading.warning and warning.span == promise.span:
                 return warning
         return None
 
     def adopt_warnings(self) -> None:
-        """Record an excuse for each warning that states one, unless a reading has done so."""
+        """Record as an excuse each warning that describes a run which a holding property allows.
+
+        Example: D861 says that `available` was never tried under a partition. A warning that a search has
+        already turned into an excuse is skipped.
+        """
         for warning in self.warnings:
             parts = [result for result in self.results if result.prop.span == warning.span]
             if warning.code not in _WARNED_RUNS or not parts:
@@ -470,7 +534,7 @@ class _Review:
                 self._excuses[progress.name].append(excuse)
 
     def complete(self, result: Result) -> Result:
-        """Return a result with its excuses."""
+        """Return a result with the excuses that were found for it, and the readings that stayed undecided."""
         excuses = tuple(self._excuses[result.name])
         doubts = self._doubts[result.name]
         notes = {name: doubt.describe() for name, doubt in doubts.items()}
@@ -484,6 +548,7 @@ class _Review:
 
 
 def _never_rests(result: Result) -> bool:
+    """Return whether a property holds vacuously because no run comes to rest after its events."""
     return result.vacuity is not None and result.vacuity.never_rests
 
 

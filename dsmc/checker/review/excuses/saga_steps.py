@@ -56,6 +56,7 @@ def write_declaration(promise: SagaWithSteps) -> str:
 
 
 def _find_steps(job: Job, program: Program, promise: Promise) -> tuple[int, ...]:
+    """Return a saga's step numbers: those written as literals, and sampled ones if some are computed."""
     events = [event for routine in Routines(program).all for event in routine.events]
     written = [e.args[0] for e in events if e.history == promise.history and e.method == "step"]
     steps = {step.value for step in written if isinstance(step, x.Lit)}
@@ -65,6 +66,7 @@ def _find_steps(job: Job, program: Program, promise: Promise) -> tuple[int, ...]
 
 
 def _sample_steps(job: Job, promise: Promise) -> set[int]:
+    """Return the steps of a saga that take effect in some random runs, as its observer records them."""
     system = derive(job, properties=[promise.property], guarantees=[promise]).system
     observer = next(
         observer for observer in system.observers if promise.property in observer.properties

@@ -44,6 +44,7 @@ class ReadingSearch:
             return Answer(doubt=mistakes.diagnostics[0].message)
 
     def _recall_or_search(self, variant: JobVariant, is_full: bool) -> Answer:
+        """Return the answer for a stricter reading from the cache, or search for it and store it."""
         cache = self._check.cache
         if cache is None:
             return self._search(variant, is_full)
@@ -70,6 +71,7 @@ class ReadingSearch:
         return answer
 
     def _search(self, variant: JobVariant, is_full: bool) -> Answer:
+        """Check a variant, within the budget unless `is_full`. The first violation is the answer."""
         deadline = None if is_full else Deadline(self._work)
         compiled = ProgramVariant.compile(variant)._replace(deadline=deadline)
         report = run_nested(self._check, compiled, CheckPurpose.READINGS)

@@ -28,7 +28,10 @@ _MIRRORED = {Op.EQ: Op.EQ, Op.NE: Op.NE, Op.LT: Op.GT, Op.GT: Op.LT, Op.LE: Op.G
 
 
 def find_stopped_clocks(system: y.System, clocks: Sequence[Clock]) -> Iterator[Diagnostic]:
-    """Yield a warning for each clock that a sampled tick leaves behind, if the spec may depend on that."""
+    """Warn of each clock that stays at its upper bound while other clocks or timers go on.
+
+    That must happen in a sampled state, and the spec must read the clock without ever testing for the bound.
+    """
     tick = next((tick for tick in list_ticks(system) if not tick.params), None)
     if tick is None:
         return
@@ -50,7 +53,11 @@ def find_stopped_clocks(system: y.System, clocks: Sequence[Clock]) -> Iterator[D
 
 
 def _ignores_bound(system: y.System, clock: Clock) -> bool:
-    """Return whether the spec uses values of a clock that its bound may cut, and never tests for it."""
+    """Return whether the spec may be misled by a clock that stops at its upper bound.
+
+    It is not if it tests for the bound itself, or compares the clock only with smaller constants, since those
+    comparisons would not change if the clock went on.
+    """
     roots = [e for prop in system.properties for e in of_property(prop)]
     for action in system.actions:
         if action.origin.construct is not y.Construct.TICK:
@@ -71,7 +78,10 @@ def _is_read_of(e: x.Expr, clock: Clock) -> bool:
 
 
 def _find_threshold(e: x.Expr, clock: Clock) -> int | None:
-    """If an expression compares a clock with a constant, return the time that it tests for."""
+    """If an expression compares a clock with a constant, return the time at which its value changes.
+
+    Example: 5 for `now < 5` and `now == 5`, but 6 for `now <= 5`.
+    """
     if not (isinstance(e, x.Apply) and e.op in _MIRRORED):
         return None
     operator = e.op

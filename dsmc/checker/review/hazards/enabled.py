@@ -24,21 +24,22 @@ def inline_guard(action: Action) -> x.Expr:
 
 
 def quantify(params: Iterable[Param], condition: x.Expr) -> x.Expr:
-    """Return that the condition holds for some parameters. Those of one name count as one."""
+    """Build the expression `exists params: condition`. Parameters with the same name count as one."""
     for param in reversed({param.name: param for param in params}.values()):
         condition = exists(x.Local(param.name, param.type), param.domain, condition)
     return condition
 
 
 def build_enabled(action: Action) -> x.Expr:
-    """Return that the action's guard is true for some parameters."""
+    """Build the expression that is true in the states where an action is enabled for some parameters."""
     return quantify(action.params, inline_guard(action))
 
 
 def compile_facts(machine: PythonMachine, conditions: Sequence[x.Expr]) -> Facts:
-    """Return `machine.facts`, without enumerating the wide parameters in the results of `quantify`.
+    """Compile conditions into a function that evaluates them all in a state, as bits (see `machine.facts`).
 
-    Such a condition is true if a witness is found, and otherwise false.
+    An `exists` over a wide range cannot be enumerated. It becomes an action with that parameter, whose values
+    the machine samples. The condition counts as true if that finds a witness, and otherwise as false.
     """
     wide = {n: e for n, e in enumerate(conditions) if machine.is_sampled and _ranges_widely(e)}
     facts = machine.facts([x.FALSE if n in wide else e for n, e in enumerate(conditions)])
@@ -59,12 +60,16 @@ def compile_facts(machine: PythonMachine, conditions: Sequence[x.Expr]) -> Facts
 
 
 def _ranges_widely(e: x.Expr) -> bool:
+    """Return whether an expression has a quantifier over too many values to enumerate."""
     folds = (part for part in x.walk(e) if isinstance(part, x.Fold))
     return any(is_wide_domain(binder.domain) for fold in folds for binder in fold.binders)
 
 
 def _list_probes(name: str, e: x.Expr, params: tuple[Param, ...] = ()) -> list[Action]:
-    """Return actions without effect, one of which is enabled where the condition is true."""
+    """Return actions without effect, one of which is enabled where the condition is true.
+
+    Each side of an `or` gets its own action, and the variables of an `exists` become parameters.
+    """
     match e:
         case x.Apply(Op.OR, (left, right)):
             return _list_probes(f"{name}l", left, params) + _list_probes(f"{name}r", right, params)

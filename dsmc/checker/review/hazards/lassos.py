@@ -44,7 +44,11 @@ def find_cycle(result: Result) -> Cycle | None:
 
 
 def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagnostic]:
-    """Warn if the cycle takes no time. Where nothing counts down or is due, time passes without a step."""
+    """Warn if the cycle of a counterexample repeats forever without a tick, which no real system could do.
+
+    There is no warning if one of its states has no running timer and nothing due: time passes there without a
+    step.
+    """
     ticks = list_ticks(cycle.system)
     if not ticks or any(step.action in ticks for step in cycle.steps):
         return
@@ -73,7 +77,11 @@ def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagno
 
 
 def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
-    """Warn of a message that is never received because other messages meet its fairness constraint."""
+    """Warn of a message that stays in flight throughout a cycle, although its handler keeps running.
+
+    Fairness demands only that the handler takes some message, so an endless stream of others can starve this
+    one.
+    """
     met = {step.owed for step in cycle.steps if step.owed and _find_received(step)}
     if not met:
         return
@@ -147,4 +155,5 @@ def _find_received(step: TracedStep) -> Envelope | None:
 
 
 def _restrict(system: y.System, actions: list[y.Action]) -> PythonMachine:
+    """Return a machine with only these actions, to try them in states that are already known."""
     return build_machine(replace(system, init=(), actions=tuple(actions)))

@@ -38,7 +38,10 @@ def list_ticks(system: y.System) -> list[y.Action]:
 
 
 def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagnostic]:
-    """Yield a warning for a timelock, and one for each other deadline that leaves its guard true."""
+    """Warn if a sampled state is a *timelock*: some deadline stays enabled forever, so time cannot pass.
+
+    Also warn of each other deadline, among those `names`, whose guard is still true after it has run.
+    """
     system = sample.machine.system
     deadlines = [action for action in system.actions if action.name in names]
     if not deadlines:
@@ -105,7 +108,11 @@ class _Group:
         self._steps_left = _GROUP_STEPS
 
     def find_lock(self, state: State) -> list[y.Action]:
-        """Return the deadlines that stop time from a sampled state on; none unless that is certain."""
+        """Return the deadlines that stop time forever from a state on, or none unless that is certain.
+
+        Time cannot pass while one of them is enabled. So this searches all states that the system's own steps
+        reach for one in which none is. It gives up if they are too many.
+        """
         nearby = (state, *self._sample.list_faultless(state))
         if self._steps_left <= 0 or not all(self._list_enabled(self._facts(s)) for s in nearby):
             return []
@@ -140,6 +147,7 @@ class _Group:
         return [self._deadlines[number] for number in sorted(locking)]
 
     def _list_enabled(self, facts: int) -> list[int]:
+        """Return the positions of the enabled deadlines, given the values of their guards in a state."""
         return [number for number in range(len(self._guards)) if is_true(facts, number)]
 
     @cached_property
@@ -162,6 +170,7 @@ class _Group:
 
 
 def _describe_way(steps: list[RepeatedStep]) -> str:
+    """Say how a state is reached, by its last few steps, as in "after `start`, `tick` (3 times)"."""
     shown = [f"`{title}` ({times} times)" if times > 1 else f"`{title}`" for title, times in steps]
     if len(shown) > _STEPS_SHOWN:
         shown[:-_STEPS_SHOWN] = ["…"]
@@ -169,6 +178,7 @@ def _describe_way(steps: list[RepeatedStep]) -> str:
 
 
 def _describe_lock(deadlines: list[y.Action], steps: list[RepeatedStep]) -> Diagnostic:
+    """Build the warning that these deadlines stop time forever after some steps."""
     first, *others = deadlines
     when = _describe_way(steps)
     subject = "some deadline is" if others else f"the deadline `{first.origin.title}` is"
