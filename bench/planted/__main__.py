@@ -16,7 +16,7 @@ from tests.support.fuzz.trial import Failure, find_failure, prepare_process, run
 
 _NOTES = """The faults are in `bench/planted/faults.py`: those that earlier releases had, and side
 conditions removed from the reductions. *Caught by* is the comparison or audit that failed on a generated
-spec; no hand-written test takes part in it. *Specs* counts those up to the first catch. To save time, each
+spec; no named test takes part in it. *Specs* counts those up to the first catch. To save time, each
 spec is first checked with all faults that are still uncaught. A fault is caught only if the spec then fails
 with that fault alone, and passes without it.
 

@@ -1,4 +1,4 @@
-"""Compare `refines` with the equivalent hand-written `transition`: `python -m bench.refinement`."""
+"""Compare `refines` with the equivalent `transition` property: `python -m bench.refinement`."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from bench.peers.page import put, render_section, table
 
 SPECS = Path(__file__).parents[2] / "specs"
 #: The actions of specs/voting.dsm as a relation on the variables of specs/paxos.dsm.
-BY_HAND = """import "paxos.dsm"
+TRANSITION = """import "paxos.dsm"
 fun silent(c: 0..PROPOSERS, b: Ballot): set<Acceptor> =
   {a for a in Acceptor if a.promised >= b and forall x in a.votes: x.ballot <= c or x.ballot >= b}
 fun safe(b: Ballot, v: Proposer): bool =
@@ -36,7 +36,7 @@ transition voting {
 """
 _COLUMNS = ("Property", "States", "CPU (s)", "Ratio")
 _NOTES = """Each row checks that Paxos with three ballots refines the voting algorithm; `transition` is the
-equivalent hand-written property. A figure is the faster of two whole processes with one thread and no cache.
+equivalent `transition` property. A figure is the faster of two whole processes with one thread and no cache.
 Its CPU time includes the C compiler's."""
 
 
@@ -59,7 +59,7 @@ def main(output: Path) -> None:
     """Update the results page. Raises `CalledProcessError` unless every property holds."""
     refines = (SPECS / "paxos_refinement.dsm").read_text()
     cases = {
-        "`transition`": BY_HAND,
+        "`transition`": TRANSITION,
         "`refines`": refines,
         "`refines`, `hide promised`": refines.replace(
             "promised = [a: a.promised for a in Acceptor]", "hide promised"

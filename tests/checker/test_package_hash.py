@@ -32,6 +32,12 @@ def test_unchanged_files_are_read_once(module, reads, monkeypatch):
     assert reads == [str(module)]
 
 
+def test_the_page_of_a_package_is_not_hashed(module):
+    before = package.hash_folder(str(module.parent))
+    (module.parent / "README.md").write_text("# The package")
+    assert package.hash_folder(str(module.parent)) == before
+
+
 def test_clearing_the_cache_removes_the_hash(module, tmp_path, monkeypatch):
     monkeypatch.setattr(package, "_TIME_RESOLUTION", -60)
     package.hash_folder(str(module.parent))

@@ -41,15 +41,15 @@ def test_spec_index_lists_every_spec_once() -> None:
     assert sorted(listed) == sorted(path.stem for path in SPECS)
 
 
-def test_architecture_lists_the_passes_in_order() -> None:
-    page = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8")
+def test_the_page_of_the_front_end_lists_the_passes_in_order() -> None:
+    page = (ROOT / "dsmc/frontend/README.md").read_text(encoding="utf-8")
     section = page.split("\n## Lowering passes")[1].split("\n## ")[0]
     column = " ".join(re.findall(r"^\|([^|]*)", section, re.MULTILINE))
     assert re.findall(r"`(\w+)`", column) == [each.__name__ for each in PASSES]
 
 
-def test_architecture_locates_every_command() -> None:
-    page = (ROOT / "ARCHITECTURE.md").read_text(encoding="utf-8")
+def test_the_page_of_the_command_line_locates_every_command() -> None:
+    page = (ROOT / "dsmc/cli/README.md").read_text(encoding="utf-8")
     section = page.split("\n## Commands")[1].split("\n## ")[0]
     rows = re.findall(r"^\| `(\w+)` \|(.*)", section, re.MULTILINE)
     assert sorted(name for name, _ in rows) == sorted(main.commands)

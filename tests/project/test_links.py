@@ -16,6 +16,8 @@ PATTERNS = (
     "counterexamples/*.md",
     "specs/*.md",
     "models/*.md",
+    "dsmc/*/README.md",
+    "tests/README.md",
 )
 PAGES = sorted(path for pattern in PATTERNS for path in ROOT.glob(pattern))
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda path: str(path.relative_to(ROOT)))

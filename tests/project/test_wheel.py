@@ -109,6 +109,11 @@ def test_it_prints_the_manual(package, run):
     assert "\n  reference/formats " in index
 
 
+def test_it_leaves_out_the_pages_for_maintainers(package):
+    assert list(ROOT.glob("dsmc/*/README.md"))
+    assert list(package.glob("*/README.md")) == []
+
+
 def test_it_prints_the_changelog(package, run):
     append(package / "cli/shipped/CHANGELOG.md", "From the wheel.\n")
     changelog = run("manual", "changelog")

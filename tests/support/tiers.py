@@ -31,7 +31,7 @@ def pytest_addoption(parser):
     parser.addoption(
         "--base",
         metavar="COMMIT",
-        help="the commit that `--tier changed` compares with (default: see CONTRIBUTING.md)",
+        help="the commit that `--tier changed` compares with (default: see tests/README.md)",
     )
     parser.addoption(
         "--share",

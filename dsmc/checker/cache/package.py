@@ -16,6 +16,8 @@ from dsmc.frontend.syntax.tables import read_stored, store
 
 #: The folders with bytecode, parse tables and the manual. Two builds of one version may differ in them.
 _GENERATED = ("__pycache__", "shipped")
+#: The page of a package is in a checkout but not in the wheel, and changes no result.
+_PACKAGE_PAGE = "README.md"
 #: File systems round times by up to this many seconds, so a newer file could change without a new time.
 _TIME_RESOLUTION = 2
 
@@ -50,7 +52,7 @@ def hash_file(path: str) -> str:
 def _walk_files(folder: str) -> Iterator[os.DirEntry[str]]:
     with os.scandir(folder) as entries:
         for entry in entries:
-            if entry.is_file():
+            if entry.is_file() and entry.name != _PACKAGE_PAGE:
                 yield entry
             elif entry.is_dir() and entry.name not in _GENERATED:
                 yield from _walk_files(entry.path)

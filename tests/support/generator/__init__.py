@@ -1,4 +1,4 @@
-"""The generator of random protocol specs. CONTRIBUTING.md says how to extend it.
+"""The generator of random protocol specs. tests/README.md says how to extend it.
 
 A spec starts as a *shape* (`shapes/`): the text of a small protocol, in one of many variations, perhaps
 with one of the `mutations`. Random `constructs`, `grafts` and `faults` are added to it, whose code comes from

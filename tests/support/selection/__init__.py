@@ -1,1 +1,1 @@
-"""Chooses tests by what they reach: the quick tier, and the tests that a change can affect."""
+"""Chooses the tests of a change by package, and those of CI by their importance and recorded times."""
