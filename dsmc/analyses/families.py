@@ -94,7 +94,7 @@ def list_families(history: History, promises: Iterable[Promise] = ()) -> list[Fa
     for guarantee in list_applicable(history):
         family = guarantee.family
         if guarantee.name in (SERIALIZABLE_EFFECTS, NO_LOST_EFFECT):
-            continue  # they only refine isolation levels
+            continue  # they only add detail to isolation levels
         if guarantee.is_opt_in and all(promise.guarantee != guarantee.name for promise in own):
             continue
         if guarantee.stands_for or guarantee.parts:

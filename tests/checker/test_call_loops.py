@@ -10,7 +10,7 @@ from dsmc.checker import api
 from dsmc.checker.api import Options, check, compile_job, load, program_of
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.checker.plan.variants import Variant
-from dsmc.checker.plan.variants.approximations import Approximations, Precision
+from dsmc.checker.plan.variants.approximations import Approximation, Approximations
 from dsmc.engine.outcome import Limits
 from dsmc.engine.sampling import list_nearest, sample_successors
 from dsmc.frontend.lower import lower
@@ -127,7 +127,7 @@ def test_a_guard_sees_every_copy_of_a_call_in_progress(spec):
     """If a retry merged with the first attempt, one loss would let the client retry again."""
     (job,) = load(spec(write(RETRY, "const ENDLESS = true")))
     approximations = Approximations(Variant(program_of(job)), compile_job(job))
-    variant = approximations.build(Precision.NO_DUPLICATES, frozenset({"rpc.Call"}))
+    variant = approximations.build(Approximation.NO_DUPLICATES, frozenset({"rpc.Call"}))
     machine = PythonMachine(lower(variant.program))
     (calls,) = machine.system.private_calls
     states = list_nearest(

@@ -11,7 +11,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check_variant, load
 from dsmc.checker.plan.variants import Variant, with_copies
-from dsmc.checker.plan.variants.approximations import Approximations, Precision
+from dsmc.checker.plan.variants.approximations import Approximation, Approximations
 from dsmc.engine.liveness.properties import list_temporal
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.frontend.lower import lower
@@ -131,8 +131,8 @@ def build_abstraction(path):
     exact = derive(*load(path))
     approximations = Approximations(Variant(exact.program), exact.system)
     kinds = frozenset(exact.program.message_numbers)
-    variant = approximations.build(Precision.ANY_LOSSES, kinds) or approximations.build(
-        Precision.MERGED, kinds
+    variant = approximations.build(Approximation.ANY_LOSSES, kinds) or approximations.build(
+        Approximation.MERGED, kinds
     )
     return lower(variant.program)
 

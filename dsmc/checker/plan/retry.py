@@ -150,7 +150,7 @@ def _choose_fallback(query: Query, doubt: Doubt, parts: tuple[Reduced, ...]) -> 
 def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
     """Apply a fallback to a query, so that its next search is more exact.
 
-    `RefineMonitor` counts a false alarm for each doubted guarantee, which then gets a finer monitor.
+    `UseFinerMonitor` counts a false alarm for each doubted guarantee, which then gets a finer monitor.
     """
     match fallback.change:
         case Disable(switches):

@@ -13,7 +13,7 @@ from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check_program, compile_job, program_of
-from dsmc.checker.plan.variants.approximations import Approximations, Precision
+from dsmc.checker.plan.variants.approximations import Approximation, Approximations
 from dsmc.checker.plan.variants.decisions import Variant
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
@@ -89,8 +89,8 @@ def _merge_all(program, system):
     kinds = frozenset(system.variable(name).subject for name in system.channels)
     approximations = Approximations(Variant(program), system)
     variants = (
-        approximations.build(precision, kinds)
-        for precision in (Precision.ANY_LOSSES, Precision.MERGED)
+        approximations.build(approximation, kinds)
+        for approximation in (Approximation.ANY_LOSSES, Approximation.MERGED)
     )
     return next(filter(None, variants)).program
 
