@@ -20,7 +20,7 @@ def read_page(package: Path) -> str:
 
 def list_table_paths(page: str) -> list[Path]:
     """Return the folders and files in the table of files. A row without a folder continues the last."""
-    section = page.split("\n## The files\n")[1].split("\n## ")[0]
+    section = page.split("\n## The files\n")[1].split("\n## ", maxsplit=1)[0]
     rows = re.findall(r"(?m)^\| (?:`(.+?)` )?\| (`.+?) \|", section)
     paths = []
     folder = Path()
