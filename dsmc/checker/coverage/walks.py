@@ -56,7 +56,7 @@ class Progress(NamedTuple):
 
 
 def take_walks(system: y.System, numbers: set[int], *, prefers_c: bool) -> Generator[Progress]:
-    """Look for runs that decide some assertions, witnesses and `quiescent` properties.
+    """Take random runs, and yield the probes among `numbers` that they reach, batch by batch.
 
     C takes far more steps. Python follows it, because only its runs postpone an action entirely.
     """
@@ -68,7 +68,11 @@ def take_walks(system: y.System, numbers: set[int], *, prefers_c: bool) -> Gener
 
 
 def _walk_in_c(system: y.System, undecided: set[int]) -> Iterator[Progress]:
-    """Remove from `undecided` what the runs decide. Raises `CompileError`."""
+    """Take random runs in C, and yield the probes that they reach after each batch of steps.
+
+    These are removed from `undecided`. A series of long runs and one of short runs advance in turn, so the
+    caller can stop early. Raises `CompileError`.
+    """
     from dsmc.backends.c.codegen.generate import generate
     from dsmc.backends.c.codegen.layout import Layout
     from dsmc.backends.c.toolchain import build
@@ -103,7 +107,11 @@ def _walk_in_c(system: y.System, undecided: set[int]) -> Iterator[Progress]:
 
 
 def _walk_in_python(system: y.System, undecided: set[int]) -> Iterator[Progress]:
-    """Each run postpones random actions for as long as others are enabled."""
+    """Take random runs in Python, and yield the probes that each step reaches.
+
+    These are removed from `undecided`. Each run postpones a random set of actions for as long as others are
+    enabled, so that timeouts and faults do not disrupt every long exchange.
+    """
     quiescent = {n for n in undecided if isinstance(system.properties[n], y.Quiescent)}
     machine = build_machine(add_leaps(system))
     actions = machine.apart()

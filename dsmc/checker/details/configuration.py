@@ -86,7 +86,7 @@ class Configuration(Frozen):
     bounds: tuple[Caveat, ...] = ()
 
     def list_caveats(self) -> list[Caveat]:
-        """Return the bounds, and the lines of `describe` that the user has not written but relies on."""
+        """Return what limits the verdicts: bounds such as `explore while`, and dsmc's assumptions."""
         assumed = {UNPARTITIONED: ", ".join(self.unpartitioned)}
         assumed.update(self._describe_assumptions())
         for inference in self.inferences:
@@ -138,13 +138,20 @@ class Configuration(Frozen):
             yield f"{', '.join(instances)} {verb}", text
 
     def _omit_uncalled(self, instance: str, assumption: str) -> str:
-        """Drop each further clause that ends with the name of a procedure which nothing calls."""
+        """Shorten a component's assumption by its clauses about procedures that the spec never calls.
+
+        Clauses are separated by commas, and such a one ends with the procedure's name. The first always
+        stays.
+        """
         first, *clauses = assumption.split(", ")
         kept = (c for c in clauses if f"{instance}.{c.rpartition(' ')[2]}" not in self.uncalled)
         return ", ".join((first, *kept))
 
     def _summarise_network(self) -> str:
-        """Return the network, and of the messages' options only those that differ from its kind."""
+        """Return the description of the network, without the options of messages that only repeat its kind.
+
+        Example: "fifo; fifo lossy for Ack" becomes "fifo; lossy for Ack".
+        """
         common, *exceptions = self.network.split("; ")
         parts = [common]
         for exception in exceptions:
@@ -158,6 +165,7 @@ class Configuration(Frozen):
         return [".".join(filter(None, thread)) for thread in self.punctual]
 
     def _describe_punctual(self) -> str:
+        """Name the threads between whose steps no time passes, and say how to drop that assumption."""
         if not self.punctual:
             return ""
         threads = ", ".join(self.list_punctual())
@@ -230,7 +238,10 @@ def evaluate_constants(job: Job) -> dict[str, str]:
 
 
 def _list_unset(job: Job) -> dict[str, str]:
-    """Return `none` for each thread count whose default, if it were set, would change the model."""
+    """Return the text "none" for each constant that would limit a number of threads, but has not been set.
+
+    Its default is then ignored, so showing that value would misdescribe the model.
+    """
     counts = (item for item in list_items(job.files, job.instance) if isinstance(item, ThreadCount))
     return {count.name.text: "none" for count in counts if count.is_ignored}
 
@@ -260,6 +271,7 @@ def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
 
 
 def _list_majorities(program: Program) -> Iterator[MajorityNodes]:
+    """Yield which nodes count as servers and clients for each `available(h, majority)`."""
     for promise in program.promises:
         from dsmc.frontend.lower.requests import is_majority
 
@@ -294,6 +306,7 @@ def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Con
 
 
 def _list_bounds(job: Job, items: list[ast.Declaration]) -> Iterator[Caveat]:
+    """Yield a caveat for each `explore while`, since verdicts cover only the runs within it."""
     for item in (*items, *job.instance.explore):
         if isinstance(item, ast.Explore):
             yield Caveat(CaveatKind.BOUND, f"within `{quote(item.condition)}`", span=item.span)

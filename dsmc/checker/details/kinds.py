@@ -40,7 +40,10 @@ def name_handler(origin: Origin) -> Code:
 
 
 def classify_write(origin: Origin, write: s.Assign) -> Kind:
-    """Return the kind of the violations that an assignment of an action causes."""
+    """Return the kind of violation for which an assignment is to blame: its handler and its source text.
+
+    An assignment that lowering has generated has no text of its own, so only its handler or fault is named.
+    """
     span = write.value.span if isinstance(write.value, x.Observe) else write.span
     if span.text and span != origin.span:
         return Kind(name_handler(origin), Code(f"`{join_lines(span)}`", span))

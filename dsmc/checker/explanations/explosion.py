@@ -34,7 +34,11 @@ __getattr__ = forward(__name__, "dsmc.checker.explanations.advice.next_steps", "
 
 
 def explain_explosion(report: Report, options: Options = Options()) -> Explosion | None:  # noqa: B008
-    """Explain a large or slow search that a limit or Ctrl-C left undecided, as far as time allows."""
+    """Explain why a search was too large: which faults and variables multiply the states, and what to try.
+
+    Return None unless a limit or Ctrl-C has ended a large or slow search. The variables come from a random
+    sample of the largest system that was searched, and are left out if the time for that runs out.
+    """
     is_large = report.most_states >= LEAST_STATES or report.smaller
     seconds = sum(entry.seconds for entry in report.attempts)
     is_slow = seconds >= _LEAST_SECONDS and report.statistics.cause is not Cause.STATE_LIMIT
@@ -65,6 +69,7 @@ class _Sampler:
         self._machine = build_machine(add_leaps(system))
 
     def walk(self) -> set[State]:
+        """Return the distinct states of some random runs. With many actions, the runs are shorter."""
         count = len(self._machine.system.actions)
         walks = walk_by_action(self._machine, range(count))
         return set(islice(walks, min(_SAMPLE_STATES, _SAMPLE_CALLS // (count or 1))))

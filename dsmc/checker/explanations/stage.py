@@ -65,6 +65,7 @@ def _add_advice(report: Report, options: Options) -> Report:
 
 
 def _note_stopped_advice(report: Report, stop: str) -> Report:
+    """Record that the search for advice was stopped: as an interrupt, or else by a note."""
     if stop == INTERRUPTED:
         return replace(report, interrupted=True)
     if stop and report.is_compiled and _NO_ADVICE not in report.notes:

@@ -55,7 +55,7 @@ class StateExpression:
 
 
 def _expand_stars(system: System, text: str) -> str:
-    """Rewrite the `Role.*.x` of diagrams in the language."""
+    """Rewrite each `Role.*.x`, as diagrams write it, to a map from the role's nodes to their `x`."""
     for variable in system.variables:
         if (role := variable.owner) is not None:
             name = variable.short_name
@@ -82,7 +82,11 @@ def _compile_property(job: Job, system: System, question: Question) -> tuple[Sys
 
 
 def _compile_value(job: Job, system: System, question: Question) -> tuple[System, x.Expr]:
-    """Compile a value of any type, as the condition `let _ = VALUE: true`."""
+    """Compile an expression of any type, and return the extended system and the compiled expression.
+
+    Only a condition can be a property, so the value is wrapped as `let _ = VALUE: true`, and then taken out
+    again.
+    """
     span = question.declaration.value.span
     local = ast.LocalValue(ast.Ident(_VALUE).at(span), question.declaration.value).at(span)
     condition = ast.ValueWithLocals((local,), ast.Truth(value=True).at(span)).at(span)
@@ -97,7 +101,11 @@ def _compile_value(job: Job, system: System, question: Question) -> tuple[System
 
 
 def _lower_with(job: Job, system: System, name: str) -> System:
-    """Add a property to those of a system. They decide how threads are divided into steps."""
+    """Lower the job with the properties of a system and one more.
+
+    The others must stay, because they decide how threads are divided into steps, and the states must still
+    match.
+    """
     selected = {name, *(prop.name for prop in system.properties)}
     return derive(job, properties=selected).system
 
@@ -112,5 +120,6 @@ def _is_stored_alike(name: str, system: System, extended: System) -> bool:
 
 
 def _refuse(question: Question, message: str) -> Mistakes:
+    """Return the error for an expression that cannot be shown, placed on its whole text."""
     whole = Span(question.typed, 0, len(question.typed.text))
     return Mistakes((Diagnostic("D723", message, whole),))

@@ -26,7 +26,10 @@ _STATES = 200
 def find_hint(
     machine: PythonMachine, prop: y.Property, run: Run, trace: Trace, *, fair: bool
 ) -> str:
-    """Return a hint for the counterexample to a property, or nothing."""
+    """Return a hint if a counterexample may be due to a slip in the spec and not to its design, or else "".
+
+    The slips are a plain `action` that should be `fair`, and a goal that was written as an invariant.
+    """
     if isinstance(prop, y.Temporal):
         is_unfair = fair and any(UNFAIR in reason for reason in trace.reasons)
         return _suggest_fairness(_list_neglected(machine, prop, run)) if is_unfair else ""
@@ -49,6 +52,7 @@ def find_hint(
 
 
 def _suggest_fairness(steps: Iterable[TracedStep]) -> str:
+    """Return the hint to declare the actions of these steps `fair`, or "" if there are none."""
     origins = (step.action.origin for step in steps)
     names = ", ".join(
         dict.fromkeys(f"`{written(origin.starts or origin.text)}`" for origin in origins)
@@ -67,7 +71,7 @@ def _list_neglected(machine: PythonMachine, prop: y.Temporal, lasso: Run) -> lis
 def _list_optional_steps(
     machine: PythonMachine, prop: y.Property, states: Sequence[State]
 ) -> list[TracedStep]:
-    """Return the steps of plain actions from some states that can affect a property."""
+    """Return the steps from some states that can affect a property, but that no fairness forces to happen."""
     plain = [
         action
         for action in machine.system.actions
@@ -99,7 +103,10 @@ def _is_goal(machine: PythonMachine, prop: y.Invariant, run: Run) -> bool:
 
 
 def _may_become_true(machine: PythonMachine, prop: y.Invariant | y.Quiescent, run: Run) -> bool:
-    """Return False if a short search shows that only a fault could make a property true after a run."""
+    """Return whether the system's own steps may make a property's condition true after a run.
+
+    If not, a hint would be useless. The search is short, and the answer is yes if it is inconclusive.
+    """
     if machine.is_sampled or machine.system.observers:  # their steps call a solver or a checker
         return True
     actions = [action for action in machine.system.actions if action.origin.kind.is_own]

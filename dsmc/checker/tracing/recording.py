@@ -22,7 +22,10 @@ _AFTER_INTERRUPT = 0.1
 
 @contextmanager
 def limit_recording(run: Run | None) -> Iterator[None]:
-    """Limit the time for lifting or recording a run in the block."""
+    """Limit the time that the block may take to replay a long run, after the time limit or Ctrl-C.
+
+    A long run can take longer than the search did. A short one is cheap, and gets no further limit.
+    """
     with ExitStack() as stack:
         if run is not None and run.length > LONG_RUN:
             stack.enter_context(overtime(RECORDING_OVERTIME))

@@ -85,7 +85,10 @@ def _write_value(expression: StateExpression, state: Values) -> str:
 
 
 def _find_merged_states(system: System, channel: str, trace: Trace) -> Iterator[int]:
-    """Yield the states in which a channel does not hold as many messages as the run has in flight."""
+    """Yield the positions in a trace at which the state of a channel is inexact, because messages merged.
+
+    There it does not hold as many messages as the run has sent and not yet received or lost.
+    """
     variable = system.variable(channel)
     kinds = list_kinds(variable)
     messages = [message for message in trace.messages if message.kind in kinds]

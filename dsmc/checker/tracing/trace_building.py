@@ -37,9 +37,10 @@ class Explanation(NamedTuple):
 
 
 def record_run(job: Job, machine: PythonMachine, number: int, run: Run) -> Trace | None:
-    """Return the trace of a run, without causes and with its stretches of ticks unexpanded.
+    """Replay a run, and record what each step does. The result is cached for the machine.
 
-    There is none if the initialisation itself fails.
+    The trace has no causes yet, and a series of ticks is still one step. There is none if the initialisation
+    fails.
     """
     prop = machine.system.properties[number]
     known = _recorded.setdefault(machine, {})
@@ -56,9 +57,10 @@ def record_run(job: Job, machine: PythonMachine, number: int, run: Run) -> Trace
 def explain_run(
     job: Job, machine: PythonMachine, number: int, run: Run, *, tests_causes: bool
 ) -> Explanation | None:
-    """Return the trace of a run as reports show it, but without the faults that it needs.
+    """Build the trace of a run as reports show it, with its causes if `tests_causes` is set.
 
-    Raises `LimitReached` if a limit leaves no time or memory to record the run.
+    The faults that it needs are added later. If a limit stops the search for causes, the result has a note
+    and is not cached. Raises `LimitReached` if a limit leaves no time or memory to record the run.
     """
     from dsmc.traces.explanation.causes import add_causes, drop_untested
     from dsmc.traces.wording.causes import state_causes

@@ -36,7 +36,11 @@ _MOST_NAMES = 8
 
 
 def list_next_steps(report: Report, options: Options) -> tuple[str, ...]:
-    """Return the best hints. Those that keep the instance come first, as a smaller one may lack the bug."""
+    """Return a few hints on what to try after a limit has left a property unknown.
+
+    There are three kinds: check the same instance more cheaply, make it smaller, or use another command. The
+    first kind leads, because a smaller instance may lack the bug.
+    """
     timeouts: list[str] = []
     durations: list[str] = []
     constants = report.unmeasured
@@ -143,7 +147,11 @@ def _list_unknown(report: Report) -> list[y.Property]:
 
 
 def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
-    """Yield what to change for each asymmetric type, unless the library's code keeps it asymmetric."""
+    """Yield a hint for each role or type whose members the spec treats unequally, which prevents symmetry.
+
+    It names the first place that does so. There is none if a standard component also does, since the user
+    cannot change that.
+    """
     standard = {instance.name for instance in unchosen(job).instances if instance.is_standard}
 
     def is_in_library(span: Span) -> bool:
@@ -170,9 +178,10 @@ def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
 
 
 def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | None:
-    """Return an open property of all states that `-p` would check without those that limit reductions.
+    """Return the name of an unknown invariant that would get more reductions if it were checked alone.
 
-    A guarantee does not count if selecting it also selects its part about quiescent states.
+    Properties about states at rest or about single steps rule out many reductions. A guarantee does not count
+    if selecting it also selects its own part about states at rest.
     """
     kinds = y.Quiescent | y.NoDeadlock | y.Transition
     limiting = {p.name for p in system.properties if isinstance(p, kinds)}
@@ -183,7 +192,11 @@ def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | 
 
 
 def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
-    """Rank the values by their factors. The unmeasured `constants` tend to matter more than faults."""
+    """Return hints on which constants and budgets to lower, ranked by how they multiply the states.
+
+    Those factors were measured on smaller instances. The unmeasured `constants` come before the faults, since
+    they tend to matter more.
+    """
     wide = _list_wide_constants(report) if is_symbolic(report) else []
     growth = [
         value for value in report.growth if value.factor >= _LEAST_GAIN and value.name not in wide

@@ -21,14 +21,17 @@ _OTHER_CHECKS = (Remedy.SHORT_DURATIONS, Remedy.FEWER_NODES, Remedy.OWN_MODEL, R
 
 
 def list_declined(report: Report) -> list[Declined]:
-    """Return the refusals in the searches for the report's own verdicts."""
+    """Return the reductions that did not apply in the main searches, each with its reason and remedy.
+
+    The searches of reviews are ignored, since they decide no verdict.
+    """
     deciding = (entry for entry in report.attempts if not entry.variant.startswith(LABELS))
     recorded = (declined for entry in deciding for declined in entry.declined)
     return list(dict.fromkeys(fit_to_source(declined, report.job) for declined in recorded))
 
 
 def explain_refusals(report: Report) -> list[str]:
-    """Return a note for each remedy that could help, with the first line that needs it."""
+    """Return notes on the reductions that an unknown result lacked, one for each remedy that could help."""
     partial = {SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES}
     notes = []
     for declined in _rank_refusals(report):
@@ -46,7 +49,10 @@ def advise_on_refusals(report: Report) -> Iterator[str]:
 
 
 def _rank_refusals(report: Report) -> list[Declined]:
-    """Return the first refusal for each remedy that could help."""
+    """Select the reasons worth reporting why reductions did not apply: the first for each useful remedy.
+
+    They matter after a limit, or if the symbolic engine could not decide liveness without one.
+    """
     declined = list_declined(report)
     if not report.is_limited:  # the symbolic engine has no other way to decide liveness
         is_refused = any(cause_of(result.note) is Cause.UNSUPPORTED for result in report.results)
@@ -60,6 +66,7 @@ def _rank_refusals(report: Report) -> list[Declined]:
 
 
 def _could_matter(declined: Declined, report: Report) -> bool:
+    """Return whether a reduction that did not apply could have helped with one of the unknown properties."""
     unknown = {type(result.prop) for result in report.results if result.verdict is Verdict.UNKNOWN}
     if declined.switch == "quiescence":
         return y.Temporal in unknown
@@ -73,7 +80,10 @@ def _could_matter(declined: Declined, report: Report) -> bool:
 
 
 def list_declined_delays(report: Report) -> list[Declined]:
-    """Return what needs single ticks in a spec with long durations, and in its model."""
+    """Return the reasons why long waits must pass tick by tick, instead of in one delay step.
+
+    They are constructs of the spec, or expectations of the model that count states or steps.
+    """
     refusals = list(list_refusals(report.system))
     if add_long_delays(report.system):
         for expectation in report.job.expectations:

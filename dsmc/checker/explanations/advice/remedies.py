@@ -17,7 +17,11 @@ from dsmc.reduce.declined import Declined, Remedy
 
 
 def fit_to_source(declined: Declined, job: Job) -> Declined:
-    """Return the refusal with a remedy that the job's source lacks, or with none."""
+    """Adapt the remedy for a reduction that did not apply to what the user has actually written.
+
+    The reduction saw only a lowered variant. It may ask for a fault budget that the source already has, and
+    the remedy is then dropped.
+    """
     remedy = declined.remedy
     if remedy is Remedy.BOUND_FAULT:
         unlimited = [fault for fault in _list_suspects(declined, job) if fault.limit is None]
@@ -34,7 +38,7 @@ def fit_to_source(declined: Declined, job: Job) -> Declined:
 
 
 def _list_suspects(declined: Declined, job: Job) -> list[Fault]:
-    """Return the declared faults that a refusal may mean."""
+    """Return the declared faults that may be the one which has kept a reduction from applying."""
     cited = declined.fault
     if cited is None:
         return []
@@ -47,7 +51,7 @@ def _list_suspects(declined: Declined, job: Job) -> list[Fault]:
 
 
 def _choose_for_condition(faults: list[Fault], job: Job) -> Remedy:
-    """Return the edit that lets a fault strike any node at any time."""
+    """Return the edit that lets a fault strike any node at any time: drop its `when`, or its node."""
     for clause in list_fault_clauses(job):
         if not any(clause.span.contains(fault.span) for fault in faults):
             continue

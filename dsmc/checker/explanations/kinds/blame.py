@@ -41,7 +41,10 @@ class Split(NamedTuple):
 
 
 def split_assertion(system: y.System, prop: y.Assertion) -> Split:
-    """Give each handler that contains an assertion, perhaps through a procedure, a copy of its own."""
+    """Give each handler that contains an assertion its own copy, so that a search finds a run for each.
+
+    Several handlers share one assertion if they call the same procedure.
+    """
     kinds: dict[Kind, int] = {}
     properties = list(system.properties)
     highest = max(other.number for other in properties if isinstance(other, y.Assertion))
@@ -62,10 +65,11 @@ def split_assertion(system: y.System, prop: y.Assertion) -> Split:
 
 
 def split_condition(system: y.System, prop: Conditional, *, is_exact: bool) -> Split:
-    """Blame the assignment after which a condition stays false.
+    """Split a property into one for each assignment that may break it, so that a search finds a run for each.
 
-    That evaluates the condition in the middle of steps, where it may be undefined. Unless the split
-    `is_exact`, it therefore blames the last assignment to a variable that the condition reads.
+    A ghost variable records the assignment after which the condition stays false. That evaluates the
+    condition in the middle of steps, where it may be undefined. Unless the split `is_exact`, it therefore
+    blames the last assignment to a variable that the condition reads.
     """
     return _Splitter(system, prop, is_exact=is_exact).split()
 
@@ -88,6 +92,7 @@ class _Splitter:
         self._earlier = x.Local(own("blame earlier"), self._variable.type)
 
     def _list_kinds(self) -> list[Kind]:
+        """List what can be blamed: nothing (`Kind()`), or an assignment to what the property reads."""
         kinds = [Kind()]
         for action in self._system.actions:
             if isinstance(self._prop, y.Transition):  # a step can violate it by writing nothing
@@ -98,6 +103,7 @@ class _Splitter:
         return list(dict.fromkeys(kinds))
 
     def _replace_old(self, e: x.Expr) -> x.Expr:
+        """Replace each `old(v)` by a local name, to which the step will first save the value of `v`."""
         if isinstance(e, x.Global) and e.old:
             name = own(f"blame old.{e.name}")
             self._saved[name] = replace(e, old=False)
@@ -105,6 +111,7 @@ class _Splitter:
         return x.map_children(self._replace_old, e)
 
     def split(self) -> Split:
+        """Return the system with a variable for the blame, and one property for each of its values."""
         system = self._system
         prop = self._prop
         properties = list(system.properties)
@@ -131,6 +138,8 @@ class _Splitter:
         return Split(instrumented, numbers)
 
     def _instrument(self, action: y.Action) -> y.Action:
+        """Make an action update the blame after each assignment to a variable that the property reads."""
+
         def update_after(statement: s.Statement) -> s.Block:
             if isinstance(statement, s.Assign) and statement.place.base.name in self._watched:
                 return (self._update(classify_write(action.origin, statement)),)
@@ -147,6 +156,10 @@ class _Splitter:
         return replace(action, body=(*head, *_insert_after(action.body, update_after)))
 
     def _update(self, kind: Kind) -> s.Statement:
+        """Return the statement that updates the blame after an assignment of this kind.
+
+        If the condition is true, nothing is blamed. If it has just become false, this kind is.
+        """
         blamed = self._number(kind)
         if not self._is_exact:
             return assign(self._variable, blamed)
@@ -158,6 +171,7 @@ class _Splitter:
         return s.If(self._holds, (acquit,), (accuse,))
 
     def _number(self, kind: Kind) -> x.Expr:
+        """Return the value of the blame variable that stands for a kind."""
         return x.Lit(self._kinds.index(kind), self._variable.type)
 
     def _is_blamed(self, kind: Kind) -> x.Expr:

@@ -97,11 +97,15 @@ class _Collector:
 
     @property
     def _is_full(self) -> bool:
+        """Whether there are as many runs as `--counterexamples` asks for, including the first."""
         return 1 + len(self._others) >= self._check.options.counterexamples
 
     @overtime(SHORT_OVERTIME)  # to explain the runs that a search has found by the time limit
     def _search(self) -> str:
-        """Add the runs of new kinds. Return why some may be missing."""
+        """Search for runs that violate the property in other ways than the first, and store one of each kind.
+
+        Return why some kinds may be missing, or "" if the search was complete.
+        """
         job = self._check.job
         prop = self._result.prop
         # The observers of other properties would only add states, but they can have range errors.
@@ -131,7 +135,11 @@ class _Collector:
         return finder.gap
 
     def _add_clauses(self) -> None:
-        """Add the anomalies that occur only after another, at which the guarantee's observer stops."""
+        """Add the counterexamples to the guarantee's other clauses, if they show a new anomaly.
+
+        The search for kinds misses those that occur only after another, because an observer stops at the
+        first.
+        """
         for _, clause in self._result.clauses:
             if clause.shown is None:
                 continue

@@ -27,7 +27,11 @@ _NOT_COMPARABLE = "it has violations that may be of this kind"
 
 
 def add_needs(check: Check, original: Finder, kind: Kind, trace: Trace) -> Trace:
-    """Return a trace that the `original` search has found, with the faults that its kind needs."""
+    """Add to a further counterexample which faults its kind of violation needs.
+
+    The searches with fewer faults look for that same kind, since another bug may violate the property without
+    them.
+    """
 
     def ask(fewer: JobVariant) -> Answer:
         reason = ""
@@ -45,7 +49,11 @@ def add_needs(check: Check, original: Finder, kind: Kind, trace: Trace) -> Trace
 
 
 def _seek_kind(check: Check, original: Finder, kind: Kind, fewer: JobVariant) -> KindResult:
-    """Return the verdict on the claim that a variant has no violation of this kind."""
+    """Search a variant with `fewer` faults for a violation of this kind.
+
+    The verdict is "violated" if there is one, and "holds" if there is certainly none, so that the faults are
+    needed.
+    """
     matches = match_properties([original.prop], fewer.system.properties)
     if not matches:  # an assertion in code that only the omitted faults run
         return KindResult(Verdict.HOLDS)

@@ -66,7 +66,10 @@ class _Search(NamedTuple):
 
 
 def classify_trace(prop: y.Property, trace: Trace) -> Kind:
-    """Return as much of the kind of a counterexample as its trace shows."""
+    """Return the kind of a counterexample, as far as its trace shows it: the last handler, and any anomaly.
+
+    The statement to blame is not known yet, because that takes the split property of `blame`.
+    """
     assert trace.execution is not None
     system = trace.execution.system
     steps = trace.execution.steps
@@ -121,7 +124,10 @@ class Finder:
         return self._search_condition(prop)
 
     def may_be_first(self, kind: Kind) -> bool:
-        """Return whether the first run may have this kind."""
+        """Return whether the reported counterexample may have this kind, so that another run would repeat it.
+
+        If its statement is unknown, only the handler and the anomaly are compared.
+        """
         first = self.first_kind
         if self._is_first_rough:
             return kind.anomaly == first.anomaly and first.handler in (None, kind.handler)
@@ -141,9 +147,15 @@ class Finder:
     # ------------------------------------------------------------ searches of a split property
 
     def _search_assertion(self) -> Iterator[Candidate]:
+        """Yield a violating run for each handler in which the assertion can fail."""
         yield from self._list_found(*self._search(is_exact=True))
 
     def _search_condition(self, prop: Conditional) -> Iterator[Candidate]:
+        """Yield a violating run for each assignment that can make a property's condition false.
+
+        Blaming exactly evaluates the condition within steps. If that causes a range error, the search is
+        repeated with a rougher blame. For a guarantee, the runs are also told apart by their anomalies.
+        """
         system = self._machine.system
         machine, split, found = self._search(is_exact=True)
         if machine.error in found.ledger.with_run and not total(
@@ -167,6 +179,7 @@ class Finder:
         yield from self._survey_anomalies(machine, split, observers.pop())
 
     def _blame_first(self, machine: PythonMachine, split: Split, first: Trace) -> None:
+        """Find the statement to blame in the reported counterexample, by replaying it in the split system."""
         last = follow_to_end(machine, first)
         if last is None:
             self._is_first_rough = True
@@ -186,6 +199,11 @@ class Finder:
         return Split(system, {})  # an assertion in code that the variant lacks
 
     def _search(self, *, is_exact: bool) -> _Search:
+        """Split the property into one for each statement that may break it, and search for them all at once.
+
+        This records the kinds that have a run (`culprits`), and why some may be missing (`gap`).
+        """
+
         def instrument(program: Program) -> Instrumentation:
             return _list_probes(self._split(lower(program), is_exact=is_exact))
 
@@ -217,6 +235,10 @@ class Finder:
     def _list_found(
         self, machine: PythonMachine, split: Split, found: Outcome
     ) -> Iterator[Candidate]:
+        """Yield a minimised run of the spec for each kind that a search has hit, the shortest first.
+
+        A run that was found in an approximation must first be repeated in this system.
+        """
         hit = {}
         for kind, number in split.kinds.items():
             run = found.ledger.runs.get(number)
@@ -246,6 +268,7 @@ class Finder:
     # ------------------------------------------------------------ surveys
 
     def _diagnose(self, candidate: Candidate) -> Candidate:
+        """Add to a candidate's kind the anomaly that its history shows, such as a lost update."""
         self._machine.admit(candidate.run.path)
         trace = record_run(self._check.job, self._machine, self._number, candidate.run)
         anomaly = trace.diagnosis.name if trace and trace.diagnosis else ""
@@ -254,7 +277,11 @@ class Finder:
     def _survey_anomalies(
         self, machine: PythonMachine, split: Split, observer: str
     ) -> Iterator[Candidate]:
-        """Diagnose runs whose observers have different states just before the violation."""
+        """Yield runs that violate a guarantee with different anomalies, which no property can tell apart.
+
+        A breadth-first search collects one violating run for each statement and state of the observer.
+        Diagnosing is slow, so only an even sample of these is examined.
+        """
         survey = Survey(machine, self._check.options.limits.states)
         is_wanted = self._number.__eq__
         runs: dict[tuple[Kind, int], Run] = {}
@@ -296,6 +323,7 @@ class Finder:
         self._has_all_culprits = not survey.gap
 
     def _classify_end(self, run: Run) -> dict[Kind, Candidate]:
+        """Return a candidate for the deadlock in a run's last state, or for each range error from there."""
         machine = self._machine
         last = run.states[-1]
         if isinstance(self.prop, y.NoDeadlock):
@@ -318,5 +346,6 @@ def _list_probes(split: Split) -> Instrumentation:
 
 
 def _read_blame(machine: PythonMachine, split: Split, state: State) -> Kind:
+    """Return the kind that the blame variable names in a state of a split system."""
     position: int = machine.decode(state)[BLAMED]
     return list(split.kinds)[position]

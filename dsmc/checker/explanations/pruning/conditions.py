@@ -1,4 +1,11 @@
-"""A symbolic machine that records which outcomes each comparison of the spec can have."""
+"""A symbolic machine that records which outcomes each comparison of the spec can have.
+
+`--explain-pruning` lists the branches that the symbolic search never had to take. Example: after
+`require amount <= 10`, the comparison `amount > 20` cannot be true, so that outcome is *pruned*.
+
+A *site* is a comparison or a range check in the source. Each time that one is evaluated, the machine first
+runs it aside, in a *trial*, to see which outcomes the constraints of the current path allow.
+"""
 
 from __future__ import annotations
 
@@ -53,12 +60,15 @@ class ConditionLog:
         self.tallies = defaultdict[Site, _Tally](_Tally)
 
     def add_possible(self, other: ConditionLog) -> None:
-        """Accept the outcomes that another search has seen, without counting its evaluations."""
+        """Mark the outcomes that another search has seen as possible, without counting its evaluations.
+
+        They are then no longer reported as impossible every time.
+        """
         for site, tally in self.tallies.items():
             tally.possible |= other.tallies[site].possible
 
     def list_sides(self) -> tuple[PrunedSide, ...]:
-        """Return the outcomes that were pruned, in the order of the source."""
+        """Return each outcome of a comparison that was impossible at least once, in source order."""
         sides = []
         for site, tally in self.tallies.items():
             for outcome, counts in tally.pruned.items():
@@ -98,16 +108,17 @@ class RecordingMachine(SymbolicMachine):
         self._assigned: frozenset[str] = frozenset()
 
     def _make_expressions(self, observe: Callable[..., int]) -> Expressions:
+        """Use a code generator that wraps each comparison in a call of `record`."""
         return RecordingExpressions(self, observe, self._log.comparisons, self)
 
     def list_steps(self, action: int, state: Values, condition: Condition) -> list[Path]:
-        """See `SymbolicMachine`."""
+        """List an action's steps as usual, but remember the state, for the names in the examples."""
         self._state = state
         self._assigned = s.assigned(self.system.actions[action].body)
         return super().list_steps(action, state, condition)
 
     def compile_test(self, expr: x.Expr) -> Test:
-        """See `SymbolicMachine`."""
+        """Compile a condition as usual, but let it remember the state in which it runs, for the examples."""
         test = super().compile_test(expr)
 
         def run(state: Values, condition: Condition, before: Values | None = None) -> list[Path]:
@@ -118,7 +129,10 @@ class RecordingMachine(SymbolicMachine):
         return run
 
     def record(self, site: Site, code: Callable[[], Value]) -> Value:
-        """Log the outcomes that a site can have here. Then evaluate it, which may fork."""
+        """Evaluate a comparison for the generated code, after logging which outcomes it can have here.
+
+        Nothing is logged within a trial, or while the explorer repeats the start of a path that it has seen.
+        """
         is_in_trial = self._operands is not None
         if not (is_in_trial or self.explorer.is_repeating):
             self._enter(site, code)
@@ -131,6 +145,10 @@ class RecordingMachine(SymbolicMachine):
         return value
 
     def _enter(self, site: Site, code: Callable[[], Value]) -> None:
+        """Try a comparison under the current path's constraints, and log it if only one outcome is possible.
+
+        The first time, this also stores an example: the constraints that exclude the other outcome.
+        """
         trial = self._try(site, code, self.explorer.condition.constraints)
         tally = self._log.tallies[site]
         tally.evaluations += 1
@@ -150,6 +168,10 @@ class RecordingMachine(SymbolicMachine):
             tally.examples[impossible] = write_example(core, operands, self._name_context())
 
     def _try(self, site: Site, code: Callable[[], Value], assumed: Sequence[Constraint]) -> _Trial:
+        """Find the outcomes that a comparison can have under the `assumed` constraints.
+
+        It is explored aside, so the current path does not change.
+        """
         condition = Condition(tuple(assumed), self.explorer.condition.fresh)
         operands = self._operands = []
         paths, pruned = self.explorer.explore_aside(condition, lambda: site.judge(code()))
@@ -166,9 +188,10 @@ class RecordingMachine(SymbolicMachine):
     def _find_core(
         self, site: Site, code: Callable[[], Value], impossible: bool
     ) -> list[Constraint]:
-        """Return constraints of the current path that exclude an outcome, of which none can be left out.
+        """Return a minimal subset of the current path's constraints that still makes an outcome impossible.
 
-        The oldest are dropped last, because the later ones often only repeat the condition.
+        Each constraint is dropped in turn, and stays out if the outcome is still excluded. The oldest are
+        tried last, because the later ones often only repeat the condition.
         """
         core = list(dict.fromkeys(self.explorer.condition.constraints))
         for candidate in core[::-1]:
@@ -178,7 +201,10 @@ class RecordingMachine(SymbolicMachine):
         return core
 
     def _name_context(self) -> Iterator[Named]:
-        """Yield the integers in the choices of the step, and in the state."""
+        """Yield each integer among the step's choices and in the state, with its name in the spec.
+
+        An example uses these for its unknowns. A variable that the step may have assigned is called `old(…)`.
+        """
         for chosen in self.explorer.chosen:
             yield from name_integers(written(chosen.name), chosen.type, chosen.value)
         for variable, value in zip(self.system.variables, self._state, strict=False):

@@ -39,7 +39,10 @@ class Named(NamedTuple):
 
 
 def name_integers(name: str, of: Type, value: Value) -> Iterator[Named]:
-    """Yield each integer in a value, with its path from the name of the whole."""
+    """Yield each integer in a value, with its path from the name of the whole.
+
+    Example: a map `balance` gives `balance[Account.1]`, and a record `order` gives `order.cents`.
+    """
     match of:
         case t.Int():
             yield Named(name, linearise(value))
@@ -72,9 +75,10 @@ def name_variable(variable: Variable, value: Value) -> Iterator[Named]:
 
 
 def name_operands(reads: Iterable[tuple[x.Expr, Value]], fresh: int) -> list[Named]:
-    """Return the integers that a condition has read, as far as each name has had just one value.
+    """Return the integers that a condition has read, each with its source text as its name.
 
-    The unknowns from `fresh` on were introduced by the condition itself, so they explain nothing.
+    A name that has had several values, as under a quantifier, is left out. So is a value with an unknown from
+    `fresh` on: the condition itself has introduced that, so it explains nothing.
     """
     values: dict[str, set[Linear]] = {}
     for operand, value in reads:
@@ -89,6 +93,7 @@ def name_operands(reads: Iterable[tuple[x.Expr, Value]], fresh: int) -> list[Nam
 
 
 def _quote(operand: x.Expr) -> str:
+    """Return the source text of an operand, as a name that can stand in an equation."""
     # The value that `held += a` reads has the span of that whole statement.
     name = re.sub(r" ?[-+*]=.*", "", join_lines(operand.span))
     is_old = any(isinstance(part, x.Global) and part.old for part in x.walk(operand))
@@ -100,7 +105,10 @@ def _quote(operand: x.Expr) -> str:
 def write_example(
     core: Sequence[Constraint], operands: Sequence[Named], context: Iterable[Named]
 ) -> tuple[str, ...]:
-    """Return the values of a condition's operands, and then the constraints that decide it."""
+    """Write out why a condition had only one outcome: its operands' values, and the `core` of constraints.
+
+    Example: `("held == a + 5", "a <= 9")`. The `context` names the unknowns that no operand equals.
+    """
     writer = _Writer(operands, context)
     lines = []
     for operand in operands:
@@ -122,6 +130,7 @@ class _Writer:
             self._names.setdefault(operand.value, operand.name)
 
     def _name(self, unknown: int) -> str:
+        """Return the name of an unknown: that of an operand or variable which equals it, or else `k`."""
         value = name_unknown(unknown)
         if value not in self._names:
             holders = (named.name for named in self._context if named.value == value)
@@ -130,7 +139,7 @@ class _Writer:
         return self._names[value]
 
     def write(self, value: Linear) -> str:
-        """Return a sum, with what is added before what is subtracted."""
+        """Return a linear expression as text, with the positive terms first, as in `2 * a + 5 - b`."""
         added: list[str] = []
         subtracted: list[str] = []
         for unknown, weight in value.form:

@@ -56,7 +56,11 @@ def add_proved_facts(report: Report, runner: RunState) -> Report:
 
 
 def add_pruned_sides(report: Report, options: Options, watch: Watcher | None) -> Report:
-    """Add the impossible sides of the conditions, if the spec has wide values."""
+    """Add to the report the outcomes of comparisons that the symbolic engine found impossible.
+
+    They come from a short unreduced search of their own, because the check's searches keep no such record.
+    A spec without wide values gets none.
+    """
     assert report.pruning is not None
     if report.interrupted or options.engine not in ("auto", "symbolic"):
         return report
@@ -87,7 +91,11 @@ def record_conditions(
     watch: Watcher | None = None,
     narrow: int = NARROW,
 ) -> Statistics:
-    """Search a system without reductions, also past its violations. Tests lower `narrow`."""
+    """Search a system symbolically, and enter each evaluation of a comparison in the `log`.
+
+    The search uses no reductions and goes on past violations, so that it misses no outcome. Tests lower
+    `narrow`.
+    """
     system = replace(system, properties=tuple(map(_keep_undecided, system.properties)))
     numbered = enumerate(system.properties)
     numbers = frozenset(number for number, prop in numbered if not isinstance(prop, y.APART))
@@ -111,9 +119,10 @@ def record_folded_copies(
     watch: Watcher | None = None,
     narrow: int = NARROW,
 ) -> str:
-    """Seek the sides that the log has never seen, in the copies of their code that lowering folds.
+    """Check that the outcomes which the log has never seen are not just hidden by constant folding.
 
-    Return why that search stopped early, or nothing.
+    Lowering may inline `book(9000)` and remove that copy of `if cents > 5000`. So the program is searched
+    again with those comparisons kept. Return why that search stopped early, or "".
     """
     places = set()
     for side in log.list_sides():
@@ -139,7 +148,10 @@ def record_folded_copies(
 
 
 def _keep_undecided(prop: y.Property) -> y.Property:
-    """Discard the value of a property's condition. A search stops evaluating what it has decided."""
+    """Rewrite a property so that its condition is still evaluated, but never decides it, as in `p or true`.
+
+    A search stops evaluating a property that it has decided, and would miss its comparisons in later states.
+    """
     match prop:
         case y.Invariant() | y.Transition() | y.Quiescent():
             return replace(prop, expr=apply(Op.OR, prop.expr, x.TRUE))

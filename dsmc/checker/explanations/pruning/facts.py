@@ -45,6 +45,7 @@ def list_facts(report: Report, parts: Iterable[Reduced]) -> tuple[ProvedFact, ..
 
 
 def _state_record(record: Applied) -> Iterator[ProvedFact]:
+    """Put into words what the solver has proved for one reduction, such as that nothing deadlocks."""
     if isinstance(record.lift, Expand):
         yield from _state_rewriting(record.lift.rewriting)
     if "safe_states" in record.switches:
@@ -58,6 +59,7 @@ def _state_record(record: Applied) -> Iterator[ProvedFact]:
 
 
 def _state_rewriting(rewriting: Rewriting) -> Iterator[ProvedFact]:
+    """Put into words what the solver has proved about messages, such as when one can no longer matter."""
     system = rewriting.source
     for route, condition in rewriting.dead_conditions:
         message = f"`{written(route.kind)}` from {route.sender.name} to {route.receiver.name}"
@@ -79,7 +81,11 @@ def _state_rewriting(rewriting: Rewriting) -> Iterator[ProvedFact]:
 
 
 def _describe_condition(condition: x.Expr, system: y.System) -> str:
-    """Say when something is so. A condition on generated variables would mean nothing to the user."""
+    """Return a phrase such as "once `term > 1`" for a condition of a reduction.
+
+    A long condition, or one on generated variables, would mean nothing to the user. Only its variables are
+    named.
+    """
     condition = simplify(condition)
     if condition == x.TRUE:
         return "in any state"
@@ -101,7 +107,10 @@ def _describe_condition(condition: x.Expr, system: y.System) -> str:
 
 
 def _state_independence(sets: StubbornSets) -> Iterator[ProvedFact]:
-    """Say for each piece of code with which others it commutes. It has a transition for each node."""
+    """List for each handler or action the others with which it commutes, as partial-order reduction found.
+
+    Each has one transition for each node. If only some pairs of these commute, their number is given.
+    """
     titles = [_name_step(action.origin) for action in sets.system.actions]
     partners: dict[str, dict[str, list[bool]]] = {}
     for first, second in combinations(range(len(titles)), 2):

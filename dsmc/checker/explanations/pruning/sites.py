@@ -40,7 +40,7 @@ class Site(NamedTuple):
     is_negated: bool = False
 
     def judge(self, value: Value) -> bool:
-        """Return the outcome, given the value of the recorded code."""
+        """Return the outcome in the spec: whether the value is in range, or the comparison is true."""
         if self.range:
             return bool(self.range.low <= value <= self.range.high)
         return bool(value) != self.is_negated
@@ -92,7 +92,7 @@ class RecordingExpressions(Expressions):
         self._is_in_operand = False
 
     def write(self, e: x.Expr) -> str:
-        """See `Expressions`."""
+        """Return the Python code of an expression, in which comparisons and range checks are recorded."""
         match e:
             case x.Apply(Op.AND) if is_connective(e):
                 return f"({' and '.join(map(self.write, x.list_written_conjuncts(e)))})"
@@ -109,12 +109,14 @@ class RecordingExpressions(Expressions):
         return super().write(e)
 
     def _write_site(self, site: Site, e: x.Expr) -> str:
+        """Return the code `record(site, lambda: …)`, which lets the recorder try an expression first."""
         self._enclosing.append(site.span)
         code = self.write(e)
         self._enclosing.pop()
         return self.call(self._recorder.record, self.refer(site), f"lambda: {code}")
 
     def _write_range_check(self, e: x.Convert, target: t.Int) -> str:
+        """Return the code of a conversion to a narrower range, which records if the value may not fit."""
         if not e.span.text or is_prelude(e.span.source):
             return super().write(e)
         checked = x.Local(own("checked"), e.of.type)
@@ -123,6 +125,10 @@ class RecordingExpressions(Expressions):
         return f"(lambda {super().write(checked)}: {conversion})({value})"
 
     def _write_operand(self, e: x.Expr) -> str:
+        """Return the code that reads a variable. In a comparison, it also reports the value.
+
+        Only the outermost read does, so `balance[a]` is reported, and not `balance` or `a`.
+        """
         if self._is_in_operand or not (self._enclosing and e.span.text):
             return super().write(e)
         self._is_in_operand = True

@@ -39,7 +39,10 @@ _IDENTITY = x.Function(DECIDE, (("value", t.BOOL),), t.BOOL, x.Local("value", t.
 
 
 def lower_unfolded(program: Program, places: Container[Span]) -> System:
-    """Return a system that keeps every evaluation of the sites at some places. Raises `Mistakes`."""
+    """Lower a program so that constant folding keeps every copy of the comparisons at some places.
+
+    Each becomes the argument of an identity function that lowering never evaluates. Raises `Mistakes`.
+    """
 
     def protect(e: x.Expr) -> x.Expr:
         e = x.map_children(protect, e)
@@ -71,6 +74,7 @@ def has_same_code(unfolded: System, folded: System) -> bool:
 
 
 def _hide(condition: x.Expr) -> x.Expr:
+    """Wrap a condition in a call of the identity function, which hides it from constant folding."""
     return x.Call(DECIDE, (condition,), t.BOOL).at(condition.span)
 
 

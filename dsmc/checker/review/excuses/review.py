@@ -452,7 +452,7 @@ class _Review:
         return self._check.options.fail_on_caveats and should_hold(self._job, result, self.results)
 
     def _needs_full_search(self, result: Result, reading: str) -> bool:
-        """Return whether a reading can fail the check: that is strict, and the model does not accept it.
+        """Return whether a reading can fail the check: under `--strict`, unless the model accepts it.
 
         Its search then has no budget but the user's limits, and keeps its trace.
         """
