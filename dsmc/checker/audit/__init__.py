@@ -58,9 +58,12 @@ def audit_system(
 ) -> Audit:
     """Look for random runs that contradict a proof, with the effort of about `steps` steps.
 
-    `claims` numbers the proved properties. Runs for the `undecided` ones are returned too, but are no
-    failure. If a system was `encoded` for the proof, perhaps within `bounds`, two thirds of the effort go to
-    comparing the runs with that encoding. The machine need not have all the steps of that system.
+    `claims` has the numbers of the proved properties, and a run that violates one fails the audit. Runs
+    that violate the `undecided` ones are returned too, but are no failure.
+
+    If the proof used a solver, `encoded` is the system that it was given, perhaps within `bounds`. Two
+    thirds of the effort then go to checking that the solver's formulas admit these runs. The machine need
+    not have all the steps of that system.
     """
     steps_for_runs = steps // 3 if encoded else steps
     sample = take_runs(machine, claims | undecided, Effort(steps_for_runs), seed)

@@ -53,7 +53,12 @@ class Commuter:
         self._machine = StubbornMachine(sets)
 
     def test(self) -> bool:
-        """Test the set of one state, and return whether that was conclusive. Raises `MismatchError`."""
+        """Test partial-order reduction in one random state. Raises `MismatchError` if it is wrong there.
+
+        The search would take only the transitions in the state's stubborn set. So a random run of the
+        others must commute with them, and must show no violation that the search would miss. Return False
+        if the test is inconclusive.
+        """
         split = self._split
         initial = split.draw_initial(self._random)
         prefix = self._walk(initial, split.all_actions, _MOST_STEPS_BEFORE)
@@ -82,10 +87,10 @@ class Commuter:
         return self._split.walk(state, transitions, length, self._random)
 
     def _check_keys(self, run: Walk) -> None:
-        """Fail if a run has a cycle through a key of a stable target.
+        """Fail if a run has a cycle through a transition that the reduction assumes to occur finitely often.
 
-        Such a key lets the search postpone the target. On a cycle it could do so forever (the ignoring
-        problem).
+        Such a *key* transition lets the search put off the steps towards a violation that cannot be
+        undone. On a cycle, it could put them off forever (the ignoring problem).
         """
         keys = self._collect_stable_keys()
         first_visits: dict[State, int] = {}
@@ -96,7 +101,12 @@ class Commuter:
                 raise MismatchError("a transition that is said to be finite lies on a cycle")
 
     def _check_split(self, state: State, enabled: int, by_actions: Successors) -> None:
-        """Fail unless the enabled transitions of a state have the same results as the original actions."""
+        """Fail unless the enabled transitions of a state have the same results as the original actions.
+
+        Partial-order reduction splits each action into finer transitions, which must lose and add
+        nothing. `enabled` is their bit mask, and `by_actions` is what the unsplit actions do in the
+        state.
+        """
         by_transitions = self._split.expand(list_bits(enabled), state)
         has_same_states = set(by_transitions.states) == set(by_actions.states)
         if not has_same_states or by_transitions.decided != by_actions.decided:
@@ -121,7 +131,11 @@ class Commuter:
             raise MismatchError(f"`{name}` does not commute with a run outside its stubborn set")
 
     def _check_verdicts(self, skipped: Walk, enabled: int, stubborn: int) -> None:
-        """Fail if a skipped run decides a property that the search neither decides now nor postpones."""
+        """Fail if a run that the reduced search skips has a violation or witness that the search would miss.
+
+        The search does not miss one that it finds in the first state of the run, by the transitions in
+        the bit mask `stubborn`, or one that it only postpones.
+        """
         split = self._split
         decided_now = split.expand(list_bits(stubborn), skipped.first).decided
         decided_now |= split.decide_state(skipped.first, self._claims)
@@ -135,10 +149,12 @@ class Commuter:
                 raise MismatchError(f"a run outside a stubborn set decides `{name}`")
 
     def _is_postponed(self, name: str, taken: int, deciding: State) -> bool:
-        """Return whether the search can still decide a property, although it skips a `deciding` state.
+        """Return whether the search will still find a violation of a property, although it skips this one.
 
-        It can if the transitions that it has `taken` include a key of that property, and the property stays
-        decided when the keys are applied to the skipped state. By commutativity, the search can get there.
+        `deciding` is the skipped state with the violation (or witness), and `taken` is the bit mask of
+        the transitions that the search takes instead. These must include a *key* of the property: a
+        transition that undoes no violation. It commutes with the skipped run, so the search can still get
+        to its successor.
         """
         keys = self._collect_stable_keys(name) & taken
         successors = set(self._split.expand(list_bits(keys), deciding).states)
@@ -147,7 +163,10 @@ class Commuter:
         return all(self._split.decide_state(state, [name]) for state in successors)
 
     def _collect_stable_keys(self, name: str | None = None) -> int:
-        """Return the keys of the stable targets of one property, or by default of all, as a bit mask."""
+        """Return a bit mask of the transitions that may be taken first because they undo no violation.
+
+        These *keys* are collected for one property, or by default for all.
+        """
         keys = 0
         for target in self._sets.targets:
             if target.is_stable and name in (None, target.name):

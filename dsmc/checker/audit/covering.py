@@ -43,7 +43,11 @@ class Coverer:
         self._target_variables = {variable.name for variable in target.system.variables}
 
     def test(self) -> bool:
-        """Follow one random run, and return whether that was conclusive. Raises `MismatchError`."""
+        """Test that the saturated system simulates one random run of the original.
+
+        Throughout the run, some saturated state must *cover* the real one: it has all its messages, and
+        allows its values. Raises `MismatchError` if none does. Return False if the test is inconclusive.
+        """
         state = self._source.draw_initial(self._random)
         cover = self._find_cover(state, self._target.initial)
         if cover is None:
@@ -58,7 +62,13 @@ class Coverer:
         return self._follow_run(state, cover)
 
     def _follow_run(self, state: State, cover: State) -> bool:
-        """Walk randomly from a state and keep it covered. Return whether the test was conclusive."""
+        """Take a random run of the original from `state`, and follow it in the saturated system from `cover`.
+
+        A *cover* is a saturated state that has all the messages of the real one, and allows its values.
+        It must show each violation that the real state shows, and have a successor that covers the next
+        state, or do so itself. Raises `MismatchError` otherwise. Return False if the test is
+        inconclusive.
+        """
         source = self._source
         target = self._target
         for _ in range(self._random.randint(1, _MOST_STEPS)):
@@ -83,20 +93,27 @@ class Coverer:
         return True
 
     def _lose_facts(self, state: State) -> State:
-        """Return a state of the source with the saturated channels emptied."""
+        """Return a state of the original system without the messages that saturation keeps forever."""
         machine = self._source.machine
         empty_channels = dict.fromkeys(self._facts, ())
         return machine.encode(machine.decode(state) | empty_channels)
 
     def _check_verdicts(self, cover: State, decided_by_source: set[str]) -> None:
-        """Fail unless the cover also decides those of these properties that saturation preserves."""
+        """Fail unless a saturated state has the violations and witnesses of the real one it stands for.
+
+        `decided_by_source` names their properties. Only those that saturation claims to preserve are
+        compared.
+        """
         expected = decided_by_source.intersection(self._claims)
         missed = expected - self._target.decide_state(cover, expected)
         if missed:
             raise MismatchError(f"the saturated system misses the verdict on `{min(missed)}`")
 
     def _follow_step(self, step: Walk, candidates: list[State]) -> State:
-        """Return a candidate that covers the state after one step of the source, or fail if none does."""
+        """Return a saturated state, among the candidates, that stands for the real state after a step.
+
+        If there is none, the saturated system does not simulate the original, and the audit fails.
+        """
         cover = self._find_cover(step.last, candidates)
         if cover is None:
             (action,) = step.actions
@@ -105,7 +122,7 @@ class Coverer:
         return cover
 
     def _find_cover(self, state: State, candidates: Iterable[State]) -> State | None:
-        """Return the first of some states of the target that covers a state of the source."""
+        """Return the first saturated candidate that has a real state's messages and allows its values."""
         real = self._source.machine.decode(state)
         records = self._convert_records(real)
         for candidate in candidates:
@@ -117,7 +134,11 @@ class Coverer:
     def _covers(
         self, saturated: Mapping[str, Any], real: Mapping[str, Any], records: Mapping[str, Any]
     ) -> bool:
-        """Return whether one decoded state covers another. `records` is `_convert_records(real)`."""
+        """Return whether a saturated state stands for a real one. Both map variables to values.
+
+        It must have every message that is really in flight, allow the real value wherever it keeps a set
+        of possible values, and agree on the other variables. `records` is `_convert_records(real)`.
+        """
         for name, value in real.items():
             if name not in saturated:
                 continue
@@ -129,9 +150,10 @@ class Coverer:
         return all(_is_included(value, saturated[name]) for name, value in records.items())
 
     def _build_least_cover(self, state: State, defaults: State) -> State:
-        """Return the cover of a state that has no further facts or possible values.
+        """Return the saturated state that has exactly the messages and values of a real state, and no others.
 
-        The variables that have no counterpart in the source keep the values that they have in `defaults`.
+        The variables that the original lacks keep the values that they have in the saturated state
+        `defaults`.
         """
         real = self._source.machine.decode(state)
         cover = self._target.machine.decode(defaults) | self._convert_records(real)
@@ -143,9 +165,9 @@ class Coverer:
         return self._target.machine.encode(cover)
 
     def _convert_records(self, real: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the target's sets of possible values that allow only the values of a real state.
+        """Convert the variables of a real state that saturation replaces by sets of possible values.
 
-        For example, a record with the value 2 gives the set {2}. Other variables are left out.
+        For example, a variable with the value 2 gives {2}, under the name of its set. Others are left out.
         """
         records = {}
         for name, value in real.items():

@@ -17,7 +17,11 @@ _STEPS_PER_RUN = 50
 
 
 def has_every_tick(machine: PythonMachine) -> bool:
-    """Return whether a leap of length 1 equals the tick in each state of some seeded random runs."""
+    """Test, on random runs, that letting one unit of time pass in a delay step is the same as a tick.
+
+    A delay step, or *leap*, stands for several ticks. If the shortest one equals the tick, the system
+    with leaps has every run of the original, so a proof for it carries over.
+    """
     leaps = machine.leaps
     assert leaps is not None
     ticks = Ticks(machine)

@@ -37,7 +37,10 @@ def scale_effort(system: System, transitions: int = 0) -> int:
 
 
 def scale_extra_effort(system: System, switches: Collection[str]) -> int:
-    """Return the further budget for testing the reductions of a check that began without them."""
+    """Return further steps for auditing the reductions of a check that first ran without them.
+
+    Such a check has already taken a while, so a longer audit is not noticed. `switches` names its reductions.
+    """
     steps = max(0, _STEPS_AFTER_RESTART - _COMPILING_COST * len(system.actions))
     if "rounds" in switches:
         steps += _STEPS_AFTER_ROUNDS
@@ -67,9 +70,10 @@ class Effort:
         self._test_iterations = 0
 
     def count_iterations(self, count: int) -> None:
-        """Account for iterations within a step, and poll. Raises `OverrunError` if a test has too many.
+        """Count the iterations of loops within a step. Raises `OverrunError` if one test has had too many.
 
-        The next `spend` pays for them. An `EnoughError` from here could truncate the initial states.
+        They are charged to the budget only by the next `spend`. If the budget ended here, with
+        `EnoughError`, it could cut the list of initial states short.
         """
         poll()
         self._unpaid_iterations += count
@@ -78,7 +82,10 @@ class Effort:
             raise OverrunError
 
     def spend(self, steps: int) -> None:
-        """Account for work, and poll the limits of the check. Raises `EnoughError` if none was left."""
+        """Charge some steps to the budget, and any pending iterations. Raises `EnoughError` if none was left.
+
+        It also polls the limits of the whole check, such as its time limit and Ctrl-C.
+        """
         poll()
         self.spent += self._unpaid_iterations // _ITERATIONS_PER_STEP
         self._unpaid_iterations %= _ITERATIONS_PER_STEP

@@ -56,11 +56,11 @@ class EndingFollower(Follower):
         return [number for number, action in actions if action.fairness is not y.Fairness.NONE]
 
     def draw_start(self) -> State:
-        """Return a random first state in which the formulas' conditions are as in its initial state.
+        """Return a random first state, in which the temporal formulas' conditions are as in an initial state.
 
-        A first state is an initial state, `starts.origin`, in which some variables have random values.
-        The target records the conditions in ghost variables when it is initialised. With other truth
-        values, those variables would describe another run.
+        It is the initial state `starts.origin` with random values in some variables. The reduced system
+        records the conditions in ghost variables when it is initialised. With other truth values, those
+        variables would describe another run, so the initial state itself is then used.
         """
         state = super().draw_start()
         initial = self.starts.origin
@@ -78,7 +78,7 @@ class EndingFollower(Follower):
         return run
 
     def decide(self, states: Sequence[State]) -> set[str]:
-        """Return the properties that a run decides, including the temporal ones."""
+        """Return the properties that a run violates or witnesses, including the temporal ones."""
         return super().decide(states) | self._list_violated_formulas(states)
 
     def _list_violated_formulas(self, states: Sequence[State]) -> set[str]:

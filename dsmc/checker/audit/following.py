@@ -49,7 +49,11 @@ class Follower:
         self._claims = stage.list_claims()
 
     def test(self) -> bool:
-        """Follow one random run, and return whether that was conclusive. Raises `MismatchError`."""
+        """Take one random run of the system before some reductions, and look for it in the system after them.
+
+        The reduced system must reach the same last values, and have the same violations and witnesses.
+        Raises `MismatchError` if it cannot. Return False if the test is inconclusive.
+        """
         run = self.take_run(self.draw_start())
         if not self.source.is_within(run.first):
             return False
@@ -73,7 +77,7 @@ class Follower:
         return self.starts.draw()
 
     def take_run(self, state: State) -> Walk:
-        """Return a random run of the source from a state."""
+        """Return a random run of the unreduced system from a state, of a random length."""
         shortest, longest = _BUSY_LENGTHS if self.starts.is_busy else _OTHER_LENGTHS
         length = self.random.randint(shortest, longest)
         run = self.source.walk(state, self.source.all_actions, length, self.random)
@@ -86,19 +90,21 @@ class Follower:
         return run
 
     def decide(self, states: Sequence[State]) -> set[str]:
-        """Return the properties that a run of the source decides in its last state."""
+        """Return the properties that the last state of an unreduced run violates, or is a witness of."""
         return self.source.decide_state(states[-1], self._claims)
 
     def _check_settled(self, decided: set[str]) -> None:
-        """Fail if a run has decided a property that the reductions have proved without a search."""
+        """Fail if a run has violated a property that the reductions claim to have proved without a search."""
         contradicted = decided & self.stage.settled
         if contradicted:
             raise MismatchError(f"a random run contradicts the proof of `{min(contradicted)}`")
 
     def _follow(self, states: Sequence[State], taken: Sequence[int], decided: set[str]) -> bool:
-        """Search the target for a run of the source, given its states, actions and decided properties.
+        """Search the reduced system for a counterpart of a run of the unreduced one.
 
-        Return True if the search succeeds, and False if it gives up. Otherwise raise `MismatchError`.
+        The run has these `states` and `taken` actions, and violates or witnesses the `decided`
+        properties. Return True if the search succeeds, and False if it gives up. If it runs out of
+        states, the reductions have lost that run, and `MismatchError` is raised.
         """
         actions = [self.source.system.actions[number] for number in taken]
         search = _Search(self, states, actions, decided)
@@ -149,7 +155,12 @@ class _Search:
     def _index_run(
         self, follower: Follower, states: Sequence[State], taken: Sequence[y.Action]
     ) -> None:
-        """Translate the states of the source's run into `_positions`, `_last_codes` and `_confined`."""
+        """Record the values that an unreduced run visits, to guide the search of the reduced system.
+
+        The search prefers the states whose values occur late in the run (`_positions`), must reach its
+        last values (`_last_codes`), and skips states with a value that the run never had (`_confined`). A
+        *cell* is a variable or a map entry, and a *code* is its stored value.
+        """
         source = follower.source
         target_cells = follower.starts.target_cells
         rows = [source.read(state) for state in states]
@@ -177,7 +188,11 @@ class _Search:
         return not self._needs_last_values and not self.undecided
 
     def run(self, starts: Sequence[State], actions: Sequence[int]) -> bool:
-        """Search best-first with some actions, and return whether all goals have been reached."""
+        """Search the reduced system for the last values and the violations of the run that is being followed.
+
+        The search is best-first, and uses only these `actions`. Return whether it found them all. If it
+        stopped with states left to expand, `is_incomplete` is set, so that the failure does not count.
+        """
         # A heap that gives the state with the most progress along the run first, and of those the oldest.
         queue: list[tuple[int, int, int, State]] = []
         depths: dict[State, int] = {}
@@ -208,13 +223,13 @@ class _Search:
         return self._is_done
 
     def _record_step(self, action: int, decided: frozenset[str]) -> None:
-        """Take note of the properties that a step of the target decides."""
+        """Note the properties that a step of the reduced system has violated or witnessed."""
         self._record_decided(decided)
         if action in self.likely_actions and decided & self._stage.step_failures:
             self.is_incomplete = True  # the step that failed may be one that the run needs
 
     def _record_decided(self, decided: set[str] | frozenset[str]) -> None:
-        """Remove the properties that the target has decided from the goals."""
+        """Note that the reduced system has violated or witnessed these properties, so they are no goals."""
         self.undecided -= decided
         if not decided.isdisjoint(self._stage.alarms):
             # A real search would end here without a proof, so the target has nothing more to preserve.
@@ -222,7 +237,11 @@ class _Search:
             self._needs_last_values = False
 
     def _visit(self, state: State, depth: int) -> int | None:
-        """Record the goals that a state reaches. Return its priority, or None if it is not to be expanded."""
+        """Compare a reduced state with the run that is being followed, and note the goals that it reaches.
+
+        Return its priority for the search, or None if it is not to be expanded: it has left the run's
+        values, is beyond the state constraint, or is too deep.
+        """
         codes = self._target.read(state)
         is_on_run = all(codes[cell] in self._positions[cell] for cell in self._confined)
         if not is_on_run:
@@ -243,7 +262,7 @@ class _Search:
         return self._measure_progress(codes)
 
     def _has_last_values(self, codes: Sequence[Any]) -> bool:
-        """Return whether the cells of a state of the target match the last state of the run."""
+        """Return whether a reduced state's stored values agree with the end of the followed run."""
         return all(codes[cell] == code for cell, code in self._last_codes.items())
 
     def _awaits_quiescence(self) -> bool:
@@ -254,13 +273,19 @@ class _Search:
         )
 
     def _measure_progress(self, codes: Sequence[Any]) -> int:
-        """Estimate how far along the run a state is, by adding up when the run last had each of its codes."""
+        """Estimate how far along the followed run a state is, given its stored values (`codes`).
+
+        Each value scores the last position at which the run had it in the same place.
+        """
         # This sums `positions.get(code, 0)` over the cells. It is hot, so it avoids a loop in Python.
         return sum(map(dict.get, self._positions, codes, itertools.repeat(0)))
 
 
 def _list_likely_actions(stage: Stage, taken: Sequence[y.Action]) -> list[int]:
-    """Return the actions of the target that probably suffice to follow the `taken` ones of the source."""
+    """Return the actions of the reduced system that probably suffice to follow a run of the original.
+
+    They are the `taken` actions themselves, those into which one was merged, and those that are new.
+    """
     taken_names = {action.name for action in taken}
     combined = dict(stage.rewriting.combined) if stage.rewriting else {}
 
@@ -276,10 +301,11 @@ def _list_likely_actions(stage: Stage, taken: Sequence[y.Action]) -> list[int]:
 
 
 def _may_miss_rejection(stage: Stage, taken: Sequence[y.Action]) -> bool:
-    """Return whether the run receives a rejection whose fields the audit may be unable to reproduce.
+    """Return whether a run receives a refusal, such as `Stale(term)`, that the audit may fail to reproduce.
 
-    The target need not send a rejection: an added action receives it, and chooses its fields. For a wide
-    field the audit tries only a few values (see `values.thin_out`).
+    The reduced system need not send such a *rejection*: an added action receives it, and chooses its
+    fields. For a wide field the audit tries only a few values (see `values.thin_out`), so a failed search
+    shows nothing.
     """
     received = {action.origin.receives for action in taken if action.origin.receives}
     added = stage.added_actions.values()

@@ -39,9 +39,11 @@ _RENAMED_STATES = 8
 def audit_invariant(
     original: PythonMachine, claims: frozenset[int], invariant: Invariant, seed: int = 0
 ) -> str:
-    """Return why an invariant's proof of the properties numbered in `claims` is wrong, or "" if it passes.
+    """Test a proof by a learnt inductive invariant. Return why it is wrong, or "" if it passes.
 
-    `seed` is the learner's. Raises `ReductionError` if the test of a reduction fails with an exception.
+    Random runs test its lemmas, the solver's encoding, the reductions that it was learnt on, and the
+    proved properties, whose numbers are `claims`. `seed` is the learner's. Raises `ReductionError` if the
+    test of a reduction fails with an exception.
     """
     steps = scale_effort(original.system)
     reduced = build_caching_machine(invariant.machine)

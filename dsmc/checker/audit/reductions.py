@@ -59,9 +59,10 @@ class Tested(Frozen):
 
 
 def audit_reductions(parts: Sequence[Reduced], steps: int, seed: int = 0) -> Tested:
-    """Test the reductions behind some systems, with the effort of about `steps` steps or until a test fails.
+    """Test the reductions that led to some systems on random runs, until one fails or the effort is spent.
 
-    Any other exception in a test is blamed on its reductions, and raised as a `ReductionError`.
+    Each *stage*, a series of reductions with the same kind of test, gets its share of about `steps`
+    steps. Any other exception in a test is blamed on its reductions, and raised as a `ReductionError`.
     """
     stages = _list_distinct_stages(parts)
     all_shares = sum(_count_shares(stage) for stage, _ in stages)
@@ -97,9 +98,10 @@ def audit_reductions(parts: Sequence[Reduced], steps: int, seed: int = 0) -> Tes
 
 
 def _list_distinct_stages(parts: Sequence[Reduced]) -> list[tuple[Stage, Hints]]:
-    """Return the stages of all parts, each with the hints of its part. A shared stage is listed once.
+    """Return the series of reductions to test (*stages*) for some reduced systems, without duplicates.
 
-    A part is one reduced system. Its hints tell the engine its symmetry, stubborn sets and so on.
+    Each comes with the hints of its system, which give the symmetry, the stubborn sets and so on. Systems
+    that branch off one chain of reductions share its first stages.
     """
     distinct = {}
     for part in parts:
@@ -131,7 +133,11 @@ class _Steppers:
 def _make_test(
     stage: Stage, hints: Hints, steppers: _Steppers, random: Random
 ) -> Callable[[], bool]:
-    """Return a function that makes one random test of a stage. Rarer tests are imported on first use."""
+    """Return a function that makes one random test of a series of reductions, of the kind that suits them.
+
+    It returns whether the test was conclusive, and raises `MismatchError` if it fails. The rarer kinds
+    are imported on first use.
+    """
     if stage.check is Check.PERMUTATIONS:
         return Permuter(steppers.get(stage.target), hints.symmetric, random).test
 

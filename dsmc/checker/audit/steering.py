@@ -27,7 +27,11 @@ _REDRAWS = 4
 
 
 def steer(trial: Trial, obstacle: Obstacle) -> None:
-    """Try to change the state of a trial so that the condition of an obstacle gets its wanted value."""
+    """Try to change the random state of a trial, so that a condition that stood in its way is flipped.
+
+    For a guard `key == 765432` that was false, this sets `key`. Few random states would get past it
+    otherwise.
+    """
     # Steering writes to the point, whose dictionaries other points share.
     at = Point(dict(obstacle.at.written), dict(obstacle.at.names))
     _Steering(trial, at).steer(obstacle.condition, obstacle.wanted)
@@ -42,7 +46,12 @@ class _Steering:
         self._random = trial.random
 
     def steer(self, condition: x.Expr, wanted: bool) -> None:
-        """Try to give a condition the wanted value."""
+        """Try to change the trial's state so that a condition gets the wanted value.
+
+        Its form often says how: `a == b` copies one side into the other, and `n in seen` adds an element.
+        Otherwise some of the values that it reads are drawn again. This may fail, which only wastes an
+        attempt.
+        """
         match condition, wanted:
             case x.Apply(Op.NOT, (negated,)), _:
                 self.steer(negated, not wanted)
@@ -157,10 +166,10 @@ class _Steering:
                 yield from self._list_places(child, hidden)
 
     def _write(self, place: x.Expr, value: t.Value) -> bool:
-        """Set a place, both in the trial's inputs and at the obstacle. Return whether that was possible.
+        """Set a variable, entry or local name in the trial's state, and return whether that was possible.
 
-        The inputs take effect when the step is run again. The values at the obstacle let the rest of the
-        condition be steered now.
+        It is set in the inputs, which take effect when the step is run again. It is also set at the point
+        of the run where the condition stands, so that the rest of that condition can be steered now.
         """
         trial = self._trial
         at = self._at

@@ -66,7 +66,7 @@ def _draw_choices(
 
 
 def is_thinned(choices: Iterable[Param | s.Pick]) -> bool:
-    """Return whether `thin_out` leaves out values of one of these choices."""
+    """Return whether one of these choices has so many values that the audit tries only a few (`thin_out`)."""
     return any(count_elements(choice.domain) > t.MAX_DENSE for choice in choices)
 
 
