@@ -94,7 +94,10 @@ class Engine(Protocol):
 
 
 def has_begun(job: Job, system: System, options: Options) -> bool:
-    """Return whether the checkpoint was begun for this job, which uses the library. Raises `Mistakes`."""
+    """Return whether the checkpoint folder has work for these inputs, with the library text that it used.
+
+    Raises `Mistakes` for a damaged checkpoint.
+    """
     try:
         work = SavedWork(_choose_folder(Path(options.checkpoint), job))
     except OSError:  # `open_folder` reports it
@@ -103,10 +106,12 @@ def has_begun(job: Job, system: System, options: Options) -> bool:
 
 
 def restore_library(job: Job, system: System, options: Options) -> Job:
-    """Return the job as its checkpoint compiled it, so that the saved states keep their meaning.
+    """Return the job with the standard library that its checkpoint began with, if that must be used.
 
-    The saved library text is used if it gives another system and no correction applies. Components
-    are specialised only if those of the checkpoint were. Raises `Mistakes` for a damaged checkpoint.
+    Saved states have meaning only in the system that produced them, and an upgrade may have changed the
+    library. So the saved text is used if it gives another system, unless a relevant error has since been
+    corrected. Unused code is removed from components (`specialises`) only if the checkpoint did so too.
+    Raises `Mistakes` for a damaged checkpoint.
     """
     if not uses_library(job, system):
         return job
@@ -138,9 +143,10 @@ def restore_library(job: Job, system: System, options: Options) -> Job:
 def open_folder(
     job: Job, system: System, options: Options, *, is_derived: bool = False
 ) -> Iterator[CheckFolder]:
-    """Lock the subfolder of a job while it is checked. Raises `Mistakes`, `OSError`.
+    """Open the checkpoint of a job, and lock it while the job is checked. Raises `Mistakes`, `OSError`.
 
-    A system that `is_derived` need not follow from the job, so it counts among the inputs.
+    A system that `is_derived` need not be what the job compiles to, so its hash is added to that of the
+    inputs.
     """
     root = Path(options.checkpoint)
     make_folder(root)
@@ -200,6 +206,7 @@ def _is_foreign(folder: Path) -> bool:
 
 
 def _locate_beside(folder: Path, extension: str) -> Path:
+    """Return the path of a hidden file next to a folder, such as `.raft.lock` for `raft`."""
     return folder.with_name(f".{folder.name}.{extension}")
 
 
@@ -246,7 +253,10 @@ class CheckFolder:
         self._label = replace(self._label, generation=generation, is_corrected=bool(self._errors))
 
     def note_cache_hit(self) -> None:
-        """Record that the cache has replaced a search, so that its saved proof is never asked for."""
+        """Record that a result came from the cache, so that this version's saved proofs may go unused.
+
+        The report would otherwise warn that they are for another spec or other options.
+        """
         self._unused = {path for path in self._unused if not self._work.results[path].is_ours}
 
     def has_inherited_work(self) -> bool:
@@ -255,25 +265,38 @@ class CheckFolder:
         return self.predates_backlogs() or not all(result.is_ours for result in results)
 
     def predates_backlogs(self) -> bool:
-        """Return whether the saved work was begun by a release without the rule for backlogs."""
+        """Return whether the saved work was begun by a release without the rule that a backlog is finite.
+
+        See docs/design/backlogs.md for that rule of the liveness check.
+        """
         return self._label.generation <= Generation.RELEASE_494818C6
 
     def choose_reductions(self, allowed: Reductions, *, is_variant: bool) -> Reductions:
-        """Return the settings under which the saved searches continue."""
+        """Return the settings of the reductions that rebuild the systems which the checkpoint has searched.
+
+        Saved states fit only those systems, so the reductions behave as in the release that wrote them. A
+        checkpoint from before reduced searches could be saved continues without any, except in a variant
+        of the spec.
+        """
         is_plain = self._work.is_unreduced and not is_variant
         return NO_REDUCTIONS if is_plain else allowed.revert(Generation(self._label.generation))
 
     def _examine(self, folder: Path, saved: Manifest) -> None:
-        """Reject a saved search of another check, and note one that may have to start again."""
+        """Examine a saved search, and raise `Mistakes` if it is for another model or other properties.
+
+        If another version or other options wrote it, its states may not fit any search of this check. It
+        is then noted in `_outdated`, so that the report can explain a restart.
+        """
         identity = saved.identity
         if not identity.get("check"):
             return
         if not saved.is_released and identity["check"] != self._label.check:
             advice = "resume with the original spec, constants, faults, `--property` and `--all`"
             raise report_mismatch(self.path, "belongs to another model or other properties", advice)
-        is_first = folder == self.path or folder.name.startswith("migrated-")
-        # Its `Checkpointer` reports on the first search.
-        is_first &= self._begins_unreduced or self._work.is_unreduced
+
+        # The first search needs no note here, because its own `Checkpointer` reports on it.
+        is_in_first_folder = folder == self.path or folder.name.startswith("migrated-")
+        is_first = is_in_first_folder and (self._begins_unreduced or self._work.is_unreduced)
         is_current = not saved.is_released and identity["allowed"] == self._label.allowed
         if saved.extent.transitions and not (is_first or is_current):
             self._outdated[identity["reductions"]] = saved.extent.transitions
@@ -287,9 +310,15 @@ class CheckFolder:
         run: Engine,
         search: Callable[[Attempt], Outcome] | None,
     ) -> Outcome:
-        """Return the recorded result of an attempt, or `run` it from its saved states.
+        """Carry out one search of the check's plan (`attempt`), with as much saved work as possible.
 
-        `search` makes a further attempt. It is None for a variant that the inputs do not identify.
+        In order of preference, this returns its saved result, uses what another version found for the
+        same properties, or calls `run`, which resumes from any saved states. A result that no limit cut
+        short is saved.
+
+        `watch` is told of the progress. `search` starts a further search, for what the other version left
+        open. It is None for a variant of the spec that the inputs do not identify, which inherits
+        nothing.
         """
         # This copy is only hashed. Released checkpoints have keys with exactly these placeholders.
         request = replace(
@@ -308,6 +337,7 @@ class CheckFolder:
         if attempt.reason is not Reason.INITIAL:
             self._applied.add(label.reductions)
 
+        # First choice: this very search has finished before.
         asked = () if attempt.after else attempt.properties | {query.question.error}
         if recalled := self._recall(entry, machine, query, request, attempt.part, asked):
             outcome, saved_milestones = recalled
@@ -333,6 +363,7 @@ class CheckFolder:
             plain = replace(attempt, properties=rest, supervisors=(), liveness=False)
             return search(replace(plain, reason=Reason.SHORTEST_TRACE))
 
+        # Second choice: another version's work on the same properties. Otherwise, run the search.
         for path, older in self._inherit(label, labels, functools.partial(run, attempt, watch)):
             if completed := inherited.complete(older, query, attempt, search_rest):
                 self._unused.discard(path)
@@ -355,7 +386,10 @@ class CheckFolder:
         return outcome
 
     def _note_resumption(self, outcome: Outcome, label: Provenance, attempt: Attempt) -> None:
-        """Keep the notes of a search. If it continued saved states, these were not outdated."""
+        """Keep the notes of a search for the report, and record whether it continued from saved states.
+
+        If it did, those states were usable after all, and are removed from `_outdated`.
+        """
         self._notes += [note for note in outcome.notes if note != NO_TRACE]
         resumed_transitions = outcome.statistics.earlier
         if not resumed_transitions:
@@ -377,7 +411,13 @@ class CheckFolder:
         labels: tuple[str, ...],
         resume: Callable[[inherited.SavedSearch], Outcome],
     ) -> Iterator[tuple[Path, Outcome]]:
-        """Yield what another version has found for the same task on another system."""
+        """Yield what another version of dsmc has found for the same properties, each with its file or folder.
+
+        That version compiled the spec differently, but its proofs are about the same spec. Its finished
+        results come first. Then its most advanced search is continued by `resume`. Work is skipped if an
+        error that has since been corrected may have affected it. `label` describes the present search,
+        and `labels` its properties.
+        """
         work = self._work
         if self._is_repeated(label) or not label.task:
             return
@@ -402,12 +442,18 @@ class CheckFolder:
                 return
 
     def _is_repeated(self, label: Provenance) -> bool:
-        """Return whether the writer of a saved search made the same attempt on the same system."""
+        """Return whether the check that saved a search also made this one, on exactly the same system.
+
+        `label.attempts` has the keys of this check's searches so far, and ends with that of the present one.
+        """
         saved = (search.identity.get("attempts", "") for search in self._work.searches.values())
         return any(label.attempts[-1] in attempts for attempts in saved)
 
     def _note_losses(self, label: Provenance) -> None:
-        """Remember the searches of another version that a new one for the same task has replaced."""
+        """Note the saved searches of another version that had the same task as one that has started afresh.
+
+        The report then explains why their states were not used.
+        """
         if self._is_repeated(label) and not label.required:
             return
         for saved in self._work.searches.values():
@@ -419,13 +465,21 @@ class CheckFolder:
                 self._outdated[identity["reductions"]] = saved.extent.transitions
 
     def _is_valid(self, known: Collection[str], switches: Collection[str]) -> bool:
-        """Return whether the writer of some work had every correction that concerns it."""
+        """Return whether saved work is free of all the errors that later versions have corrected.
+
+        `known` names the corrections that its writer had, and `switches` the reductions that it used.
+        Only the corrections that may affect this spec with these reductions count.
+        """
         return all(
             correction.name in known for correction in select_for(self._corrections, switches)
         )
 
     def _list_required(self, switches: Collection[str]) -> tuple[str, ...]:
-        """Return the corrections without which work is invalid although its system is the same."""
+        """Return the corrections that saved work must have had, even if it is for exactly the same system.
+
+        These fixed an engine, an observer or one of the reductions in `switches`. An error in compiling
+        the spec needs no entry: if it mattered, the system would differ.
+        """
         return tuple(
             correction.name
             for correction in select_for(self._corrections, switches)
@@ -435,7 +489,10 @@ class CheckFolder:
     def hunt(
         self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Outcome]
     ) -> Outcome:
-        """Return the recorded result of a hunt, or `run` it."""
+        """Return the saved result of a search for violations only (a *hunt*), or `run` it and save that.
+
+        A hunt that a limit interrupted is not saved, so a resumed check repeats it.
+        """
         request = replace(hunt, part=None)
         entry = self._locate(machine, query, request, hunt.part)
         if recalled := self._recall(entry, machine, query, request, hunt.part):
@@ -447,7 +504,7 @@ class CheckFolder:
         return outcome
 
     def add_notes(self, report: Report) -> Report:
-        """Say what was resumed, and how to continue."""
+        """Add notes to a report: which saved work was used or discarded, why, and how to resume."""
         notes = []
         if self._has_recalled:
             notes.append("resumed with the results of the phases that had finished")
@@ -478,6 +535,7 @@ class CheckFolder:
         return replace(report, notes=tuple(dict.fromkeys((*report.notes, *notes))))
 
     def _explain_restart(self, reductions: str) -> str:
+        """Return the note that a saved search with these reductions could not be continued."""
         listed = reductions or "none"
         reason = (
             f"has the same reductions ({listed}), but is from another version or other options"
@@ -493,7 +551,11 @@ class CheckFolder:
     def _describe(
         self, machine: PythonMachine, query: Query, attempt: Attempt, labels: Sequence[str]
     ) -> Provenance:
-        """Return the provenance that is saved with the states and the result of an attempt."""
+        """Return the description that is saved with the states and the result of a search.
+
+        A later check, perhaps by another version, reads it to decide whether it can use them, and what
+        they prove.
+        """
         budget = attempt.budget.states
         limit = query.limits.states
         released = self._work.released
@@ -510,7 +572,7 @@ class CheckFolder:
     def _locate(
         self, machine: PythonMachine, query: Query, request: Attempt | Hunt, part: Reduced | None
     ) -> Path:
-        """Return the file for the result of a request."""
+        """Return the file for the result of a search. Its name is a hash of the system and the request."""
         key = hash_request(self._label.check, self._hash(machine.system), query, request, part)
         return self.path / "results" / f"{key}.json"
 
@@ -523,7 +585,12 @@ class CheckFolder:
         part: Reduced | None,
         asked: Collection[int] = (),
     ) -> tuple[Outcome, tuple[Progress, ...]] | None:
-        """Return a valid saved result with its milestones, from `entry` or a file of a release."""
+        """Return the saved result of a request, with the milestones of its progress, or None.
+
+        It is looked for in the file `entry`, and then under the names that earlier formats gave it. A
+        result is skipped if an error that has since been corrected may have affected it. `part` is the
+        reduced system that the request searches, if any, and `asked` has its properties.
+        """
         work = self._work
         released = work.released
         systems = (machine.system, part.system) if part else (machine.system,)
@@ -542,7 +609,8 @@ class CheckFolder:
                 self._errors += errors
                 if errors:
                     continue
-            if {*self._list_required(result.switches)} <= {*result.corrections}:
+            required = set(self._list_required(result.switches))
+            if required.issubset(result.corrections):
                 self._has_recalled = True
                 self._unused.discard(path)
                 self._unused_runs.discard(path)
@@ -559,6 +627,10 @@ class CheckFolder:
         label: Provenance,
         labels: Sequence[str],
     ) -> None:
+        """Save the result of a finished search, unless it casts doubt on a reduction.
+
+        A failure to write is only noted in the report, since the check can go on without it.
+        """
         if outcome.doubts:
             return
         try:
@@ -569,7 +641,11 @@ class CheckFolder:
 
 
 def _replay_progress(outcome: Outcome, milestones: tuple[Progress, ...], watch: Watcher) -> None:
-    """Show a finished search to its supervisors, as if it had just run."""
+    """Report the progress of a saved search to `watch`, as if it had just run.
+
+    The plan of a check reacts to that progress, for example by starting other searches. It must do the
+    same when the check is resumed.
+    """
     totals = outcome.statistics
     progress = SliceProgress(
         totals.states, totals.transitions, totals.depth, 0, 0.0, milestones=milestones

@@ -80,6 +80,7 @@ _NONBLOCKING_FAULTS = ("crash", "restart", "lose", "duplicate")
 
 
 def _uses(job: Job, file: str) -> bool:
+    """Return whether a spec uses a file of the standard library, such as "rpc"."""
     return any(parsed.source.name == f"prelude/std/{file}.dsm" for parsed in job.all_files)
 
 
@@ -90,20 +91,24 @@ def _enables(job: Job, file: str, constant: str) -> bool:
 
 
 def _list_words(job: Job) -> set[str]:
+    """Return the tokens in the user's own files and settings. A missing keyword rules its construct out."""
     texts = [parsed.source.text for parsed in list_own_files(job)]
     texts += [node.span.text for node in list_settings(job)]
     return {word for text in texts for word in normalise(text).split()}
 
 
 def _list_nodes(job: Job) -> list[Node]:
+    """Return all syntax nodes of the user's own files, without the library."""
     return [node for parsed in list_own_files(job) for node in inside(parsed.file)]
 
 
 def _list_faults(job: Job) -> list[str]:
+    """Return the text of each fault that the job declares."""
     return [describe_clause(clause) for clause in list_fault_clauses(job)]
 
 
 def _has_fault(job: Job, *names: str) -> bool:
+    """Return whether the job declares a fault of one of these kinds, such as "crash"."""
     return any(line.startswith(names) for line in _list_faults(job))
 
 
@@ -112,7 +117,11 @@ def _has(system: System, *kinds: type) -> bool:
 
 
 def _may_hide_deadlock(job: Job, system: System) -> bool:
-    """These failures were requests, which never kept a system from being at rest."""
+    """Return whether earlier versions may have missed a deadlock in this spec.
+
+    They counted a lost connection, a delivery timeout or a rebalance as progress. Only `no deadlock` is
+    affected, because these steps never kept a system from being quiescent.
+    """
     if not _has(system, NoDeadlock):
         return False
     may_wait = (
@@ -126,10 +135,15 @@ def _may_hide_deadlock(job: Job, system: System) -> bool:
 
 
 def _may_force_cancellation(job: Job, system: System) -> bool:
+    """Return whether a verdict may depend on a cancelled handler, which used to count as progress."""
     return _enables(job, "rpc", "CANCELLATIONS") and _has(system, Temporal, *AT_REST)
 
 
 def _may_miss_interruption(job: Job, _: System) -> bool:
+    """Return whether `try … or` or a cancellation may interrupt a quorum, or a statement with a label.
+
+    Earlier versions did not interrupt the quorum, and lost the label that `at` tests for.
+    """
     kinds = set(map(type, _list_nodes(job)))
     can_interrupt = ast.Interruptible in kinds or _enables(job, "rpc", "CANCELLATIONS")
     reads_label = ast.Labelled in kinds and "at" in _list_words(job)
@@ -137,20 +151,27 @@ def _may_miss_interruption(job: Job, _: System) -> bool:
 
 
 def _compares_recoveries(_: Job, system: System) -> bool:
+    """Return whether a guarantee compares the recoveries of a run, which were once judged one by one."""
     return any(compares_recoveries(each.history, each.promise) for each in system.observers)
 
 
 def _states_pl_ss(_: Job, system: System) -> bool:
+    """Return whether a history has the guarantee `pl_ss`, which once ignored the real-time order."""
     of_histories = [each for each in system.observers if not each.history.is_database]
     return any(each.promise.guarantee == "pl_ss" for each in of_histories)
 
 
 def _duplicates_items(job: Job, system: System) -> bool:
+    """Return whether a `Queue` may get duplicates, which once could not arrive after it had looked empty."""
     constructs = (action.origin.construct for action in system.actions)
     return _uses(job, "queue") and Construct.DUPLICATION in constructs
 
 
 def _may_starve_component(job: Job, system: System) -> bool:
+    """Return whether liveness is checked while one role receives the messages of several components.
+
+    The spec's own messages count as one more. Earlier versions let one of these starve the others.
+    """
     declaring = {message.kind.name: message.instance for message in unchosen(job).messages}
     instances = defaultdict[str, set[str]](set)
     for origin in (action.origin for action in system.actions if action.origin.receives):
@@ -176,6 +197,10 @@ def _may_defer_ghost(job: Job) -> bool:
 
 
 def _has_transaction_effects(job: Job, _: System) -> bool:
+    """Return whether a transaction may contain a ghost update, an event or a statement that fails.
+
+    Earlier versions mishandled some of these.
+    """
     words = _list_words(job)
     has_faults = _has_fault(job, *THROWING)
     has_transactions = _uses(job, "database") or "transaction" in words
@@ -183,13 +208,18 @@ def _has_transaction_effects(job: Job, _: System) -> bool:
 
 
 def _may_accept_stray_reply(job: Job, _: System) -> bool:
-    """A client numbers its calls, so only a forged or altered reply can fit one to another server."""
+    """Return whether a `RemoteCall` may get a reply from a node that it has not called.
+
+    Earlier versions accepted it. A client numbers its calls, so such a reply can have the right number
+    only if the spec sends it itself, or a fault forges or alters it.
+    """
     sends = (n for n in _list_nodes(job) if isinstance(n, ast.Send | ast.Broadcast | ast.Reply))
     is_sent = any("Reply" in normalise(node.span.text).split() for node in sends)
     return _uses(job, "rpc") and (is_sent or _has_fault(job, BYZANTINE, CORRUPT))
 
 
 def _may_throw_in_consumer(job: Job, _: System) -> bool:
+    """Return whether a consumer of a `Topic` may throw, which used to skip its `revoked` callback."""
     if "revoked" not in _list_words(job):
         return False
     throws = any(isinstance(node, ast.ThrowStatement) for node in _list_nodes(job))
@@ -197,7 +227,11 @@ def _may_throw_in_consumer(job: Job, _: System) -> bool:
 
 
 def _may_miss_constant_condition(job: Job, _: System) -> bool:
-    """Earlier versions knew only the conditions that `simplify` reduces to a literal."""
+    """Return whether a spec has a constant condition that earlier versions did not recognise as one.
+
+    They knew only those that `simplify` reduces to a literal. Any other could take a step, or fail to
+    turn off a `sleep` or `timeout after`.
+    """
     program = inline_procs(unchosen(job))
     functions = {function.name: function for function in program.functions}
     for code in program.codes:
@@ -213,7 +247,11 @@ def _may_miss_constant_condition(job: Job, _: System) -> bool:
 
 
 def _has_unreachable_wait(job: Job, _: System) -> bool:
-    """Earlier versions ignored only the waits in an `if` or an arm that is turned off."""
+    """Return whether a thread has a timed wait that the constants make unreachable.
+
+    Earlier versions could still make that thread punctual, so that time waited for it. They ignored only
+    the waits in an `if` or an arm that is turned off.
+    """
     punctual = {(thread.role, thread.position) for thread in list_punctual_threads(unchosen(job))}
     for code in procs(unchosen(job)).codes:
         for position, process in enumerate(code.processes):
@@ -225,7 +263,10 @@ def _has_unreachable_wait(job: Job, _: System) -> bool:
 
 
 def _may_infer_from_faults(job: Job, _: System) -> bool:
-    """Earlier versions inferred punctuality from the code with its faults and budgets applied."""
+    """Return whether applying the faults and their budgets changes which threads time waits for.
+
+    Earlier versions inferred these *punctual* threads from the code with its faults, and this one does not.
+    """
     punctual = {(thread.role, thread.position) for thread in list_punctual_threads(unchosen(job))}
     faulty = procs(fail(unchosen(job)))
     return any(
@@ -236,11 +277,15 @@ def _may_infer_from_faults(job: Job, _: System) -> bool:
 
 
 def _mutates_component(job: Job, _: System) -> bool:
+    """Return whether `mutate` may strike a component, whose turned-off actions it once did not run."""
     return _has_fault(job, MUTATE) and bool(unchosen(job).instances)
 
 
 def _may_wait_for_fault(job: Job, system: System) -> bool:
-    """Time has never waited for the faults of the standard components."""
+    """Return whether time may have waited, in earlier versions, for a step that needs a fault.
+
+    That concerns only the spec's own faults. Time has never waited for those of the standard components.
+    """
     if not any(action.origin.construct is Construct.TICK for action in system.actions):
         return False
     words = _list_words(job)
@@ -249,11 +294,18 @@ def _may_wait_for_fault(job: Job, system: System) -> bool:
 
 
 def _list_recorded_methods(system: System, observer: Observer) -> set[str]:
-    """The observer's own list also has the events in code that constant arguments have turned off."""
+    """Return the methods, such as "search", whose events the system can record in an observer's history.
+
+    The observer's own list also has the events in code that constant arguments have turned off.
+    """
     return {observer.occasions[event.event].method for event in find_all_events(system, observer)}
 
 
 def _judges_searches_as_reads(_: Job, system: System) -> bool:
+    """Return whether a guarantee of a database depends on a scan that finds a row absent.
+
+    Earlier versions ignored such absences.
+    """
     names = [
         observer.promise.guarantee
         for observer in system.observers
@@ -263,7 +315,11 @@ def _judges_searches_as_reads(_: Job, system: System) -> bool:
 
 
 def _observes_anomaly(_: Job, system: System) -> bool:
-    """No isolation level has ever allowed a read that misses its transaction's own write."""
+    """Return whether a spec checks transactions for one named anomaly, instead of an isolation level.
+
+    In earlier versions, a read of a key that its transaction had written could hide the anomaly. Levels
+    were not affected: none has ever allowed a read that misses its transaction's own write.
+    """
     promises = (
         observer.promise
         for observer in system.observers
@@ -277,6 +333,10 @@ def _observes_anomaly(_: Job, system: System) -> bool:
 
 
 def _may_choose_pending_results(_: Job, system: System) -> bool:
+    """Return whether `sequential` must guess the results of operations that are still pending.
+
+    Earlier versions gave up, with "unknown", if there were many possible results.
+    """
     histories = (
         observer.history
         for observer in system.observers
@@ -306,6 +366,7 @@ def _has_undefined_start(_: Job, system: System) -> bool:
 
 
 def _keeps_unselected_mapping(_: Job, system: System) -> bool:
+    """Return whether a `refines` is not selected. `no_range_error` once did not cover its mapping then."""
     names = {prop.name for prop in system.properties}
     return any(
         observer.refines and names.isdisjoint(observer.properties) for observer in system.observers
@@ -313,11 +374,19 @@ def _keeps_unselected_mapping(_: Job, system: System) -> bool:
 
 
 def _has_two_part_guarantee(_: Job, system: System) -> bool:
+    """Return whether some guarantee is checked with all its properties, also those for quiescent states.
+
+    Earlier monitors could miss the quiescent states that follow a violation.
+    """
     names = {prop.name for prop in system.properties}
     return any(names.issuperset(observer.properties) for observer in system.observers)
 
 
 def _infers_availability(job: Job, system: System) -> bool:
+    """Return whether `available` is checked for transactions or replicas, whose requests dsmc infers.
+
+    Earlier versions inferred them by how the code was written.
+    """
     if not any(isinstance(p, Temporal) and p.form == "available" for p in system.properties):
         return False
     kinds = map(find_subject, unchosen(job).histories)
@@ -325,15 +394,21 @@ def _infers_availability(job: Job, system: System) -> bool:
 
 
 def _splits_servers(job: Job, _: System) -> bool:
+    """Return whether the spec has `partition servers`, which once cut other links of the clients."""
     return unchosen(job).server_split is not None
 
 
 def _infers_refusals(job: Job, system: System) -> bool:
+    """Return whether `available` may meet an abort, which could once count as a response even if forced."""
     return "abort" in _list_words(job) and _infers_availability(job, system)
 
 
 def _may_cut_before_hook(job: Job, system: System) -> bool:
-    """Can a crash interrupt a hook that begins with a loop, a `match` or a call?"""
+    """Return whether a crash can interrupt a hook that begins with a loop, a `match` or a call.
+
+    In earlier versions, a crash before the first statement of `on start` or `on restart` could skip that
+    code.
+    """
 
     def begins_with_control_flow(node: Node) -> bool:
         match node:
@@ -353,7 +428,10 @@ def _may_cut_before_hook(job: Job, system: System) -> bool:
 
 
 def _compares_constructor(job: Job, _: System) -> bool:
-    """Has a message pattern, or a test of `network` or `enabled`, a call in an argument?"""
+    """Return whether a message pattern, or a test of `network` or `enabled`, has a call in an argument.
+
+    That may build a variant or a record. A value outside its range there used to be a range error.
+    """
     is_tested = not _list_words(job).isdisjoint({"network", "enabled"})
     kinds = ast.Pattern | ast.Call if is_tested else ast.Pattern
     arguments = (a for node in _list_nodes(job) if isinstance(node, kinds) for a in node.arguments)
@@ -361,7 +439,10 @@ def _compares_constructor(job: Job, _: System) -> bool:
 
 
 def _shares_counted_name(job: Job, _: System) -> bool:
-    """Do the patterns of a quorum handler and a plain handler have a name in common?"""
+    """Return whether the patterns of a quorum handler and of a plain handler have a name in common.
+
+    With a `counted` message, the quorum could then compare the wrong field in earlier versions.
+    """
     if "counted" not in _list_words(job):
         return False
     in_handlers: set[ast.Ident] = set()
@@ -375,7 +456,10 @@ def _shares_counted_name(job: Job, _: System) -> bool:
 
 
 def _may_order_symbolically(job: Job, system: System) -> bool:
-    """The symbolic engine had its own order for some elements that contain a sequence or a bag."""
+    """Return whether the symbolic engine may iterate over a collection of collections in this spec.
+
+    In earlier versions it had its own order for some elements that contain a sequence or a bag.
+    """
     if not list_wide_choices(system) or _list_words(job).isdisjoint({"choose", "for"}):
         return False
     for type in {e.type for e in list_expressions(system)}:
@@ -387,7 +471,10 @@ def _may_order_symbolically(job: Job, system: System) -> bool:
 
 
 def _may_miss_shared_step(job: Job, system: System) -> bool:
-    """Is there a step without a node that refers to one, differs between roles, or may be named?"""
+    """Return whether a `shared` step refers to a node, differs between roles, or may be named elsewhere.
+
+    In earlier versions, such a step could stop with its nodes, or run unnoticed by properties.
+    """
     copies = [action for action in system.actions if action.origin.hosts]
     if any(param.name == HOST for action in copies for param in action.params):
         return True
@@ -396,29 +483,53 @@ def _may_miss_shared_step(job: Job, system: System) -> bool:
 
 
 def _watches_deadlines(_: Job, system: System) -> bool:
+    """Return whether the check that time passes also looks for deadlines that enable each other forever.
+
+    Earlier versions did not notice that these stop time.
+    """
     return any(is_time_passes(prop) and prop.doc != STANDSTILL for prop in system.properties)
 
 
 def _matches_responses(_: Job, system: System) -> bool:
+    """Return whether `available` records which operation is pending, to recognise its response.
+
+    Earlier versions could take the end of another operation as the response.
+    """
     return any(variable.name == f"{variable.subject}.pending" for variable in system.variables)
 
 
 def _may_hold_up_serve(_: Job, system: System) -> bool:
+    """Return whether the system records that a fault has occurred, as it does for `SLOW_TIMEOUTS`.
+
+    Earlier versions could exclude a timeout although a fault had held up a wait in `serve`.
+    """
     return any(variable.name == FAULT_OCCURRED.name for variable in system.variables)
 
 
 def _reads_call_numbers(job: Job, _: System) -> bool:
+    """Return whether a spec can see the numbers of remote calls that are not declared `ENDLESS`.
+
+    Earlier versions could turn `ENDLESS` on even so, which reuses the numbers.
+    """
     program = unchosen(job)
     with_fresh_numbers = (one for one in program.call_instances if not one.is_endless)
     return any(is_number_visible(instance, program) for instance in with_fresh_numbers)
 
 
 def _may_miss_last_copy(job: Job, system: System) -> bool:
+    """Return whether liveness may depend on which step takes the last copy of a duplicated message.
+
+    Earlier versions could miss such a fair run under an unlimited `duplicate`.
+    """
     return _has(system, Temporal) and may_miss_receipts(unchosen(job), system)
 
 
 def _may_hide_failed_observer(_: Job, system: System) -> bool:
-    """Loading finds a placeholder in a stored state, but not in one that `explore while` excludes."""
+    """Return whether the observer of a history may have failed unnoticed in an earlier checkpoint.
+
+    An observer that lacked memory left a placeholder for its state. Loading finds that in a stored state,
+    but not in one that `explore while` excludes.
+    """
     return bool(system.observers) and system.within != TRUE
 
 
@@ -712,12 +823,15 @@ CORRECTIONS: tuple[Correction, ...] = (
 
 
 def list_names() -> tuple[str, ...]:
-    """Return what new work stores: the names of all corrections."""
+    """Return the names of all errors that this version has corrected. They are stored with new work.
+
+    A later version can then tell which of its own corrections that work lacks.
+    """
     return (*(correction.name for correction in CORRECTIONS), lost_self_loops.NAME)
 
 
 def list_corrections(job: Job, system: System, known: Collection[str] = ()) -> list[Correction]:
-    """Return the corrections that apply to a spec, except those that the writer of some work had."""
+    """Return the corrected errors of earlier versions that may affect a spec, apart from the `known` ones."""
     return [
         correction
         for correction in CORRECTIONS
@@ -726,9 +840,12 @@ def list_corrections(job: Job, system: System, known: Collection[str] = ()) -> l
 
 
 def select_for(corrections: Collection[Correction], switches: Collection[str]) -> list[Correction]:
-    """Return the corrections that concern a search with some reductions."""
+    """Return the corrections that concern a search which used the reductions named in `switches`.
+
+    A correction of some reductions concerns only the searches with one of them, and any other concerns all.
+    """
     return [
         correction
         for correction in corrections
-        if not correction.switches or {*switches} & {*correction.switches}
+        if not correction.switches or not set(switches).isdisjoint(correction.switches)
     ]

@@ -10,9 +10,11 @@ from dsmc.ir.total import total
 
 
 def may_miscount_calls(_: Job, system: System) -> bool:
-    """Return whether a condition could leave calls counted, and a witness or a state constraint then fail.
+    """Return whether a bug in the earlier C engine's count of nested calls may have changed a verdict.
 
-    Any other failure gave a run that did not replay, and so no wrong verdict.
+    A range error in a nested call left the depth raised. After many of them, every call exceeded the
+    limit on recursion. That could hide a witness, or exclude a state from `explore while`. Any other
+    failure gave a run that did not replay, and so no wrong verdict.
     """
     functions = system.functions_by_name
 

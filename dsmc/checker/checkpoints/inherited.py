@@ -43,7 +43,11 @@ from dsmc.search.temporal.api import check_temporal
 
 
 def label_properties(system: System) -> tuple[str, ...]:
-    """Return for each property a label that depends on neither the lowering nor line numbers."""
+    """Return a label for each property, by which another version of dsmc can recognise it.
+
+    It depends on neither the lowering nor line numbers. So an assertion is identified by a hash of the
+    source text up to it, and not by its generated name.
+    """
     labels = []
     for prop in system.properties:
         name = prop.name
@@ -54,12 +58,17 @@ def label_properties(system: System) -> tuple[str, ...]:
 
 
 def list_asked(query: Query, attempt: Attempt) -> frozenset[int]:
-    """Return the properties that an attempt is to decide."""
+    """Return the numbers of the properties that a search is to decide, including any temporal ones."""
     return attempt.properties | query.question.temporal if attempt.liveness else attempt.properties
 
 
 def describe_claims(query: Query, attempt: Attempt, labels: Sequence[str]) -> str:
-    """Return, as JSON, what a complete search of the attempt's system would show."""
+    """Return, as JSON, what a search of a possibly reduced system shows about the spec's properties.
+
+    That is which properties it has, which it can prove, and which end it without a proof (`alarms`). This
+    is saved with the states, so that a version with other reductions can finish the search and trust the
+    result.
+    """
     part = attempt.part
     numbers = tuple(range(len(labels)))
     proves = frozenset(numbers)
@@ -105,7 +114,12 @@ class SavedSearch(Frozen):
     labels: tuple[str, ...]
 
     def resume(self, query: Query, attempt: Attempt, limits: Limits, watch: Watcher) -> Outcome:
-        """Continue the search. The outcome has no real runs, and must pass through `complete`."""
+        """Continue another version's search on its stored system, and return the outcome.
+
+        Only the proofs that its reductions support are kept, under the present numbers of their
+        properties. Its runs are in the states of the old system and cannot be shown, so the outcome must
+        pass through `complete`.
+        """
         goal = self._make_goal(query, attempt)
         config = replace(attempt.config, checkpoint=str(self.folder), provenance=self.provenance)
         graph_note = ""
@@ -136,10 +150,11 @@ class SavedSearch(Frozen):
 
     @property
     def _is_reduced(self) -> bool:
+        """Whether the saved search explores a reduced system. Only those are saved with hints."""
         return self.claims["hints"] is not None
 
     def _find_claimed(self, claim: str) -> frozenset[int]:
-        """Return the properties of the saved system that `describe_claims` listed under a key."""
+        """Return the numbers, in the saved system, of the properties listed under "proves" or "alarms"."""
         return frozenset(
             saved
             for saved, present in enumerate(self.numbers)
@@ -159,6 +174,7 @@ class SavedSearch(Frozen):
         return replace(goal, stop_at_any=goal.stop_at_any | alarms, untraced=all_properties)
 
     def _renumber(self, now: Progress) -> Progress:
+        """Return a report of progress with the present property numbers in place of the saved ones."""
         if isinstance(now, SliceProgress):
             now = replace(now, milestones=tuple(map(self._renumber, now.milestones)))
         return replace(now, decided=frozenset(self.numbers[n] for n in now.decided), find_run=None)
@@ -167,7 +183,11 @@ class SavedSearch(Frozen):
 def load_search(
     folder: Path, manifest: Manifest, label: Provenance, labels: tuple[str, ...]
 ) -> SavedSearch | None:
-    """Return a saved search, unless this version cannot read its system. Raises `Mistakes`."""
+    """Load another version's unfinished search, with the system that it stored, so that it can continue.
+
+    Return None if this version cannot read that system, or lacks one of its properties, which are matched
+    by `labels`. `label` describes the present search. Raises `Mistakes` for a damaged checkpoint.
+    """
     stored = read_system(folder, manifest)
     claims = stored["claims"]
     try:
@@ -190,7 +210,10 @@ def load_search(
 
 
 def renumber(found: Outcome, stored: Sequence[str], labels: Sequence[str]) -> Outcome:
-    """Return a stored outcome with the present numbers of its properties."""
+    """Return a stored outcome with the present numbers of its properties, and without unknown ones.
+
+    `stored` has the label of each property when the outcome was saved, and `labels` has the present ones.
+    """
     entries = found.ledger.entries.items()
     kept = {labels.index(stored[n]): entry for n, entry in entries if stored[n] in labels}
     return replace(found, ledger=Ledger(kept))
@@ -199,9 +222,11 @@ def renumber(found: Outcome, stored: Sequence[str], labels: Sequence[str]) -> Ou
 def complete(
     found: Outcome, query: Query, attempt: Attempt, search: Callable[[frozenset[int]], Outcome]
 ) -> Outcome | None:
-    """Keep the proofs of another system's outcome, and `search` the present one for the rest.
+    """Keep the proofs that another version has `found`, and `search` the present system for the rest.
 
-    Return None if the present system must be searched for everything.
+    A proof is about the spec, and so carries over. A counterexample is in the states of the old system,
+    so it must be found again. Return None if nothing can be kept, or the rest cannot be searched
+    separately.
     """
     ledger = found.ledger
     statistics = found.statistics
@@ -211,6 +236,7 @@ def complete(
     if query.question.error in hit or found.pump or not (ledger.proved or is_paused):
         return None
 
+    # A search that is only paused can decide its open properties later, so only its runs are needed now.
     missing = hit if is_paused else list_asked(query, attempt) - ledger.proved
     missing -= probes
     if missing & query.question.temporal or (missing and attempt.liveness and attempt.part):

@@ -57,7 +57,10 @@ def _quote(node: Node) -> str:
 
 
 def _cut_models(parsed: Parsed) -> Iterator[str]:
-    """Yield the parts of a file around its models and its name."""
+    """Yield the text of a file without its `model` blocks and its name, in pieces.
+
+    Editing another model or renaming the spec must not invalidate a checkpoint.
+    """
     text = parsed.source.text
     position = 0
     for item in parsed.file.items:

@@ -47,9 +47,10 @@ class Summary(Frozen):
 
     @property
     def rests_on_unchecked_states(self) -> bool:
-        """Whether its writer loaded states without testing that no observer had failed in them.
+        """Whether its writer resumed from saved states without testing that no observer had failed in them.
 
-        Such a result is not used for a system with observers. Its search resumes, which makes that test.
+        The observer of a history could hide a violation if it lacked memory. Such a result is not used
+        for a system with observers. Its search is resumed instead, which makes that test.
         """
         return FAILED_OBSERVER.name not in self.corrections
 
@@ -67,7 +68,11 @@ def write_entry(
     provenance: Provenance,
     labels: Sequence[str],
 ) -> None:
-    """Store a result that has no doubts, with the milestones of its search. Raises `OSError`."""
+    """Save the result of a finished search, so that a resumed check need not repeat it. Raises `OSError`.
+
+    `milestones` record its progress, `provenance` says which version made it, and `labels` identify its
+    properties. The result must cast no doubt on a reduction.
+    """
     data = {
         "format": FORMAT,
         "key": path.stem,
@@ -84,7 +89,7 @@ def write_entry(
 
 
 def summarise_entry(path: Path, data: JsonObject) -> Summary:
-    """Describe the data of a result. Raises `Mistakes` if it is damaged."""
+    """Extract from a saved result what decides whether it may be used. Raises `Mistakes` if it is damaged."""
     try:
         check_format(data["format"], path.parent.parent)
         ledger = data["findings"]["ledger"]
@@ -105,7 +110,11 @@ def summarise_entry(path: Path, data: JsonObject) -> Summary:
 
 
 def _list_corrections(data: JsonObject) -> tuple[str, ...]:
-    """Return the corrections that a result's writer had, and any that the result cannot have needed."""
+    """Return the errors that cannot have affected a saved result, by the names of their corrections.
+
+    These are the ones that its writer had corrected. The error of a failed observer arose only in a
+    search that had observers and was resumed, so any other result is free of it too.
+    """
     corrections = load_names(data["corrections"])
     was_resumed = data["findings"]["statistics"]["earlier"] > 0
     observer_origins, _ = data["observers"]
@@ -131,7 +140,11 @@ def read_outcome(path: Path, data: JsonObject) -> tuple[Outcome, tuple[Progress,
 def read_entry(
     path: Path, data: JsonObject, machine: PythonMachine
 ) -> tuple[Outcome, tuple[Progress, ...]]:
-    """Like `read_outcome`, with runs that the machine of the same system can replay."""
+    """Return a saved result and its milestones, with runs that this machine can replay.
+
+    States refer to the states of history observers by numbers, which differ between processes and are
+    translated here. Raises `Mistakes` if the result is damaged.
+    """
     outcome, milestones = read_outcome(path, data)
     try:
         numbers = Renumbering.from_data(machine, data["observers"])
@@ -142,5 +155,5 @@ def read_entry(
 
 
 def _list_no_steps(_: object) -> list[Any]:
-    """A result has no scenarios, which alone are stored as steps."""
+    """Stand in for the function with which `from_data` rebuilds scenarios. A saved result has none."""
     return []

@@ -19,9 +19,10 @@ _SINGLE_THREAD_STATES = 512
 
 
 def may_affect(result: JsonObject) -> bool:
-    """Return whether the data of a saved result may contain such a proof.
+    """Return whether a saved result may have a liveness proof from a graph that lacked some self-loops.
 
-    Its number of threads does not matter, because more could join after that number was recorded.
+    Some releases lost them in a reduced graph that several threads built. The result's number of threads
+    does not help, because more could join after that number was recorded.
     """
     if NAME in result["corrections"]:
         return False

@@ -15,7 +15,10 @@ from dsmc.ir.width import list_choices
 
 
 def may_overflow_in_c(_: Job, system: System) -> bool:
-    """C wrapped integers beyond its limit, and computed with literals in 32 bits."""
+    """Return whether the C engine of earlier versions may have overflowed on this system's integers.
+
+    It wrapped those beyond its limit, and computed expressions that consist of literals in only 32 bits.
+    """
 
     def is_made_of_literals(e: x.Expr) -> bool:
         if isinstance(e, x.Cond):
@@ -36,7 +39,11 @@ def may_overflow_in_c(_: Job, system: System) -> bool:
 
 
 def may_narrow_wrongly(_: Job, system: System) -> bool:
-    """C skipped the values of a choice beyond a bound, whose computation could overflow."""
+    """Return whether the C engine of earlier versions may have skipped values of a choice.
+
+    It tried only the values within the bounds that the code's conditions imply. Computing a bound could
+    overflow if the chosen value was multiplied.
+    """
     names = {
         choice.name
         for action in system.actions
@@ -49,7 +56,10 @@ def may_narrow_wrongly(_: Job, system: System) -> bool:
 
 
 def has_large_sum(_: Job, system: System) -> bool:
-    """A sum beyond the limit of C wrapped there, and could corrupt other variables in Python."""
+    """Return whether a `sum` may exceed the limit on integers, which earlier versions got wrong.
+
+    It wrapped in C, and could corrupt other variables in Python.
+    """
     parts = (e.of if isinstance(e, x.Convert) else e for e in list_expressions(system))
     return any(
         isinstance(e, x.Fold) and isinstance(e.type, t.Int) and not is_within_limit(e.type)
@@ -58,6 +68,10 @@ def has_large_sum(_: Job, system: System) -> bool:
 
 
 def has_long_observer_query(_: Job, system: System) -> bool:
-    """C kept the length of a query in 16 bits. It has a word for the state, and then the arguments."""
+    """Return whether an event of a history is so large that earlier C engines could confuse it with another.
+
+    They kept the length of a query to the observer in 16 bits. It has a word for the state, and then the
+    arguments.
+    """
     events = (event for observer in system.observers for event in observer.occasions)
     return any(1 + sum(map(words, event.types)) >= 1 << 16 for event in events)

@@ -32,7 +32,12 @@ def hash_reductions(allowed: Reductions) -> str:
 def hash_request(
     inputs: str, system: str, query: Query, request: Attempt | Hunt, part: Reduced | None
 ) -> str:
-    """Return the key of a request for one system, and for its reduced form if it has one."""
+    """Return the key under which the result of a search is saved: a hash of its system and its request.
+
+    `inputs` and `system` are the hashes of the user's sources and of the compiled system. `part` is the
+    reduced system that is searched, if any. Released checkpoints use these keys, so the hashed lists must
+    not change.
+    """
     claims = None
     if part:
         claimed = part.number_claims(query.facts.names)
@@ -62,9 +67,11 @@ def hash_request(
 
 
 def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequence[str]) -> str:
-    """Return a hash of what an attempt is to decide, which does not depend on its system.
+    """Return a hash of what a search is to decide, by which another version can recognise its work.
 
-    It is empty if the attempt only looks for runs, or if the labels do not tell the properties apart.
+    Unlike `hash_request`, it does not depend on how the spec was compiled and reduced. It is empty, so
+    that nothing is inherited, if the search only looks for a shorter trace or two properties have the
+    same label.
     """
     if attempt.reason is Reason.SHORTEST_TRACE or len(set(labels)) < len(labels):
         return ""
@@ -82,4 +89,5 @@ def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequenc
 
 
 def _describe(attempt: Attempt) -> list[object]:
+    """Return the settings of a search that are hashed into its key. Released checkpoints depend on them."""
     return [attempt.budget.states, attempt.traces, attempt.liveness, bool(attempt.after)]

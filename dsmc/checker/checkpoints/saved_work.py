@@ -64,7 +64,7 @@ class SavedWork:
         return bool(self._list_folders() or any(self._path.glob("results/*.json")))
 
     def read(self, path: Path, asked: Collection[int] = ()) -> JsonObject:
-        """Return the data of a result, for a request with the properties `asked`."""
+        """Return the data of a saved result. An earlier format is converted for the `asked` properties."""
         if self.released and path in self.released.results:
             return self.released.read(path, asked)
         return self._entries[path]
@@ -88,7 +88,11 @@ class SavedWork:
         return set(list_names()).intersection(*of_states, *of_results)
 
     def explain_discards(self, corrections: Sequence[Correction], system: System) -> list[str]:
-        """Return the texts of the corrections that may invalidate some of the work on a system."""
+        """Return, for the report, the errors of earlier versions for which saved work may be discarded.
+
+        `corrections` are the corrected errors that may affect this spec. Those that all the work's
+        writers had corrected are left out, and so are those in reductions that the work cannot have used.
+        """
         known = self._list_common_corrections()
         missing = [correction for correction in corrections if correction.name not in known]
         proofs = (result for result in self.results.values() if result.proved)
@@ -106,7 +110,11 @@ class SavedWork:
         return texts
 
     def choose_generation(self, system: System) -> Generation:
-        """Return the reductions to rebuild. States matter more than results, and the latest work most."""
+        """Return the release whose reductions must be imitated, so that the saved work fits their results.
+
+        The work may come from several releases, and the latest is chosen. Saved states decide if there
+        are any, and otherwise the valid results, preferably those with proofs.
+        """
         released = self.released
         generations = set(released.generations) if released else set()
         for manifest in self.searches.values():

@@ -25,7 +25,10 @@ _OF_MEMBERS = ("deliver", "show", "apply")
 
 
 def compares_in_alternatives(job: Job, _: System) -> bool:
-    """Return whether the alternatives of a message pattern compare a value that can change."""
+    """Return whether the alternatives of a message pattern compare a value that can change.
+
+    In earlier releases, a name that such alternatives bind could then change its value.
+    """
     program = unchosen(job)
     statements = list(_list_statements(program))
     mutable = {statement.name for statement in statements if isinstance(statement, s.SetLocal)}
@@ -42,7 +45,10 @@ def compares_in_alternatives(job: Job, _: System) -> bool:
 
 
 def has_idle_member(job: Job, _: System) -> bool:
-    """Return whether a role belongs to the group of a history only by code that cannot run."""
+    """Return whether a role belongs to the group of a history only by code that cannot run.
+
+    Earlier releases could leave such a role out of the group.
+    """
     program = note_recorders(unchosen(job))
     idle = {recorder for recorder in program.recorders if recorder.method in _OF_MEMBERS}
     if not idle:
@@ -56,7 +62,10 @@ def has_idle_member(job: Job, _: System) -> bool:
 
 
 def has_nested_log(job: Job, _: System) -> bool:
-    """Return whether a node that can crash has a sequence inside a buffered variable."""
+    """Return whether a node that can crash has a sequence inside a buffered variable.
+
+    In earlier releases, unsynced appends to such a sequence never survived a crash.
+    """
     program = unchosen(job)
     stopping = {fault.role for fault in program.faults if fault.name in STOPPING}
     for variable in program.variables:
@@ -68,7 +77,10 @@ def has_nested_log(job: Job, _: System) -> bool:
 
 
 def may_stall_server(job: Job, system: System) -> bool:
-    """Return whether a fault of a node could keep a component from taking a `shared` step."""
+    """Return whether a fault of a node could keep a component from taking a `shared` step.
+
+    In earlier releases, a database, queue or topic did nothing while its clients were down or paused.
+    """
     program = unchosen(job)
     delayed = {f.role.name for f in program.faults if f.role and f.name in (PAUSE, SLOW)}
     shared = {action.name for code in program.codes for action in code.actions if action.is_shared}
@@ -78,7 +90,10 @@ def may_stall_server(job: Job, system: System) -> bool:
 
 
 def repeats_atomic_events(job: Job, system: System) -> bool:
-    """Return whether a loop that exchanges no messages records events in an `atomic` block."""
+    """Return whether a loop that exchanges no messages records events in an `atomic` block.
+
+    Earlier releases counted such a client as deadlocked.
+    """
     program = unchosen(job)
     if not (program.histories and any(isinstance(p, NoDeadlock) for p in system.properties)):
         return False

@@ -82,7 +82,11 @@ _RELEASES = (
 
 
 def accept_earlier_counts(job: Job, surprises: Sequence[Surprise], options: Options) -> Comparison:
-    """Remove the surprises about counts that an earlier release gave. A limit makes them unknown."""
+    """Accept each `expect` line whose number of states or steps is what an earlier release would find.
+
+    `surprises` are the unmet expectations. The spec is checked again as each release compiled it, newest
+    first. Return those that stay unmet, and a note for each of the others. A limit makes them unknown.
+    """
     comparison = Comparison(tuple(surprises))
     notes: list[str] = []
     later: Rewrite | None = None
@@ -102,9 +106,9 @@ def _accept(
     release: _Release,
     later: Rewrite | None,
 ) -> Comparison:
-    """Remove the surprises about counts that one release gave.
+    """Remove the unmet expectations whose counts are right if the spec is compiled as `release` did.
 
-    `later` gives the lowering with which the counts were last compared.
+    `later` is the way of compiling with which the counts were last compared, or None for the present one.
     """
     counts = set(map(describe_count, job.expectations))
     miscounts = [
@@ -124,7 +128,7 @@ def _accept(
         unmet_earlier = [other for other in earlier if _is_same_subject(surprise, other)]
         if surprise not in miscounts or not all(other.unknown for other in unmet_earlier):
             unmet.append(surprise)
-        elif unmet_earlier:
+        elif unmet_earlier:  # and all of them are unknown
             stopped = f"a limit stopped the comparison with the count of dsmc {release.version}"
             found = f"{surprise.found}, and {stopped}"
             unmet.append(replace(surprise, found=found, unknown=True))
@@ -137,7 +141,10 @@ def _accept(
 
 
 def _is_same_subject(miscount: Surprise, other: Surprise) -> bool:
-    """Is `other` about the same count? A property with another verdict has no length to compare."""
+    """Return whether an unmet expectation of the earlier check is about the same line as a wrong count.
+
+    It also is if the property has another verdict there: `violated in 5 steps` then fails as `violated`.
+    """
     is_of_verdict = bool(other.property) and miscount.expected.startswith(f"{other.expected} in ")
     return other.expected == miscount.expected or is_of_verdict
 
@@ -145,7 +152,10 @@ def _is_same_subject(miscount: Surprise, other: Surprise) -> bool:
 def _compare_earlier(
     job: Job, miscounts: list[Surprise], options: Options, earlier: Rewrite, later: Rewrite | None
 ) -> Sequence[Surprise]:
-    """Return the surprises of the earlier lowering. It needs no search if it gives the same system."""
+    """Check a spec as an earlier release compiled it, and return the expectations that are unmet there.
+
+    If `earlier` gives the same system as `later`, with which the `miscounts` were found, no search is needed.
+    """
     names = tuple(surprise.property for surprise in miscounts)
     selected = names if all(names) else options.properties or None
     variant = derive(job, properties=selected, rewrite=earlier)
