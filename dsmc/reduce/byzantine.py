@@ -113,6 +113,7 @@ class _Turn:
     """The step in which a node of one role turns Byzantine. From then on, its `up` flag is false."""
 
     def __init__(self, network: Network, step: Step) -> None:
+        """Classify the variables that the `step` of turning Byzantine writes, and those of a correct node."""
         role = step.locals[0].type
         assert isinstance(role, t.Role)
         self.role = role

@@ -132,6 +132,10 @@ class _Search:
         taken: Sequence[y.Action],
         decided: set[str],
     ) -> None:
+        """Prepare to search the reduced system for a counterpart of a run of the unreduced one.
+
+        The run has these `states` and `taken` actions, and violates or witnesses the `decided` properties.
+        """
         stage = follower.stage
         self._stage = stage
         self._target = follower.target

@@ -214,6 +214,10 @@ class CheckFolder:
     """Saves and resumes the searches and hunts of one check."""
 
     def __init__(self, path: Path, inputs: str, job: Job, system: System, options: Options) -> None:
+        """Read the saved work in a folder, and find which of it this check may use. Raises `Mistakes`.
+
+        `inputs` is the hash of the user's sources and settings.
+        """
         self.path = path
         self._resume = options.resume
         self._hash = functools.cache(hash_system)

@@ -351,7 +351,10 @@ def _may_choose_pending_results(_: Job, system: System) -> bool:
 
 
 def _has_undefined_start(_: Job, system: System) -> bool:
-    """Return whether the mapping of a `refines` is undefined in some initial state."""
+    """Return whether the mapping of a `refines` is undefined in some initial state.
+
+    Earlier versions reported that as a range error.
+    """
     conditions = [p.initial for p in system.properties if isinstance(p, Transition) and p.refines]
     if not conditions:
         return False

@@ -162,7 +162,11 @@ class SavedSearch(Frozen):
         )
 
     def _make_goal(self, query: Query, attempt: Attempt) -> Goal:
-        """Return the attempt's goal, in the property numbers of the saved system and without traces."""
+        """Return what the saved search must look for, in the property numbers of its own system.
+
+        It records no traces, since they would be in the states of that system. It stops at any *alarm*: a
+        violation after which its reductions prove nothing.
+        """
         all_properties = frozenset(range(len(self.numbers)))
         is_exhaustive = attempt.liveness or (query.question.exhaustive and not self._is_reduced)
         goal = query.question.make_goal(attempt.properties, exhaustive=is_exhaustive)

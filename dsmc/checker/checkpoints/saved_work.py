@@ -28,6 +28,7 @@ class SavedWork:
     """The saved searches by folder, and the finished results by file. Raises `Mistakes` for damage."""
 
     def __init__(self, path: Path, *, with_results: bool = True) -> None:
+        """Read the saved searches and results in a folder. Earlier formats are left to `ReleasedWork`."""
         self._path = path
         self.searches = {
             folder: manifest

@@ -225,7 +225,10 @@ def _build_renumbering(abandoned: Abandoned) -> s.Block:
 
 
 def _renumber_requests(abandoned: Abandoned) -> s.Statement:
-    """Return code that replaces the abandoned numbers in the requests that are in flight."""
+    """Return code that replaces the abandoned numbers in the requests that are in flight.
+
+    A number is abandoned once its client awaits no reply to it. Each gets the client's lowest such number.
+    """
     echo = abandoned.echo
     channel = echo.request.channel
     request = x.Local(own("abandoned.request"), echo.request.element)
@@ -246,7 +249,11 @@ def _renumber_requests(abandoned: Abandoned) -> s.Statement:
 
 
 def _renumber_store(abandoned: Abandoned, store: Store) -> s.Statement:
-    """Return code that replaces the abandoned numbers in all entries of the server's store."""
+    """Return code that renumbers the abandoned requests which a server has saved to answer later.
+
+    A number is abandoned once its client awaits no reply to it. `store` has the variables that hold each
+    saved number and its client.
+    """
     # The store may be a nested map. Make one loop variable for each level of keys.
     keys: list[x.Local] = []
     level = store.numbers.type

@@ -53,6 +53,7 @@ class Detours:
     """The detours of one process."""
 
     def __init__(self, process: Process) -> None:
+        """For each `receive` of a process, find the condition under which it ignores its message."""
         self.process = process
         #: The steps that may lie on a detour.
         self.steps: set[Step] = set()

@@ -108,7 +108,10 @@ def _is_unconditional(network: Network, route: Route, handler: Step) -> bool:
 
 
 def _is_isolated(network: Network, handler: Step) -> bool:
-    """Return whether a handler sends nothing, and shares no changing variable with another step."""
+    """Return whether a handler sends nothing, and shares no changing variable with another step.
+
+    It then commutes with every step, so only the properties can tell when it has run.
+    """
     if not handler.writes:
         return False  # there is nothing to record: such a message is simply dead
 

@@ -64,7 +64,7 @@ def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
 
 
 def _find_obstacle(network: Network, prover: Prover, quorum: Quorum) -> Refusal | None:
-    """Return the first reason why the votes must be collected one at a time, if there is one."""
+    """Return the first reason why a quorum's votes cannot wait in flight and be received at once, if any."""
     span = locate_quorum(network, quorum.variable)
     for collector in quorum.collectors:
         route = collector.step.route

@@ -194,6 +194,11 @@ class Tally:
     def __init__(
         self, network: Network, prover: Prover, role: t.Role, variables: frozenset[str]
     ) -> None:
+        """Find the receipts that only update `variables` (*recorders*), and the steps that must follow them.
+
+        The latter are the *readers*. A recorder can wait until just before a reader of its node. Raises
+        `_NoTallyError` if that would be unsound, or there is nothing to delay.
+        """
         self._network = network
         self._prover = prover
         self._errors = RangeErrors(network, prover)
@@ -359,7 +364,10 @@ class Tally:
         return not self.variables.isdisjoint(self._network.reads(*expressions))
 
     def _is_local(self, step: Step, written: Collection[str]) -> bool:
-        """Return whether a step reads the tally, and assigns these variables, only at its own node."""
+        """Return whether a step reads the tally, and assigns the `written` variables, only at its own node.
+
+        It then commutes with the receipts of all other nodes, so only its own node's must come before it.
+        """
         if me(self._role) not in step.locals:
             return False
 
