@@ -8,6 +8,7 @@ import pytest
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Purpose
 from dsmc.reduce.monitors.rewrite import _list_supporting_classes, add_monitors, is_sequential
+from dsmc.reduce.plan import Generation
 from tests.support.common import system_of
 from tests.support.monitors import find_decided
 from tests.support.specs.transactions import write_sessions
@@ -141,6 +142,10 @@ CASES = {
     "lost update": transactions(LOST_UPDATE, "snapshot_isolation"),
     "read skew": transactions(f"1: begin; read(0, 0) | 2: {WRITE_BOTH} | 1: read(1, 1); commit"),
     "overlap": transactions(OVERLAP),
+    "unknown writer": transactions(f"1: begin; write(0, 1); write(1, 1); unknown | 2: {READ_HALF}"),
+    "doomed writer": transactions(
+        "1: begin; read(1, 2); write(0, 1) | 2: begin; read(0, 1); commit", "read_committed"
+    ),
     "graph own write": graph(MISSED_OWN_WRITE),
     "graph no version": graph("1: begin; read(0, 1); commit"),
     "graph aborted": graph("1: begin; write(0, 1) | 2: begin; read(0, 1); commit | 1: abort"),
@@ -188,7 +193,6 @@ guarantee uniform(h)""")
 BEYOND_THE_MONITOR = {
     "value": register("causal", "1: w1; w1"),
     "step": saga("step(16); end"),
-    "crashed writer": transactions("1: begin; write(0, 1)")._replace(may_crash=True),
     "dirty twin": transactions(f"1: {WRITE} | 2: begin; write(0, 1) | 3: {READ_HALF}"),
     "newer twin": transactions(
         f"1: {WRITE} | 3: begin | 2: {WRITE_BOTH} | 3: read(0, 1); read(1, 0); commit"
@@ -204,6 +208,26 @@ def test_a_monitor_rings_when_it_loses_track(name):
     system = build_system(case)
     assert not find_decided(system)
     assert find_decided(monitor(system, case.false_alarms).system)
+
+
+#: Correct histories with a write that never commits, and a committed twin of it.
+READ_ONE = "begin; read(0, 1); commit"
+UNCOMMITTED_TWINS = {
+    "crashed": transactions(f"1: begin; write(0, 1) | 2: {WRITE}")._replace(may_crash=True),
+    "unknown": transactions(f"2: {WRITE} | 1: begin; write(0, 1); unknown | 3: {READ_ONE}"),
+    "doomed": transactions(f"1: begin; write(0, 1) | 2: {WRITE} | 3: {READ_ONE} | 1: abort"),
+}
+
+
+@pytest.mark.parametrize("name", UNCOMMITTED_TWINS)
+def test_a_write_that_never_commits_rings_no_alarm(name):
+    system = build_system(UNCOMMITTED_TWINS[name])
+    assert not find_decided(system)
+    assert not find_decided(monitor(system).system)
+
+    numbers = range(len(system.properties))
+    released = add_monitors(system, numbers, generation=Generation.RELEASE_33818787)
+    assert find_decided(released.system)
 
 
 def test_a_guarantee_of_one_register_is_not_checked_key_by_key():

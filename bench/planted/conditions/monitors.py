@@ -218,9 +218,13 @@ FAULTS = {
         f"{_TEST}a_monitor_rings_when_it_loses_track[dirty twin]",
         Edit(_TRANSACTIONS, "when(may_be_dirty,", "when(x.FALSE,"),
     ),
-    "monitors: a crashed transaction wrote nothing": Fault(
-        f"{_TEST}a_monitor_rings_when_it_loses_track[crashed writer]",
-        Edit(_TRANSACTIONS, "alarm_if(has_written)", "alarm_if(x.FALSE)"),
+    "monitors: no other writer can commit": Fault(
+        f"{_TEST}a_monitor_rings_when_it_loses_track[dirty twin]",
+        Skip(_TRANSACTIONS, "TransactionMonitor._may_commit", "x.FALSE"),
+    ),
+    "monitors: a doomed transaction never commits": Fault(
+        f"{_NOTICED}[doomed writer]",
+        Edit(_TRANSACTIONS, "disj(read(self._doomed, *client), fits_nowhere)", "fits_nowhere"),
     ),
     "monitors: no newer version has the value read": Fault(
         f"{_TEST}a_monitor_rings_when_it_loses_track[newer twin]",

@@ -28,6 +28,7 @@ from dsmc.ir.names import EARLY, own
 from dsmc.ir.ops import Op
 from dsmc.ir.show import show
 from dsmc.ir.system import Observer
+from dsmc.reduce.plan import Generation
 
 #: Monitors keep relations on keys and values as bit matrices. Larger types stay with the observer.
 MAX_VALUES = 64
@@ -76,6 +77,7 @@ class Monitor(abc.ABC):
         *,
         is_sequential: bool = False,
         may_restart: bool = True,
+        generation: Generation = Generation.CURRENT,
     ) -> None:
         self.observer = observer
         self.checks = checks
@@ -86,6 +88,8 @@ class Monitor(abc.ABC):
         self.is_sequential = is_sequential
         #: Whether a client can go on after a crash.
         self.may_restart = may_restart
+        #: The checkpoint of an earlier release needs the code that this release generated.
+        self.generation = generation
 
         self.variables: list[y.Variable] = []
         #: Initialises the variables that do not start with the default of their type.

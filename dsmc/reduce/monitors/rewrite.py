@@ -49,6 +49,7 @@ from dsmc.reduce.monitors.replicas import ReplicaMonitor
 from dsmc.reduce.monitors.sagas import SagaEffectMonitor, SagaMonitor, SagaOnceMonitor
 from dsmc.reduce.monitors.sessions import SessionMonitor
 from dsmc.reduce.monitors.transactions import TransactionMonitor
+from dsmc.reduce.plan import Generation
 from dsmc.reduce.symmetry.observed import NODE_EVENTS, find_all_events, find_events, narrow
 
 #: Those that support a guarantee are tried in this order.
@@ -82,7 +83,10 @@ class _Attempt(Frozen):
 
 
 def add_monitors(
-    system: y.System, wanted: Collection[int], false_alarms: Sequence[int] = ()
+    system: y.System,
+    wanted: Collection[int],
+    false_alarms: Sequence[int] = (),
+    generation: Generation = Generation.CURRENT,
 ) -> Monitored | None:
     """Return the system with monitors for the `wanted` properties, or None if no observer is replaced.
 
@@ -123,6 +127,7 @@ def add_monitors(
             clients,
             is_sequential=is_sequential(system, observer),
             may_restart=has_restarting_client(system),
+            generation=generation,
         )
         # Guarantees with equal checks on one history use the first such monitor.
         key = (observer.history.name, attempt.checks)

@@ -11,6 +11,9 @@ If a value recurs, a read is attributed to the newest version with that value, w
 that the observer accepts. A transaction is *doomed* if that may be no committed version, or if its writes may
 not be in commit order. It then rings the alarm if it commits.
 
+The writes of a transaction that crashes or is doomed explain no read here, and the observer can ignore them
+too. The argument is in docs/design/monitors.md, "Commit order".
+
 A protocol that serializes in another order raises a false alarm, and is left to `dependencies`.
 """
 
@@ -43,6 +46,7 @@ from dsmc.reduce.monitors.monitor import (
     some,
     when,
 )
+from dsmc.reduce.plan import Generation
 
 _COMMITTED = "read_committed"
 _SNAPSHOT = "strong_snapshot_isolation"
@@ -168,8 +172,13 @@ class TransactionMonitor(Monitor):
     def _crash(self, client: Client) -> s.Block:
         """Return code that ends the transaction of a client that crashes or gives up.
 
-        Its writes remain versions of unknown outcome. This monitor cannot keep those, so it gives up.
+        Its outcome is unknown, so the observer counts it only if a committed transaction has read from it.
+        This monitor explains each read by a committed version, or dooms the reader. So it can forget the
+        writes. If the outcome is recorded after all, that is a range error, and the observer takes over.
         """
+        if self.generation > Generation.RELEASE_33818787:
+            return self._close(client)
+
         has_written = is_nonempty(read(self._writes, *client)) if self.checks else x.FALSE
         return (self.alarm_if(has_written), *self._close(client))
 
@@ -190,9 +199,10 @@ class TransactionMonitor(Monitor):
         def is_other_writer(other: Client) -> x.Expr:
             is_reader = conj(*map(x.equal, client, other))
             wrote_value = conj(is_some(value), x.equal(read(self._writes, *other, key), value))
-            return conj(x.negation(is_reader), wrote_value)
+            return conj(x.negation(is_reader), wrote_value, self._may_commit(other))
 
-        # If another open transaction has written this value, the read may have seen uncommitted data.
+        # If another open transaction has written this value and commits, the observer may take that newer
+        # version for the source of the read.
         may_be_dirty = self.any_client(is_other_writer)
         own_write = read(self._writes, *client, key)
         read_own_write = when(differs(own_write, value), self._doom(client))
@@ -200,6 +210,12 @@ class TransactionMonitor(Monitor):
             when(may_be_dirty, self._doom(client)),
             s.If(is_some(own_write), (read_own_write,), self._read_committed(client, key, value)),
         )
+
+    def _may_commit(self, client: Client) -> x.Expr:
+        """Return a condition that holds if the client's transaction can still commit without an alarm."""
+        if self.generation > Generation.RELEASE_33818787:
+            return x.negation(read(self._doomed, *client))
+        return x.TRUE
 
     def _read_committed(self, client: Client, key: x.Expr, value: x.Expr) -> s.Block:
         """Return the code for a read of a key that the transaction has not written.
