@@ -53,7 +53,8 @@ class Outcome(Frozen):
         ledger = self.ledger
         statistics = self.statistics
         for doubt in self.doubts:
-            if doubt.properties is None or doubt.properties:
+            touches_all = doubt.properties is None
+            if touches_all or doubt.properties:
                 ledger = ledger.retract(doubt.properties)
                 depth = statistics.complete_depth if doubt.kind is DoubtKind.ALARM else 0
                 statistics = replace(statistics, complete=False, complete_depth=depth)
@@ -111,6 +112,6 @@ class Findings(Frozen):
     def is_final(self) -> bool:
         """Whether more time and memory would lead to the same findings."""
         outcome = self.outcome
-        is_finished = outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL
-        is_finished |= not outcome.statistics.stopped
+        is_endless = outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL
+        is_finished = is_endless or not outcome.statistics.stopped
         return is_finished and not outcome.ledger.open

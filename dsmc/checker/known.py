@@ -43,7 +43,8 @@ class KnownResults:
         """
         self.inspect(result)
         if result.is_unexplained:
-            if self.decided.setdefault(result.name, result) is result:
+            stored = self.decided.setdefault(result.name, result)
+            if stored is result:
                 self._on_validated(result)
             return
         if result.verdict is not Verdict.UNKNOWN:

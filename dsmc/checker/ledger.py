@@ -194,8 +194,9 @@ def _choose(earlier: Entry, later: Entry) -> Entry:
 
 def _join_undecided(earlier: Open | Bounded, later: Open | Bounded) -> Open | Bounded:
     """Merge two undecided entries. Keep the latest reason, and the latest scopes such as "without faults"."""
-    explained = (entry for entry in (later, earlier) if isinstance(entry, Open) and entry.note)
-    return replace(next(explained, later), scopes=later.scopes or earlier.scopes)
+    with_reason = (entry for entry in (later, earlier) if isinstance(entry, Open) and entry.note)
+    chosen = next(with_reason, later)
+    return replace(chosen, scopes=later.scopes or earlier.scopes)
 
 
 def is_witness(prop: y.Property) -> bool:
@@ -210,8 +211,9 @@ def match_properties(source: Sequence[y.Property], target: Sequence[y.Property])
 
     Either may lack properties of the other, for example an assertion in code that was removed.
     """
-    numbers = {_identify(prop): n for n, prop in enumerate(target)}
-    return {n: numbers[key] for n, key in enumerate(map(_identify, source)) if key in numbers}
+    target_numbers = {_identify(prop): n for n, prop in enumerate(target)}
+    source_keys = [_identify(prop) for prop in source]
+    return {n: target_numbers[key] for n, key in enumerate(source_keys) if key in target_numbers}
 
 
 def _identify(prop: y.Property) -> tuple[object, str]:
@@ -247,14 +249,18 @@ class Ledger(Frozen):
     @property
     def with_run(self) -> frozenset[int]:
         """The properties that have a counterexample or witness, in this system or in a variant of it."""
-        found = {n: e.entry if isinstance(e, Transferred) else e for n, e in self.entries.items()}
-        return frozenset(Ledger(found).runs)
+        return frozenset(self._unwrap_transferred().runs)
 
     @property
     def without_run(self) -> frozenset[int]:
         """The properties that are proved to have no counterexample or witness, here or in a variant."""
-        found = {n: e.entry if isinstance(e, Transferred) else e for n, e in self.entries.items()}
-        return Ledger(found).proved
+        return self._unwrap_transferred().proved
+
+    def _unwrap_transferred(self) -> Ledger:
+        """Return the ledger as if the entries from other systems had been made for this one."""
+        return Ledger(
+            {n: e.entry if isinstance(e, Transferred) else e for n, e in self.entries.items()}
+        )
 
     @property
     def proofs(self) -> dict[int, Proved]:
@@ -364,10 +370,10 @@ class Ledger(Frozen):
             entry = entry.entry
         if isinstance(entry, RunFound | CaseFound):
             return Verdict.HOLDS if wants_run else Verdict.VIOLATED
-        if isinstance(entry, Proved) and not (
-            self.is_cut_off(probed, number) or self.is_inconclusive(probed, number)
-        ):
-            return Verdict.VIOLATED if wants_run else Verdict.HOLDS
+        if isinstance(entry, Proved):
+            may_hide_run = self.is_cut_off(probed, number) or self.is_inconclusive(probed, number)
+            if not may_hide_run:
+                return Verdict.VIOLATED if wants_run else Verdict.HOLDS
         return Verdict.UNKNOWN
 
     def is_cut_off(self, probed: Probed, number: int) -> bool:
@@ -405,7 +411,7 @@ def record_hits(found: SearchResult, runs: Mapping[int, RunFound]) -> Ledger:
     states, so its runs are real, but may not be the shortest.
     """
     if found.precision is Precision.FEW_ZONES:
-        return Ledger({n: replace(one, shortest=one.run is NOT_TOLD) for n, one in runs.items()})
+        return Ledger({n: replace(hit, shortest=hit.run is NOT_TOLD) for n, hit in runs.items()})
     return Ledger(runs if found.precision is Precision.EXACT else {})
 
 
@@ -414,10 +420,13 @@ def record_reduced_search(found: SearchResult, claims: Claims) -> Ledger:
 
     Its runs count once they are lifted, so a property with a spurious run has no entry.
     """
-    ledger = Ledger({claims.numbers[n]: e for n, e in _record_end(found, claims.switches).items()})
-    if found.precision is Precision.COARSE and not claims.stop_at <= ledger.proved:
+    entries = _record_end(found, claims.switches)
+    ledger = Ledger({claims.numbers[own]: entry for own, entry in entries.items()})
+    may_have_alarm = not claims.stop_at <= ledger.proved
+    if found.precision is Precision.COARSE and may_have_alarm:
         return ledger.retract()  # after an alarm, a monitor no longer follows its observer
-    return ledger.retract(ledger.proved - claims.proves)
+    not_preserved = ledger.proved - claims.proves
+    return ledger.retract(not_preserved)
 
 
 def _record_end(found: SearchResult, reductions: tuple[str, ...]) -> dict[int, Entry]:
@@ -461,10 +470,13 @@ def record_static_proofs(claims: Claims, known: Ledger) -> Ledger:
 
 def record_invariant(confirmed: Confirmed) -> Ledger:
     """Record the properties that an inductive invariant implies."""
-    lemmas = f"{confirmed.lemmas:,} lemma{'s' * (confirmed.lemmas != 1)}"
-    what = f"an inductive invariant of {lemmas}" if confirmed.lemmas else "it without lemmas"
-    if confirmed.stated and not confirmed.lemmas:
+    if confirmed.lemmas:
+        noun = "lemma" if confirmed.lemmas == 1 else "lemmas"
+        what = f"an inductive invariant of {confirmed.lemmas:,} {noun}"
+    elif confirmed.stated:
         what = "that the stated invariants suffice"
+    else:
+        what = "it without lemmas"
     proof = Proved(confirmed.reductions, f"Z3 confirmed {what}")
     return Ledger(dict.fromkeys(sorted(confirmed.properties), proof))
 

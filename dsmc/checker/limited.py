@@ -35,7 +35,8 @@ _NAMING_SECONDS = 1.0
 def enforce_limits(limits: Limits) -> AbstractContextManager[None]:
     """Enforce the time that is left of these limits, and their memory."""
     total = None if limits.seconds is None else limits.all_seconds
-    return enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0))
+    spent = limits.all_seconds - (limits.seconds or 0)
+    return enforce(total, limits.memory, spent)
 
 
 def run_limited(
@@ -49,7 +50,7 @@ def run_limited(
     report = None
     with catch_stop() as caught, enforce_limits(limits):
         report = check()
-    if report is None:
+    if report is None:  # `catch_stop` has swallowed the exception that ended the check
         return report_stop(caught.reason, time.perf_counter() - began)
     # Ctrl-C may have come after the last poll.
     return replace(report, interrupted=True) if caught.reason else report

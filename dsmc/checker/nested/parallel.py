@@ -26,9 +26,14 @@ def is_parallel(options: Options) -> bool:
 
 
 def share_machine(options: Options, workers: int) -> tuple[Options, int | None]:
-    """Return the options of one among so many concurrent checks, and its default memory limit."""
-    threads = options.threads or (1 if options.cluster else max(1, cores() // workers))
-    memory = most_bytes() // workers if options.cluster in ("", "local") else None
+    """Divide the cores and memory among `workers` concurrent checks.
+
+    Return the options of one check, and its share of the memory, which is unknown on a remote cluster.
+    """
+    default_threads = 1 if options.cluster else max(1, cores() // workers)
+    threads = options.threads or default_threads
+    is_on_this_machine = options.cluster in ("", "local")
+    memory = most_bytes() // workers if is_on_this_machine else None
     return replace(options, threads=threads, cluster="", workers=0), memory
 
 
@@ -57,24 +62,27 @@ def run_checks(
 
     def schedule(workers: int) -> Iterator[tuple[T, Options, Watcher | None]]:
         """Yield the arguments of each check, at the moment when a worker is free for it."""
-        own = options
+        task_options = options
         if is_parallel(options):
-            own, memory = share_machine(options, workers)
-            own = replace(own, limits=replace(limits, memory=limits.memory or memory))
+            task_options, memory = share_machine(options, workers)
+            task_options = replace(
+                task_options, limits=replace(limits, memory=limits.memory or memory)
+            )
 
         weight_left = sum(map(weigh, tasks))
         for index, task in enumerate(tasks):
             seconds = seconds_left()
-            if index and seconds == 0:
-                return
+            if index > 0 and seconds == 0:
+                return  # the time is up, but the first task always starts
             if seconds:
                 seconds *= min(1.0, workers * weigh(task) / weight_left)
             weight_left -= weigh(task)
             watch = watch_next(results)
             if watch and is_parallel(options):
-                watch(Progress(0, 0, 0, 0, 0.0))
+                # A watcher cannot follow the task to a worker, so it only learns of the start.
+                watch(Progress(states=0, transitions=0, depth=0, frontier=0, seconds=0.0))
                 watch = None
-            yield task, replace(own, limits=own.limits.with_left(seconds)), watch
+            yield task, replace(task_options, limits=task_options.limits.with_left(seconds)), watch
 
     with (
         catch_stop() as caught,

@@ -22,10 +22,10 @@ class _Analysis:
 
     def __init__(self, request: Preparation, static: Prepared) -> None:
         self._request = request
-        self._static = static
+        self._static_result = static
         self._allowed = request.reductions
         #: Whether another turn might find more.
-        self._is_open = True
+        self._may_find_more = True
         self.better: tuple[Reduced, ...] = ()
 
     def _conclude(self, prepared: Prepared, *, is_better: bool) -> Gain:
@@ -34,7 +34,7 @@ class _Analysis:
         A doubt about the analysis is reported, but withdraws no proof: the search has not used its result.
         """
         self.better = prepared.parts if is_better else ()
-        self._is_open = prepared.is_partial
+        self._may_find_more = prepared.is_partial
         doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
         return Gain(doubts=doubts, restarts=bool(self.better), work=prepared.work)
 
@@ -46,8 +46,8 @@ class OrderFinder(_Analysis):
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
         """Offer a turn, unless the solver has run already or a protocol reduction applies."""
-        is_needless = self._allowed.solves or self._static.parts[0].is_rewritten
-        if self._is_open and self._allowed.partial_order and not is_needless:
+        is_needless = self._allowed.solves or self._static_result.parts[0].is_rewritten
+        if self._may_find_more and self._allowed.partial_order and not is_needless:
             yield Reason.SOLVER_REDUCTIONS
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
@@ -62,10 +62,10 @@ class OrderFinder(_Analysis):
             reductions=replace(self._allowed, patience=0),  # 0 means "now"
             work=turn.work,
         )
-        variables = len(self._static.parts[0].system.variables)
-        is_smaller = any(len(part.system.variables) < variables for part in prepared.parts)
-        has_sets = any(part.hints.stubborn for part in prepared.parts)
-        return self._conclude(prepared, is_better=is_smaller or has_sets)
+        variables_before = len(self._static_result.parts[0].system.variables)
+        is_smaller = any(len(part.system.variables) < variables_before for part in prepared.parts)
+        has_stubborn_sets = any(part.hints.stubborn for part in prepared.parts)
+        return self._conclude(prepared, is_better=is_smaller or has_stubborn_sets)
 
 
 class Reanalyser(_Analysis):
@@ -75,7 +75,9 @@ class Reanalyser(_Analysis):
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
         """Offer a turn if the static analysis ran out of work, or sorting by round is untried."""
-        if self._is_open and (self._static.is_partial or self._may_sort(pause.attempt.part)):
+        if not self._may_find_more:
+            return
+        if self._static_result.is_partial or self._may_sort(pause.attempt.part):
             yield Reason.STATIC_REDUCTIONS
 
     def _may_sort(self, part: Reduced | None) -> bool:
@@ -86,7 +88,8 @@ class Reanalyser(_Analysis):
         allowed = self._allowed
         if not allowed.allows("rounds") or allowed.keep_lengths:
             return False
-        was_tried = allowed.sorting <= 0 or uses_switch("rounds", self._static.parts)
+        was_due_at_once = allowed.sorting <= 0  # so the static reductions have tried it
+        was_tried = was_due_at_once or uses_switch("rounds", self._static_result.parts)
         return not was_tried and part is not None and _can_sort(part.system)
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
@@ -97,8 +100,8 @@ class Reanalyser(_Analysis):
         sort_now = replace(self._allowed, sorting=0.0)
         prepared: Prepared = yield replace(self._request, reductions=sort_now, work=turn.work)
 
-        has_finished = self._static.is_partial and not prepared.is_partial
-        is_new = has_finished and prepared.parts != self._static.parts
+        has_finished = self._static_result.is_partial and not prepared.is_partial
+        is_new = has_finished and prepared.parts != self._static_result.parts
         return self._conclude(prepared, is_better=is_new or uses_switch("rounds", prepared.parts))
 
 
@@ -122,7 +125,7 @@ class SaturationFinder(_Analysis):
         part = pause.attempt.part
         may_try = allowed.allows("saturation") and allowed.saturating and not allowed.keep_lengths
         is_suitable = part and part.system.channels and not part.hints.stubborn
-        if self._is_open and may_try and is_suitable:
+        if self._may_find_more and may_try and is_suitable:
             yield Reason.SATURATION
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:

@@ -26,14 +26,14 @@ def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps
     A failed test becomes a doubt, so that `retry` searches again without the suspect reductions. If a limit
     stops the test, the proofs are withdrawn. A search without reductions or proofs needs no audit.
     """
-    switches = list_switches(record for part in parts for record in part.applied)
+    used_reductions = list_switches(record for part in parts for record in part.applied)
     claims = _list_claims(query, found)
-    if not (query.policy.audits and switches and claims):
+    if not (query.policy.audits and used_reductions and claims):
         return found
 
     audited: Outcome = yield Auditing(
         claims=claims,
-        switches=switches,
+        switches=used_reductions,
         transitions=found.statistics.transitions,
         parts=tuple(parts),
         length=query.audit_length,

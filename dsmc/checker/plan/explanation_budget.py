@@ -31,13 +31,17 @@ class ExplanationBudget:
         """
         if self.is_unlimited:
             return math.inf
-        deciding = self.total + running - self.spent
-        whole = max(schedule.LEAST_EXPLAINING_WORK, schedule.EXPLAINING_SHARE * deciding)
-        return min(most, share * (whole - self.spent))
+        work_for_verdicts = self.total + running - self.spent
+        budget = max(schedule.LEAST_EXPLAINING_WORK, schedule.EXPLAINING_SHARE * work_for_verdicts)
+        left = budget - self.spent
+        return min(most, share * left)
 
     @contextmanager
     def spend(self, work: float) -> Iterator[Supervisor]:
-        """Charge the attempts of a block. The supervisor abandons their searches after some `work`."""
+        """Count the work done in a `with` block as spent on explanations.
+
+        Yield a supervisor for the block's searches, which abandons them once the block has done `work`.
+        """
         before = self.total
         yield _TotalLimit(self, before + work)
         self.spent += self.total - before

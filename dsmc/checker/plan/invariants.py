@@ -20,14 +20,14 @@ class InvariantFinder:
 
     def __init__(self, query: Query, known: Ledger) -> None:
         self._query = query
-        self._open = query.question.wanted - known.decided
+        self._undecided = query.question.wanted - known.decided
         # A checkpoint cannot hold an invariant.
         self._may_try = query.policy.learns_invariant and not query.config.checkpoint
         self.found = skip_search()
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
         """Offer to learn an invariant, if that is untried and one of the user's properties is undecided."""
-        undecided = self._open - pause.decided - self._query.question.probes
+        undecided = self._undecided - pause.decided - self._query.question.probes
         if not (self._may_try and undecided):
             return
         part = pause.attempt.part
@@ -38,7 +38,7 @@ class InvariantFinder:
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
         """Try to learn an inductive invariant that implies the open properties, and return the proofs."""
         self._may_try = False
-        self.found = yield Proving(self._open - pause.decided, turn.work)
+        self.found = yield Proving(self._undecided - pause.decided, turn.work)
         if self._query.question.error in self.found.ledger.proved:
             # Without range errors, no later search can void the proofs.
             yield Announcement(self.found)
@@ -52,7 +52,9 @@ class InvariantFinder:
         This is done after all retries. A doubt about a search's reductions withdraws the proofs in its
         outcome, but these proofs do not depend on that search.
         """
-        self._open -= found.ledger.decided
-        own = self.found.ledger
+        self._undecided -= found.ledger.decided
+        learnt = self.found.ledger
+        # The learner's random runs may also have reached probes that the searches have left open.
         open_probes = self._query.question.probes - found.ledger.decided
-        return replace(found, ledger=own.select(own.proved | open_probes) + found.ledger)
+        useful = learnt.select(learnt.proved | open_probes)
+        return replace(found, ledger=useful + found.ledger)

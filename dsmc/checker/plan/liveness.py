@@ -47,20 +47,22 @@ def check_separately(query: Query, scheduler: Scheduler) -> Plan:
     """
     question = query.question
     found = skip_search()
-    if query.reductions.after:
+    if unreduced_states := query.reductions.after:
         # This decides a small system, and finds the lassos near the initial states of a large one.
-        first = query.make_first_attempt(query.reductions.after)
+        first = query.make_first_attempt(unreduced_states)
         found = yield from check_liveness(query, first, scheduler)
         if not is_over_budget(found):
             return found
-    if found.statistics.engine.name == "c":
+    if found.statistics.engine.name == "c":  # the later searches are too large for Python as well
         query = replace(query, config=replace(query.config, engine="c"))
 
-    # A lasso in a part of the graph need not be the shortest.
-    temporal = question.temporal - (found.ledger.runs.keys() - question.shortest)
+    # A lasso in a part of the graph need not be the shortest. If that is required, the property stays open.
+    refuted = found.ledger.runs.keys() - question.shortest
+    temporal = question.temporal - refuted
     wanted = question.wanted - found.ledger.decided
     open_safety = wanted - question.probes
-    if temporal - question.temporal_probes:
+    will_check_liveness = bool(temporal - question.temporal_probes)
+    if will_check_liveness:
         open_safety -= {question.error}  # the liveness search finds range errors too
 
     if open_safety:
@@ -73,7 +75,7 @@ def check_separately(query: Query, scheduler: Scheduler) -> Plan:
         if found.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
             return found
     else:
-        found = found.with_stop("")
+        found = found.with_stop("")  # the brief search's budget has left no safety property open
 
     temporal -= scheduler.ledger.decided
     if temporal <= question.temporal_probes:
@@ -134,8 +136,12 @@ def _check_unreduced(
 
     # Report the channel as the cause, since a larger budget would not help.
     stopped = growing.statistics.stopped
-    cut = [n for n, entry in found.ledger.open.items() if cause_of(entry.note) in _OUT_OF_STATES]
-    ledger = found.ledger.fill(record_stop(cut, stopped))
+    out_of_states = [
+        number
+        for number, entry in found.ledger.open.items()
+        if cause_of(entry.note) in _OUT_OF_STATES
+    ]
+    ledger = found.ledger.fill(record_stop(out_of_states, stopped))
     notes = (*found.notes, BRIEF_SEARCH)
     found = found.with_stop(stopped)
     return replace(found, ledger=ledger, pump=growing.pump, notes=notes, is_brief=True)
@@ -216,13 +222,14 @@ def check_liveness(query: Query, attempt: Attempt, scheduler: Scheduler) -> Plan
     temporal = query.question.temporal
     found = yield from search_with_tasks(query, replace(attempt, liveness=True), scheduler)
 
+    # A temporal property has an entry only if the search kept the graph, or side work decided it.
     checked = found.ledger.entries.keys()
     checked_by_search = temporal & (checked - scheduler.ledger.decided)
     if checked_by_search or query.question.required_temporal <= checked:
         return found
 
     statistics = found.statistics
-    if is_over(statistics.stopped, statistics.depth):
+    if is_over(statistics.stopped, statistics.depth):  # for example by Ctrl-C or lack of memory
         return found.add(record_stop(temporal, statistics.stopped))
 
     # The search did not keep the graph, so Python builds it.

@@ -23,12 +23,14 @@ def find_obstacle(attempt: Attempt) -> Obstacle | None:
     whose states cannot be divided runs on a single worker.
     """
     config = attempt.config
-    earlier = attempt.after
+    earlier = attempt.after  # the search whose states this one visits again, to check liveness
     if not config.cluster:
         return None
 
-    follows_small = earlier and (earlier.states <= AFTER or earlier.cause is Cause.STATE_BUDGET)
-    if attempt.budget.states or follows_small:
+    repeats_small_search = earlier and (
+        earlier.states <= AFTER or earlier.cause is Cause.STATE_BUDGET
+    )
+    if attempt.budget.states or repeats_small_search:
         return Obstacle("the state space is small", on_worker=False)
     if any(supervisor.keeps_search_short for supervisor in attempt.supervisors):
         return Obstacle("the search is short", on_worker=False)

@@ -34,23 +34,23 @@ HEAD_START = 0.75
 #: The same if single ticks may be enough. Their runs are the shortest, and list every tick.
 TICKS_HEAD_START = 2.0
 #: They lose it if the first search fills up within this share of the longest wait.
-_EARLY = 0.05
+_EARLY_SHARE = 0.05
 #: Single ticks seldom win after their head start, so a delay step then gets this multiple of their work.
 _DELAY_FACTOR = 4
 #: Their work between two turns: at least this much, and this share of all so far.
 _LEAST_TURN = 0.5
 _TURN_SHARE = 1 / 8
 # The work of the explicit engines that their transitions do not show.
-_COMPILING = 0.15
-_ANALYSING = 0.3
-_STATE = 5e-7  # to store one
-_COMBINATION = 1e-8  # for C to try one combination of choices
+_COMPILING_WORK = 0.15
+_ANALYSING_WORK = 0.3
+_STATE_WORK = 5e-7  # to store one
+_COMBINATION_WORK = 1e-8  # for C to try one combination of choices
 #: The most work of observers that one attempt pays in advance, since it may find a bug with few values.
 _MOST_OBSERVING = 20.0
 #: C does not pause within a step. If one may give more new states than this, its search is stopped at
 #: that number, and starts again with a multiple.
 _MANY_STATES = 3_000_000
-_GROWTH = 4
+_BUDGET_GROWTH = 4
 _MAY_NEED_FEWER_STATES = (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
@@ -72,7 +72,7 @@ def race(query: Query, explicit: Steps[Outcome]) -> Steps[Outcome]:
             result = yield from rival.accompany(request)
         else:
             if isinstance(request, Preparation):
-                yield from rival.charge(_ANALYSING)
+                yield from rival.charge(_ANALYSING_WORK)
             if not rival.has_won:
                 result = yield request
         if rival.has_won:
@@ -85,9 +85,10 @@ class _Rival(Supervisor):
     def __init__(self, query: Query) -> None:
         self._query = query
         #: The work of the explicit engines: of their transitions, and all other.
-        self._searched = self._charged = 0.0
+        self._search_work = self._other_work = 0.0
         self._unpaid_observing = query.facts.observing_work
-        self._due = TICKS_HEAD_START if query.facts.may_tick else HEAD_START
+        #: The work of the explicit engines at which the symbolic one gets its next turn.
+        self._next_turn_at = TICKS_HEAD_START if query.facts.may_tick else HEAD_START
         self._has_begun = self._has_ended = False
         #: What the symbolic engine has found so far.
         self.found = skip_search()
@@ -123,24 +124,25 @@ class _Rival(Supervisor):
             return self.found
         if attempt.config.engine != "python":
             # C cannot pause within a step, so it pays for one in advance.
-            yield from self.charge(_COMPILING + self._estimate_step(most_states))
+            yield from self.charge(_COMPILING_WORK + self._estimate_step(most_states))
             if self.has_won:
                 return self.found
 
-        # Only a budget of states can interrupt a very wide step.
+        # Only a budget of states can interrupt a step with more choices (`width`) than that. So the
+        # search is repeated with ever larger budgets, and the symbolic engine gets a turn in between.
         states = _MANY_STATES
         while not self._has_ended and states < min(self._query.facts.width, most_states):
             found: Outcome = yield replace(attempt, budget=Budget(states, is_exact=True))
             if found.statistics.cause is not Cause.STATE_BUDGET:
                 return found
-            yield from self.charge(_STATE * states)
+            yield from self.charge(_STATE_WORK * states)
             if self.has_won:
                 return found
-            states *= _GROWTH
-        whole: Outcome = yield attempt
-        if not self._has_begun and self._is_far_from_deadline(whole):
-            yield from self.charge(self._due)  # this ends the head start
-        return whole
+            states *= _BUDGET_GROWTH
+        final: Outcome = yield attempt
+        if not self._has_begun and self._is_far_from_deadline(final):
+            yield from self.charge(self._next_turn_at)  # this ends the head start
+        return final
 
     def _charge_observers(self) -> Steps[None]:
         """Count in advance the work that history observers will do for all the values of wide choices.
@@ -159,7 +161,9 @@ class _Rival(Supervisor):
         """
         statistics = found.statistics
         is_large = statistics.engine.name == "c" and statistics.cause is Cause.STATE_BUDGET
-        return is_large and statistics.complete_depth < _EARLY * self._query.facts.longest_wait
+        return (
+            is_large and statistics.complete_depth < _EARLY_SHARE * self._query.facts.longest_wait
+        )
 
     def _estimate_step(self, most_states: float) -> float:
         """Estimate the work that C needs for the step with the most choices.
@@ -168,32 +172,34 @@ class _Rival(Supervisor):
         """
         facts = self._query.facts
         new_states = min(facts.fixed_width, most_states, _MANY_STATES)
-        work = _COMBINATION * facts.fixed_width + _STATE * new_states
+        work = _COMBINATION_WORK * facts.fixed_width + _STATE_WORK * new_states
         if min(facts.first_steps, most_states) > _MANY_STATES:
-            work += _STATE * facts.first_steps  # few of them may give new states
+            # The initial steps may repeat states, so the budget of states need not interrupt them.
+            work += _STATE_WORK * facts.first_steps
         return work
 
     def charge(self, work: float) -> Steps[None]:
         """Count work of the explicit engines outside their searches, which may earn a turn."""
-        self._charged += work
-        yield from self._catch_up(self._searched)
+        self._other_work += work
+        yield from self._take_turn_if_due(self._search_work)
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """In a pause of the explicit search, run the symbolic engine if due. Return whether it has won."""
-        self._searched = now.work
-        yield from self._catch_up(max(now.work, _STATE * now.states))
+        self._search_work = now.work
+        yield from self._take_turn_if_due(max(now.work, _STATE_WORK * now.states))
         return self.has_won
 
-    def _catch_up(self, searched: float) -> Steps[None]:
+    def _take_turn_if_due(self, search_work: float) -> Steps[None]:
         """If a turn is due, bring the symbolic engine's work level with that of the explicit ones."""
-        work = searched + self._charged
-        if work < self._due:
+        work = search_work + self._other_work
+        if work < self._next_turn_at:
             return
-        self._due = work + max(_LEAST_TURN, _TURN_SHARE * work)
+        self._next_turn_at = work + max(_LEAST_TURN, _TURN_SHARE * work)
 
         facts = self._query.facts
-        if facts.has_delays and (self._has_begun or not facts.may_tick):
-            work *= _DELAY_FACTOR
+        ticks_have_head_start = facts.may_tick and not self._has_begun
+        if facts.has_delays and not ticks_have_head_start:
+            work *= _DELAY_FACTOR  # with long timeouts, a search tick by tick seldom wins
         yield from self._take_turn(work)
 
     def _take_turn(self, work: float) -> Steps[None]:
@@ -218,7 +224,7 @@ class _Rival(Supervisor):
                 return self.found
 
         symbolic = self.found
-        if cause is None:
+        if cause is None:  # the explicit engines have finished
             return explicit.add(symbolic.ledger.select(symbolic.ledger.runs))
 
         # Neither has finished. Keep all verdicts, and the counts of the search that got deeper.

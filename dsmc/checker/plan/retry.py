@@ -51,18 +51,18 @@ def retry(
     """
     notes: list[str] = []
     # The reductions that were turned off because they may have made the state space infinite.
-    growth: Doubt | None = None
+    growth_doubt: Doubt | None = None
     # The last complete search that proved a property. The report shows its counts.
-    proof: Outcome | None = None
+    proving_search: Outcome | None = None
     while True:
-        query = _narrow(query, found)
+        query = _drop_decided(query, found)
         last = yield from search(query)
         doubts = last.found.doubts
         trusted = last.found.retract_doubted()
         found = totals.join_attempts([found], trusted, notes)
         if last.found.statistics.complete and trusted.ledger.proved:
-            proof = last.found
-        yield from _report_incidents(last, growth)
+            proving_search = last.found
+        yield from _report_incidents(last, growth_doubt)
 
         weaker = replace(query, reason=None)
         for doubt in doubts:
@@ -70,23 +70,26 @@ def retry(
             weaker = _weaken(weaker, doubt, fallback)
             if fallback.note:
                 notes.append(fallback.note)
-            if doubt.kind is DoubtKind.RANGE_ERROR:
+            if doubt.kind is DoubtKind.RANGE_ERROR:  # the log names the purpose of the next round
                 weaker = replace(weaker, reason=Reason.RANGE_ERROR)
             if doubt.kind is DoubtKind.GROWTH and isinstance(fallback.change, Disable):
-                off = tuple(name for name in doubt.suspects if name in fallback.change.switches)
-                growth = replace(doubt, suspects=off)
+                disabled = tuple(
+                    name for name in doubt.suspects if name in fallback.change.switches
+                )
+                growth_doubt = replace(doubt, suspects=disabled)
 
         question = query.question
         doubted = _list_doubted(query, doubts)
         if question.error in doubted:  # it must be resolved even if it was not asked for
             weaker = weaker.ask(wanted=question.wanted | {question.error})
-        weaker = _narrow(weaker, found)
+        weaker = _drop_decided(weaker, found)
 
         must_end = question.is_ended_by(found.ledger.runs) or found.statistics.cause in _FINAL
         if must_end or not doubted:
-            return totals.prefer_proof(found, proof), weaker
+            return totals.prefer_proof(found, proving_search), weaker
         if not weaker.question.required:
-            return totals.prefer_proof(found.with_stop(""), proof), weaker
+            # All is decided, so it does not matter why the search ended.
+            return totals.prefer_proof(found.with_stop(""), proving_search), weaker
         would_repeat = replace(weaker, config=query.config, reason=query.reason) == query
         if would_repeat:
             assert found.statistics.stopped, "only a limit keeps a round from making progress"
@@ -105,8 +108,8 @@ def _report_incidents(last: Round, growth: Doubt | None) -> Steps[None]:
             yield Incident(doubt)
 
     # A search with stubborn sets can end although the system is infinite.
-    is_guided = any(part.hints.stubborn for part in last.parts)
-    is_finite = last.found.statistics.complete and not (last.found.doubts or is_guided)
+    has_stubborn_sets = any(part.hints.stubborn for part in last.parts)
+    is_finite = last.found.statistics.complete and not (last.found.doubts or has_stubborn_sets)
     if growth and is_finite:
         yield Incident(growth)
 
@@ -120,7 +123,7 @@ def _list_doubted(query: Query, doubts: tuple[Doubt, ...]) -> frozenset[int]:
     return doubted
 
 
-def _narrow(query: Query, found: Outcome) -> Query:
+def _drop_decided(query: Query, found: Outcome) -> Query:
     """Return the query for the properties that are still open."""
     if found.statistics.engine.name == "c":  # the next search will be too large for Python as well
         query = replace(query, config=replace(query.config, engine="c"))

@@ -30,7 +30,8 @@ def plan_searches(query: Query, tasks: Sequence[Task] = ()) -> Plan:
     if query.only_hunt:
         return (yield from _hunt_once(query, query.only_hunt))
     explicit = _check_explicitly(query, Scheduler(query, tasks))
-    if query.facts.width and not query.stays_explicit:
+    has_wide_choices = bool(query.facts.width)
+    if has_wide_choices and not query.stays_explicit:
         from dsmc.checker.plan.race import race
 
         return (yield from race(query, explicit))

@@ -12,9 +12,9 @@ class Deadline(Supervisor):
     keeps_search_short = True
 
     def __init__(self, work: float, witnesses: frozenset[int] = frozenset()) -> None:
-        self._work = work
+        self._allowed_work = work
         self._witnesses = witnesses
-        self._began: float | None = None
+        self._work_at_start: float | None = None
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """Return whether to abandon the search, because its work since the first call is used up.
@@ -22,8 +22,9 @@ class Deadline(Supervisor):
         The allowance shrinks once only `reachable` properties are open, whose witnesses matter less.
         """
         yield from ()  # a generator that makes no request
-        if self._witnesses and attempt.properties - now.decided <= self._witnesses:
-            self._work = min(self._work, WITNESS_WORK)
-        if self._began is None:
-            self._began = now.work
-        return now.work - self._began >= self._work
+        undecided = attempt.properties - now.decided
+        if self._witnesses and undecided <= self._witnesses:
+            self._allowed_work = min(self._allowed_work, WITNESS_WORK)
+        if self._work_at_start is None:
+            self._work_at_start = now.work
+        return now.work - self._work_at_start >= self._allowed_work

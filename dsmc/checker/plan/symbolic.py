@@ -40,11 +40,12 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
     may_hunt = query.policy.hunts and query.reductions.any and not question.is_counted
     query = _adapt_to_engine(query)
 
-    boundaries = WideHunter(Kind.BOUNDARIES, query, needed - temporal if may_hunt else frozenset())
-    stalls = WideHunter(Kind.STALLS, query, temporal)
+    hunted_safety = needed - temporal if may_hunt else frozenset()
+    boundary_hunter = WideHunter(Kind.BOUNDARIES, query, hunted_safety)
+    stall_hunter = WideHunter(Kind.STALLS, query, temporal)
     if may_hunt and not query.policy.is_brief:
         tasks = (*tasks, ZoneHunter(query), CoarseProver())
-    scheduler = Scheduler(query, (*tasks, boundaries, stalls))
+    scheduler = Scheduler(query, (*tasks, boundary_hunter, stall_hunter))
 
     found = yield from _check_safety_first(query, scheduler)
     rest = query.ask(temporal=question.temporal - found.ledger.decided)
@@ -55,8 +56,8 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
     # A hunt may still find a run for a property that the engine has given up on.
     attempt = Attempt(Reason.INITIAL, needed, query.config)
     if Cause.UNSUPPORTED in map(cause_of, found.list_stops()):
-        yield from scheduler.run_after(boundaries, attempt, found)
-    yield from scheduler.run_after(stalls, attempt, found)
+        yield from scheduler.run_after(boundary_hunter, attempt, found)
+    yield from scheduler.run_after(stall_hunter, attempt, found)
     return scheduler.conclude(needed, found)
 
 
@@ -68,6 +69,7 @@ def _adapt_to_engine(query: Query) -> Query:
     facts = query.facts
     reductions = query.reductions.without(_NOT_TIMED if facts.has_delays else _NOT_SYMBOLIC)
     if facts.has_delays and facts.is_punctual:
+        # Time waits for a thread, whose steps can be merged. That pays from the first state on.
         reductions = replace(reductions, after=0)
     else:
         reductions = replace(reductions, after=min(reductions.after, PYTHON_STATES))
@@ -97,10 +99,10 @@ def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
     if every run provably ends. A property that stays unknown gets the reason.
     """
     needs_liveness = bool(query.question.required_temporal)
-    # Widening may exclude range errors, and give up on another property.
-    may_go_on = (
-        found.statistics.cause is Cause.UNSUPPORTED and query.question.error in found.ledger.proved
-    )
+    # The engine may have given up on a safety property, but still have excluded range errors, which is all
+    # that liveness needs.
+    has_given_up = found.statistics.cause is Cause.UNSUPPORTED
+    may_go_on = has_given_up and query.question.error in found.ledger.proved
     if not needs_liveness or (found.statistics.stopped and not may_go_on):
         return found.add(record_stop(query.question.temporal, found.statistics.stopped))
     if query.question.error in found.ledger.runs:
@@ -116,12 +118,13 @@ def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
     if not query.question.required_temporal:
         return found.add(record_stop(query.question.temporal, found.statistics.stopped))
 
-    last = yield from reduce_liveness(query.ask(wanted=frozenset()), scheduler)
-    if last.statistics.depth:
-        found = totals.join_liveness(found, last)
+    at_rest = yield from reduce_liveness(query.ask(wanted=frozenset()), scheduler)
+    has_searched = at_rest.statistics.depth > 0
+    if has_searched:
+        found = totals.join_liveness(found, at_rest)
 
     default_reasons = record_stop(query.question.temporal, _explain_no_liveness(query))
-    reasons = default_reasons + Ledger(last.ledger.open)
+    reasons = default_reasons + Ledger(at_rest.ledger.open)
     return found.add(reasons.select(query.question.temporal))
 
 

@@ -59,10 +59,11 @@ def without_order(program: Program, system: y.System) -> Program | None:
     """
     from dsmc.reduce.protocol.network import Network
 
-    is_opaque = {route.channel.name for route in Network(system).routes} != set(system.channels)
+    recognised = {route.channel.name for route in Network(system).routes}
+    has_unknown_channel = recognised != set(system.channels)
     # A queue and a bag may test the condition of a duplication at different times.
     is_conditional = any(f.name == "duplicate" and f.when != TRUE for f in program.faults)
-    if is_opaque or is_conditional or any(decl.delay for decl in program.messages):
+    if has_unknown_channel or is_conditional or any(decl.delay for decl in program.messages):
         return None
     messages = (
         replace(decl, network=NetworkKind.UNORDERED) if decl.network is NetworkKind.FIFO else decl

@@ -19,7 +19,7 @@ from dsmc.engine.outcome import Precision
 from dsmc.engine.stop import Cause
 
 #: How many similar zones each of the hunts keeps. One with more would cost as much as the exact search.
-_WIDTHS = (1, 4, 16)
+_ZONE_LIMITS = (1, 4, 16)
 
 
 class CoarseProver:
@@ -28,11 +28,11 @@ class CoarseProver:
     kind = Kind.COARSE
 
     def __init__(self) -> None:
-        self._ended: set[int] = set()
+        self._ended_searches: set[int] = set()
 
     def list_options(self, pause: Pause) -> Iterator[int]:
         """Offer turns until the coarse search for the paused one has ended."""
-        if pause.search not in self._ended:
+        if pause.search not in self._ended_searches:
             yield pause.search
 
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
@@ -44,7 +44,7 @@ class CoarseProver:
             pause.attempt, pause.decided, turn.work, Precision.COARSE
         )
         if found.statistics.cause is not Cause.ABANDONED:
-            self._ended.add(pause.search)
+            self._ended_searches.add(pause.search)
         proof = found if found.ledger.proved and not found.doubts else None
         return Gain(doubts=found.doubts, restarts=bool(found.doubts), work=0, proof=proof)
 
@@ -57,13 +57,13 @@ class ZoneHunter:
     def __init__(self, query: Query) -> None:
         self._query = query
         #: For each search, the widths that are not exhausted yet.
-        self._widths: dict[int, list[int]] = {}
+        self._zone_limits: dict[int, list[int]] = {}
 
     def list_options(self, pause: Pause) -> Iterator[int]:
         """Offer a turn while a property needs a run, and a larger number of zones (a width) is untried."""
         question = self._query.question
         sought = pause.attempt.properties - pause.decided - question.shortest - question.probes
-        widths = self._widths.setdefault(pause.search, list(_WIDTHS))
+        widths = self._zone_limits.setdefault(pause.search, list(_ZONE_LIMITS))
         if sought and widths:
             yield pause.search
 
@@ -72,7 +72,7 @@ class ZoneHunter:
 
         It drops states, so it proves nothing. Once it has run out of states, the next turn keeps more zones.
         """
-        widths = self._widths[pause.search]
+        widths = self._zone_limits[pause.search]
         ignored = pause.decided | self._query.question.shortest
         found: Outcome = yield Approximation(
             pause.attempt, ignored, turn.work, Precision.FEW_ZONES, widths[0]

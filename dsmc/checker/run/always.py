@@ -48,6 +48,7 @@ def check_as_invariants(
     if not invariants:
         return skip_search()
 
+    # Each invariant takes the place of its formula, so all properties keep their numbers.
     properties = dict(enumerate(original.system.properties)) | invariants
     machine = original.for_system(replace(original.system, properties=tuple(properties.values())))
     safety = replace(
@@ -59,7 +60,7 @@ def check_as_invariants(
     found = decide(machine, safety)
 
     ledger = found.ledger.select(invariants.keys() - found.ledger.runs.keys())
-    with overtime():  # the runs would be lost
+    with overtime():  # the time limit must not discard runs that are already found
         for number, run in found.ledger.select(invariants.keys()).runs.items():
             share_choices(machine, run.path)
             if lasso := _find_lasso(original, number, run, fair=query.question.fair):

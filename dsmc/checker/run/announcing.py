@@ -68,7 +68,7 @@ class Announcer:
         }
         self._ledger = Ledger()
         #: The properties whose runs were already fetched from a search.
-        self._seen: set[int] = set()
+        self._fetched: set[int] = set()
         self._pending: dict[int, Run] = {}
         #: The runs whose traces were announced.
         self._explained: dict[int, Run] = {}
@@ -78,7 +78,7 @@ class Announcer:
     def add(self, ledger: Ledger) -> None:
         """Queue the runs of a search for announcement. Its proofs are ignored, as they may be retracted."""
         self._ledger += ledger.select(ledger.runs)
-        self._seen.update(ledger.runs)
+        self._fetched.update(ledger.runs)
         for number, run in ledger.runs.items():
             if number in self.followed and run is not NOT_TOLD:
                 self._pending[number] = run
@@ -90,10 +90,10 @@ class Announcer:
         Each newly decided property has its run fetched once, because the engine must reconstruct it.
         """
         if now.find_run is not None:
-            for number in sorted(now.decided - self._seen):
+            for number in sorted(now.decided - self._fetched):
                 if number in self.followed and (run := now.find_run(number)):
                     self._pending[number] = run
-                self._seen.add(number)
+                self._fetched.add(number)
         self.announce_runs()
 
     def announce_verdicts(self, runs: Mapping[int, Run]) -> None:
@@ -103,14 +103,17 @@ class Announcer:
         meanwhile. Probes, which are numbered after the user's properties, are skipped.
         """
         for number in sorted(runs.keys() - self.announced.entries.keys()):
-            if number >= len(self._properties) or runs[number] is NOT_TOLD:
+            is_probe = number >= len(self._properties)
+            is_run_built = runs[number] is not NOT_TOLD
+            if is_probe or not is_run_built:
                 continue
+            # The replay may overrun the time limit. A run that fails it is simply not announced.
             with catch_stop(self._notice), overtime(), suppress(ReplayError):
                 found = skip_search().add(record_runs({number: runs[number]}))
                 evidence = Evidence(self._target, Findings(found), self._options)
                 result = evidence.judge_unexplained(number)
                 if result.is_unexplained and self._carries_over(result, evidence, number):
-                    self._pass_on(result, evidence.conclude([number]), evidence)
+                    self._publish(result, evidence.conclude([number]), evidence)
 
     def _carries_over(self, result: Result, evidence: Evidence, number: int) -> bool:
         """Return whether a run of the searched variant is also a run of the user's program.
@@ -165,7 +168,7 @@ class Announcer:
         self.add(found.ledger)
         found = found.add(self._ledger)
         if self._is_side_check and self._target.machine.error not in found.ledger.proved:
-            return
+            return  # a range error that the main search finds later could void its proofs
         with catch_stop(self._notice):
             for number, prop in enumerate(self._properties):
                 if y.awaits_mirrors(self._target.system, prop):
@@ -175,7 +178,10 @@ class Announcer:
                     self._announce(found, number)
 
     def _announce(self, found: Outcome, number: int) -> None:
-        """Announce the verdict on a property if it is known. The faults that it needs come later."""
+        """Announce the result for a property, with its trace, if the outcome decides it.
+
+        Results that are valid only for the searched variant, and not for the user's program, are withheld.
+        """
         evidence = Evidence(self._target, Findings(found), self._options)
         ledger = evidence.conclude([number])
         if ledger.open:
@@ -183,9 +189,9 @@ class Announcer:
         for result in filter(self._is_valid, build_results(ledger, evidence)):
             self._explained |= ledger.runs
             # A later search may still find a shorter run.
-            self._pass_on(replace(result, shortest=number not in ledger.runs), ledger, evidence)
+            self._publish(replace(result, shortest=number not in ledger.runs), ledger, evidence)
 
-    def _pass_on(self, result: Result, ledger: Ledger, evidence: Evidence) -> None:
+    def _publish(self, result: Result, ledger: Ledger, evidence: Evidence) -> None:
         """Hand a result to the listener, and keep its evidence in case the check is stopped later."""
         entry = ledger.transfer(Relation.SAME_PROGRAM, evidence, evidence.system)
         self.announced = Ledger({**self.announced.entries, **entry.entries})

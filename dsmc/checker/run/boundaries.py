@@ -35,9 +35,9 @@ from dsmc.traces.runs.validate import validate
 
 FOUND = "found by trying boundary values; may not be the shortest"
 #: The states that C stores in one unit of work.
-_STATES = 1_000_000
+_STATES_PER_WORK = 1_000_000
 #: The choices that it tries in one unit, if they give no state.
-_CHOICES = 100_000_000
+_CHOICES_PER_WORK = 100_000_000
 #: The choices that are covered by the counted work of one random step.
 _CHOICES_PER_STEP = 64
 #: The values that may replace those of a run, if no step then has more than `_SHORT_STEP` choices.
@@ -76,11 +76,11 @@ def hunt_boundaries(
     hits = found.ledger.select(hunt.properties | {query.question.error}).runs
     # A longer hunt would only repeat a complete search, or find the same rejected hit again.
     ledger = hopeless if found.statistics.complete else hopeless.select(hits)
-    with overtime():  # the runs would be lost
-        machines = _build_marked(system, kept) if hits else []
-        offered = {n: _offer_runs(original, machines, n, hit) for n, hit in hits.items()}
-        for number, runs in offered.items():
-            for run in runs:
+    with overtime():  # the time limit must not discard runs that are already found
+        machines = _build_replay_machines(system, kept) if hits else []
+        candidates = {n: _list_smaller_runs(original, machines, n, hit) for n, hit in hits.items()}
+        for number, runs in candidates.items():
+            for run in runs:  # keep the smallest that replays
                 with suppress(ReplayError):
                     validate(original, number, run)
                     ledger += record_runs({number: run}, FOUND)
@@ -88,7 +88,7 @@ def hunt_boundaries(
     return Outcome(ledger, found.statistics)
 
 
-def _build_marked(system: System, kept: Boundaries) -> list[PythonMachine]:
+def _build_replay_machines(system: System, kept: Boundaries) -> list[PythonMachine]:
     """Build the machines in which the values of a hunted run are replayed and made smaller.
 
     Both report the value of each `pick`. The first has the hunt's values. The second adds small ones such
@@ -100,20 +100,20 @@ def _build_marked(system: System, kept: Boundaries) -> list[PythonMachine]:
     return [PythonMachine(cut_choices(marked, values)) for values in options]
 
 
-def _offer_runs(
+def _list_smaller_runs(
     original: PythonMachine, machines: list[PythonMachine], number: int, hit: Run
 ) -> list[Run]:
     """Return a hunted run and versions of it with smaller values, the smallest first.
 
     The `original` machine only samples wide choices. So it is given the values of each run, for the replay.
     """
-    _offer_choices(original, machines[0], number, hit)
+    _share_chosen_values(original, machines[0], number, hit)
     runs = [hit]
     for marked in machines:
         with suppress(ReplayError):  # a range error at an added value may hide a step of the run
             validate(marked, number, runs[0])
             runs.insert(0, shrink_choices(marked, number, runs[0]))
-            _offer_choices(original, marked, number, runs[0])
+            _share_chosen_values(original, marked, number, runs[0])
     return list(dict.fromkeys(runs))
 
 
@@ -126,7 +126,7 @@ def _plan_attempt(hunt: Hunt, choices: int) -> Attempt:
         budget = Budget()
     else:
         work = hunt.work
-        states = int(work * min(_STATES, _CHOICES / choices))
+        states = int(work * min(_STATES_PER_WORK, _CHOICES_PER_WORK / choices))
         budget = Budget(max(choices + 1, states), is_exact=True)  # at least one whole step
     config = SearchConfig(threads=1, engine="c", depth_first=is_random)
     return Attempt(
@@ -134,7 +134,9 @@ def _plan_attempt(hunt: Hunt, choices: int) -> Attempt:
     )
 
 
-def _offer_choices(original: PythonMachine, marked: PythonMachine, number: int, run: Run) -> None:
+def _share_chosen_values(
+    original: PythonMachine, marked: PythonMachine, number: int, run: Run
+) -> None:
     """Add the wide values that a run has chosen to those that the `original` machine tries.
 
     It only samples wide choices, and cannot solve for a value that passes an unsupported operation.

@@ -26,7 +26,7 @@ from dsmc.traces.runs.steps import ReplayError
 DELAYS = MethodNote(
     "durations are long, so one step of the search passes any time up to the next deadline"
 )
-_DEFECT = Stop(Cause.FAILED_AUDIT, detail="its delay step differs from the ticks")
+_FAULTY_DELAY_STEP = Stop(Cause.FAILED_AUDIT, detail="its delay step differs from the ticks")
 
 
 class Delays:
@@ -59,8 +59,8 @@ class Delays:
         has_false_run = len(restored) < len(runs)
         if has_false_run or (ledger.proved and not self._passes_audit):
             # The delay step is faulty, so only the runs that did replay are kept.
-            statistics = replace(found.statistics, complete=False, stopped=_DEFECT)
-            found = Outcome(record_stop(ledger.entries, _DEFECT), statistics)
+            statistics = replace(found.statistics, complete=False, stopped=_FAULTY_DELAY_STEP)
+            found = Outcome(record_stop(ledger.entries, _FAULTY_DELAY_STEP), statistics)
         ledger = Ledger({**found.ledger.entries, **restored})
         return replace(found, ledger=ledger, notes=(*found.notes, DELAYS))
 

@@ -27,16 +27,18 @@ def warn(doubt: Doubt) -> Diagnostic:
     """
     if doubt.kind.is_defect and os.environ.get(STRICT):
         raise ReductionError(doubt)
-    code, what = _WARNINGS[doubt.kind]
+    code, problem = _WARNINGS[doubt.kind]
     titles = ", ".join(SWITCHES[switch].title for switch in doubt.suspects)
     detail = f" ({doubt.detail})" if doubt.detail else ""
     # A switch without help has no flag of its own, and is turned off with the one that it needs.
-    owners = {name if SWITCHES[name].help else SWITCHES[name].needs for name in doubt.suspects}
-    flags = " ".join(flag for flag, switch in FLAGS.items() if switch in owners)
+    flagged_switches = {
+        name if SWITCHES[name].help else SWITCHES[name].needs for name in doubt.suspects
+    }
+    flags = " ".join(flag for flag, switch in FLAGS.items() if switch in flagged_switches)
     advice = f"the verdicts are not affected; `{flags}` avoids the wasted search"
     if doubt.kind.is_defect:
         advice += ". This is a bug in dsmc: please report it"
-    return Diagnostic(code, f"{what}{detail}; continued without {titles}", NOWHERE, help=advice)
+    return Diagnostic(code, f"{problem}{detail}; continued without {titles}", NOWHERE, help=advice)
 
 
 def warn_of_proof(detail: str) -> Diagnostic:

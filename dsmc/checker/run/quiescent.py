@@ -68,25 +68,33 @@ def check_quiescence(
     assert attempt.part is not None
     machine = original.for_system(attempt.part.system)
     properties = machine.system.properties
-    # The restated system has its own numbers: `numbers[own]` is that of the original.
-    numbers = [query.facts.names.index(prop.name) for prop in properties]
+    # The restated system has its own numbers: `original_numbers[own]` is that of the original.
+    original_numbers = [query.facts.names.index(prop.name) for prop in properties]
     restated = {own for own, prop in enumerate(properties) if isinstance(prop, y.Quiescent)}
-    question = _restate_question(query.question, attempt, numbers, restated, machine.error)
+    question = _restate_question(query.question, attempt, original_numbers, restated, machine.error)
     found = decide(machine, _make_safety_query(query, attempt, question))
 
     runs = found.ledger.runs
-    ledger = record_quiescence(found.ledger, machine.error, numbers)
+    ledger = record_quiescence(found.ledger, machine.error, original_numbers)
+    # A probe tests for vacuity, and needs no trace (`NOT_TOLD`).
     reached_probes = (question.probes - restated).intersection(runs)
-    ledger += record_runs({numbers[own]: NOT_TOLD for own in reached_probes})
-    with blame(_SWITCH), overtime():  # the runs would be lost
+    ledger += record_runs({original_numbers[own]: NOT_TOLD for own in reached_probes})
+    with blame(_SWITCH), overtime():  # the time limit must not discard runs that are already found
         for own in restated.intersection(runs) - question.probes:
-            if lasso := _find_lasso(original, numbers[own], machine, runs[own]):
-                ledger += record_runs({numbers[own]: lasso}, found.ledger.get_run_note(own))
+            if lasso := _find_lasso(original, original_numbers[own], machine, runs[own]):
+                ledger += record_runs(
+                    {original_numbers[own]: lasso}, found.ledger.get_run_note(own)
+                )
 
     asked = query.question.required_temporal
     unknown = asked - ledger.decided
     if attempt.config.engine == "symbolic":  # no other search follows, so these reasons are final
-        ledger += Ledger({numbers[own]: _explain(found, own, machine.error) for own in restated})
+        ledger += Ledger(
+            {
+                original_numbers[own]: _explain_undecided(found, own, machine.error)
+                for own in restated
+            }
+        )
 
     statistics = replace(
         found.statistics,
@@ -161,7 +169,7 @@ def _find_lasso(
     return None
 
 
-def _explain(found: Outcome, number: int, error: int) -> Open:
+def _explain_undecided(found: Outcome, number: int, error: int) -> Open:
     """Say why the check of a restated property may have left the temporal one undecided."""
     if error in found.ledger.runs:
         return Open(CUT_OFF)

@@ -52,18 +52,24 @@ def search_remotely(
                 actor, share = _start_actor(cluster, threads, query.limits.memory)
                 limits = replace(query.limits.with_left(seconds_left()), memory=share.memory)
                 # The supervisors stay in this process, where `watch` consults them.
-                own = replace(query, limits=limits, supervisors=())
-                there = replace(config, cluster="", threads=cluster.count_threads(share, threads))
-                attempt = replace(attempt, config=there, supervisors=())
-                task = pickle.dumps(partial(_search_task, search, machine.system, own, attempt))
+                worker_query = replace(query, limits=limits, supervisors=())
+                worker_config = replace(
+                    config, cluster="", threads=cluster.count_threads(share, threads)
+                )
+                attempt = replace(attempt, config=worker_config, supervisors=())
+                task = pickle.dumps(
+                    partial(_search_task, search, machine.system, worker_query, attempt)
+                )
                 reply, stop = _supervise(actor, task, watch)
             except BaseException as error:
-                with Interrupts():
+                with Interrupts():  # Ctrl-C must not leave a worker running
                     cluster.kill_actors()
                 is_worker_lost = isinstance(error, RayError) and not isinstance(error, RayTaskError)
                 if not is_worker_lost:
                     raise
                 continue
+
+            # The worker numbers the states of observers in its own way, so its runs are translated.
             answer: tuple[Outcome, Renumbering] = unpack_reply(reply)
             found, renumbering = answer
             renumbering.adopt(machine)

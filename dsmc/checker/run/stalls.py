@@ -46,12 +46,12 @@ def find_stalls(
     found = decide(machine, safety)
     is_abandoned = found.statistics.cause is Cause.ABANDONED
     ledger = Ledger()
-    for own, number in enumerate(numbers):
-        if run := found.ledger.runs.get(own):
+    for restated_number, number in enumerate(numbers):
+        if run := found.ledger.runs.get(restated_number):
             with suppress(ReplayError), overtime():
                 lasso = _make_lasso(original, machine, run)
                 validate(original, number, lasso, fair=query.question.fair)
-                ledger += record_runs({number: lasso}, found.ledger.get_run_note(own))
+                ledger += record_runs({number: lasso}, found.ledger.get_run_note(restated_number))
         if run or not is_abandoned:
             # More work would only repeat this result.
             ledger += record_stop([number], "")

@@ -29,9 +29,9 @@ class ResumedSearch:
     """A symbolic search that keeps its states between turns. They are reported and logged as one."""
 
     def __init__(self, accounts: RunState) -> None:
-        self._accounts = accounts
+        self._run_state = accounts
         self._paused = PausedSearches()
-        self._entry: LogEntry | None = None
+        self._log_entry: LogEntry | None = None
 
     def resume(self, attempt: Attempt, run: Callable[[Attempt], Outcome]) -> Outcome:
         """Begin or continue the search, until it ends or its supervisors abandon it.
@@ -39,8 +39,8 @@ class ResumedSearch:
         `run` logs each turn as a search of its own, so the entries and times of the turns are merged here.
         """
         found = run(replace(attempt, config=replace(attempt.config, paused=self._paused)))
-        log = self._accounts.log
-        earlier = self._entry
+        log = self._run_state.log
+        earlier = self._log_entry
         if earlier and earlier.statistics and log[-1] is not earlier:
             # Merge the entry of the earlier turns into that of this one.
             log[:] = [entry for entry in log if entry is not earlier]
@@ -49,13 +49,13 @@ class ResumedSearch:
             )
             seconds = found.statistics.seconds + earlier.seconds
             found = replace(found, statistics=replace(found.statistics, seconds=seconds))
-        self._entry = log[-1] if log else None
+        self._log_entry = log[-1] if log else None
         return found
 
     def close(self) -> None:
         """Free the states. The next turn begins another search."""
         self._paused.clear()
-        self._entry = None
+        self._log_entry = None
 
 
 class SymbolicTurns(Supervisor):
@@ -67,12 +67,12 @@ class SymbolicTurns(Supervisor):
     def __init__(self, plan: Steps[Outcome], run: Callable[[Any], Any], accounts: RunState) -> None:
         self._plan = plan
         self._run = run
-        self._accounts = accounts
+        self._run_state = accounts
         self._request: object = next(plan)
         #: The work of all turns so far.
         self._spent = 0.0
         #: The reading of the meter at which the current turn ends.
-        self._end = 0.0
+        self._turn_end = 0.0
         #: Whether the turn has ended within a search, whose request the next turn must repeat.
         self._is_paused = False
         self._search = ResumedSearch(accounts)
@@ -80,17 +80,17 @@ class SymbolicTurns(Supervisor):
 
     def proceed(self, work: float) -> TurnResult:
         """Follow the plan until it ends, or until all turns together have done some `work`."""
-        began = self._measure()
-        self._end = began + work - self._spent
+        began = self._measure_total_work()
+        self._turn_end = began + work - self._spent  # earlier turns have done a part of `work`
         self._is_paused = False
         try:
             while self._may_go_on():
-                result = self._take_request()
+                result = self._run_request()
                 if not self._is_paused:
                     self._request = self._plan.send(result)
         except StopIteration as end:
-            return TurnResult(self._keep_counts(end.value), has_ended=True)
-        self._spent += self._measure() - began
+            return TurnResult(self._merge_earlier_turns(end.value), has_ended=True)
+        self._spent += self._measure_total_work() - began
         return TurnResult(self._found, has_ended=False)
 
     def _may_go_on(self) -> bool:
@@ -98,19 +98,19 @@ class SymbolicTurns(Supervisor):
         if isinstance(self._request, Auditing):
             # The search has ended, and the explicit engines would work in vain meanwhile.
             return True
-        return self._measure() < self._end and not self._is_paused
+        return self._measure_total_work() < self._turn_end and not self._is_paused
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """Abandon the search when the turn is over. It keeps its states."""
         yield from ()  # a generator that makes no request
-        self._is_paused = self._measure() >= self._end
+        self._is_paused = self._measure_total_work() >= self._turn_end
         return self._is_paused
 
-    def _measure(self) -> float:
+    def _measure_total_work(self) -> float:
         """Return the work so far: that of the searches' transitions, and that of analyses and the solver."""
-        return self._accounts.searched + measure_work()
+        return self._run_state.searched + measure_work()
 
-    def _take_request(self) -> object:
+    def _run_request(self) -> object:
         """Run the plan's current request, and return its result.
 
         A search is paused when the turn ends, and keeps its states. The next turn repeats the request to
@@ -128,10 +128,10 @@ class SymbolicTurns(Supervisor):
         if not self._is_paused:
             self._search.close()
         runs: Ledger = self._found.ledger + found.ledger.select(found.ledger.runs)
-        self._found = self._keep_counts(Outcome(runs, found.statistics))
+        self._found = self._merge_earlier_turns(Outcome(runs, found.statistics))
         return found
 
-    def _keep_counts(self, found: Outcome) -> Outcome:
+    def _merge_earlier_turns(self, found: Outcome) -> Outcome:
         """Add the runs of earlier turns to an outcome. If it stopped short of them, use their counts."""
         before = self._found.statistics
         statistics = found.statistics

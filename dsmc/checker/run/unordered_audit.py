@@ -18,7 +18,10 @@ from dsmc.reduce.interface import Applied, ByEvents, Reduced, list_names
 
 
 def audit_unordered(runner: Runner, length: int, source: y.System, program: Program) -> bool:
-    """Return whether a program without FIFO links follows random runs of its source. If not, warn."""
+    """Test that `program`, on an unordered network, can follow random runs of the FIFO system `source`.
+
+    Return whether it can, and warn if not. `length` is a factor for the number of random steps.
+    """
     from dsmc.checker.audit.effort import scale_effort
     from dsmc.checker.audit.reductions import audit_reductions
 
@@ -30,7 +33,7 @@ def audit_unordered(runner: Runner, length: int, source: y.System, program: Prog
             doubt = tested.doubt
     except ReductionError as error:
         doubt = error.doubt
-    if caught.reason:
+    if caught.reason:  # a limit or Ctrl-C has ended the test
         return False
     if doubt:
         runner.add_warning(warn(doubt))

@@ -34,7 +34,7 @@ class VariantCache:
         #: Whether the findings lack something that another check would find. They are then never stored.
         self.is_partial = False
         self._runner = check.runner
-        self._earlier_attempts = len(check.runner.log)
+        self._first_log_index = len(check.runner.log)
         #: The work of deciding the variant, once that is known.
         self._work: float | None = None
 
@@ -62,7 +62,7 @@ class VariantCache:
         if not _is_final(runner, cut_short):
             self.is_partial = True
         if self._work is None:
-            self._work = sum(entry.work for entry in runner.log[self._earlier_attempts :])
+            self._work = sum(entry.work for entry in runner.log[self._first_log_index :])
         if self._memory and not self.is_partial:
             self._memory.keep(replace(found, work=self._work))
 

@@ -29,7 +29,7 @@ from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced, list_names, list_switches
 
 #: Every so many hunts, one searches the under-approximation.
-_TURNS = 3
+_HUNTS_PER_SEARCH = 3
 #: Every search checks these kinds of property.
 _SHARED = (y.Assertion, y.NoError)
 
@@ -49,13 +49,15 @@ class SideChecks:
         self._query = query
         self._decide = decide
         #: The system that was searched last, once there is one.
-        self._part: Reduced | None = None
+        self._searched_part: Reduced | None = None
         #: The groups of properties that need no further turn.
-        self._finished: set[frozenset[str]] = set()
+        self._finished_groups: set[frozenset[str]] = set()
         self._ledger = Ledger()
-        self._real: set[Source] = set()
+        self._real_sources: set[Source] = set()
         #: The properties that no side check has shown to be free of range errors.
-        self._may_fail = list_names(p for p in system.properties if not isinstance(p, _SHARED))
+        self._may_have_range_error = list_names(
+            p for p in system.properties if not isinstance(p, _SHARED)
+        )
         self._notes: list[str] = []
         #: Why a search was abandoned: empty if it had nothing left to decide, None if none was.
         self.stop: str | None = None
@@ -74,22 +76,25 @@ class SideChecks:
         query = self._query
         cause = found.statistics.cause
         undecided = query.question.required_safety - found.ledger.decided
-        while cause in (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT):
-            groups = self._list_groups(undecided)
-            is_enough = query.question.stop_at_any & self._ledger.with_run
-            if is_enough or not groups or self._check_alone(groups[0], math.inf).is_interrupted:
-                break
+        if cause in (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT):
+            while groups := self._list_groups(undecided):  # a checked group is not listed again
+                if query.question.is_ended_by(self._ledger.with_run):
+                    break
+                decision = self._check_alone(groups[0], math.inf)
+                if decision.is_interrupted:
+                    break
+
         if cause is Cause.ABANDONED:
             waiting = (undecided | query.question.temporal) - found.ledger.decided
             self.stop = find_stop(query, waiting, self._make_gain().transferred)
         if self.stop is None:
             return found
-        cut = (
+        abandoned = (
             number
             for number, entry in found.ledger.open.items()
             if cause_of(entry.note) is Cause.ABANDONED
         )
-        return found.with_stop(self.stop).add(record_stop(cut, self.stop))
+        return found.with_stop(self.stop).add(record_stop(abandoned, self.stop))
 
     def add_to(self, checked: Checked) -> Checked:
         """Fill the open properties of the main search's result with the verdicts of the side checks.
@@ -98,20 +103,23 @@ class SideChecks:
         hunt has found a run of the original program, since that of an approximation may be spurious.
         """
         entries = self._ledger.entries.items()
-        real = {
+        real_runs = {
             number: entry
             for number, entry in entries
-            if isinstance(entry, Transferred) and entry.source in self._real
+            if isinstance(entry, Transferred) and entry.source in self._real_sources
         }
-        errors = {
+        range_errors = {
             number: entry
             for number, entry in entries
             if isinstance(checked.ledger.entries[number], Skipped)
         }
-        ledger = Ledger({**checked.ledger.fill(self._ledger).entries, **errors, **real})
+        ledger = Ledger({**checked.ledger.fill(self._ledger).entries, **range_errors, **real_runs})
         notes = self._notes if ledger != checked.ledger else ()
         return replace(
-            checked, ledger=ledger, notes=(*checked.notes, *notes), real=frozenset(self._real)
+            checked,
+            ledger=ledger,
+            notes=(*checked.notes, *notes),
+            real=frozenset(self._real_sources),
         )
 
     def _make_gain(self) -> Gain:
@@ -132,15 +140,19 @@ class SideChecks:
             - self._ledger.decided
         )
 
-    def _name(self, numbers: Iterable[int]) -> frozenset[str]:
+    def _list_names(self, numbers: Iterable[int]) -> frozenset[str]:
         return list_names(self._system.properties[number] for number in numbers)
 
     def _adopt(self, other: Decision, relation: Relation, spurious: Collection[int] = ()) -> Ledger:
         """Keep the verdicts of a side check that are valid for this system, and return those that are new."""
         decided = other.ledger.select(other.ledger.decided)
-        valid = decided.transfer(relation, other.evidence, self._system, spurious).entries.items()
+        valid = decided.transfer(relation, other.evidence, self._system, spurious)
         known = self._ledger.entries
-        new = {n: e for n, e in valid if n not in known and not isinstance(e, Skipped)}
+        new = {
+            number: entry
+            for number, entry in valid.entries.items()
+            if number not in known and not isinstance(entry, Skipped)
+        }
         self._ledger = Ledger({**known, **new})
         return Ledger(new)
 
@@ -156,30 +168,38 @@ class SideChecks:
         """
         assert self._variant.hunted
         original, under = self._variant.hunted
-        if (turn.number + 1) % _TURNS:
+        takes_random_runs = (turn.number + 1) % _HUNTS_PER_SEARCH != 0
+        if takes_random_runs:
             hunt = Hunt(Reason.RANDOM, frozenset(), turn.work, seed=LAST_HUNTS + turn.number)
             side = replace(original, hunt=hunt)
         else:
             side = replace(under, deadline=Deadline(turn.work))
-        side = replace(side.select(self._name(self._list_open(pause))), label=side.label or "hunt")
+        open_names = self._list_names(self._list_open(pause))
+        side = replace(side.select(open_names), label=side.label or "hunt")
+
         other = self._decide(side)
         new = self._adopt(other, Relation.UNDER_APPROXIMATION, other.list_spurious(side))
         if original.parent is None:  # otherwise its runs are those of another approximation
-            self._real.update(e.source for e in new.entries.values() if isinstance(e, Transferred))
+            self._real_sources.update(
+                e.source for e in new.entries.values() if isinstance(e, Transferred)
+            )
         return self._make_gain()
 
     def _offer_groups(self, pause: Pause) -> list[frozenset[str]]:
         """Return the groups of open properties that are worth checking alone while this search is paused."""
-        if pause.attempt.traces or self._part is None:
-            self._part = pause.attempt.part or Reduced(self._system)
+        # Remember the searched system for `_check_alone`. A search without traces is only a try at a proof.
+        if pause.attempt.traces or self._searched_part is None:
+            self._searched_part = pause.attempt.part or Reduced(self._system)
         temporal = self._query.question.required_temporal
         return self._list_groups(self._list_open(pause) | temporal)
 
     def _list_groups(self, undecided: frozenset[int]) -> list[frozenset[str]]:
         """Return the groups of `undecided` properties, by name, that still deserve a check of their own."""
-        names = self._name(undecided - self._ledger.decided)
-        groups = list_groups(self._system, self._part, names) if self._part else []
-        return [group for group in groups if group not in self._finished]
+        names = self._list_names(undecided - self._ledger.decided)
+        groups = (
+            list_groups(self._system, self._searched_part, names) if self._searched_part else []
+        )
+        return [group for group in groups if group not in self._finished_groups]
 
     def _take_turn(self, pause: Pause, turn: Turn) -> Gain:
         """Check the group of properties that the scheduler has chosen."""
@@ -191,8 +211,8 @@ class SideChecks:
 
         The others may have ruled out reductions or needed an observer, so this system can be much smaller.
         """
-        assert self._part is not None
-        deadline = _Comparison(self._part, work)
+        assert self._searched_part is not None
+        deadline = _DeadlineIfSmaller(self._searched_part, work)
         names = ", ".join(p.name for p in self._system.properties if p.name in group)
         side = replace(self._variant.select(group), deadline=deadline, label=f"{names} alone")
         other = self._decide(side)
@@ -202,7 +222,7 @@ class SideChecks:
             statistics.cause is Cause.ABANDONED and deadline.is_smaller and work < math.inf
         )
         if not deserves_more_work:
-            self._finished.add(group)
+            self._finished_groups.add(group)
 
         adopted = self._adopt(self._qualify_error_proof(other, group), Relation.SAME_PROGRAM)
         if adopted.entries:
@@ -220,8 +240,8 @@ class SideChecks:
         (error,) = (n for n, p in enumerate(probed.system.properties) if isinstance(p, y.NoError))
         if ledger.judge(probed, error) is not Verdict.HOLDS:
             return other
-        self._may_fail -= group
-        withdrawn = {error} if self._may_fail else set()
+        self._may_have_range_error -= group
+        withdrawn = {error} if self._may_have_range_error else set()
         return replace(other, ledger=ledger.select(ledger.entries.keys() - withdrawn))
 
 
@@ -237,18 +257,19 @@ def list_groups(
     kept = searched.system
     blocking = list_names(p for p in kept.properties if isinstance(p, (*y.AT_REST, y.Transition)))
     # Selecting one property of an observer selects its other one too.
-    halves = [frozenset(observer.properties) for observer in system.observers]
-    blocking = blocking.union(*(both for both in halves if both & blocking))
+    pairs = [frozenset(observer.properties) for observer in system.observers]
+    blocking = blocking.union(*(pair for pair in pairs if pair & blocking))
     observed = frozenset(name for observer in kept.observers for name in observer.properties)
 
     temporal = list_names(p for p in system.properties if isinstance(p, y.Temporal))
     shared = list_names(p for p in system.properties if isinstance(p, _SHARED))
     safety = undecided - temporal - shared
     groups = [safety - hard for hard in (blocking, observed, blocking | observed) if hard]
-    return list(dict.fromkeys(filter(None, (*groups, undecided & temporal))))
+    groups.append(undecided & temporal)
+    return list(dict.fromkeys(group for group in groups if group))
 
 
-class _Comparison(Deadline):
+class _DeadlineIfSmaller(Deadline):
     """Also abandons a safety search at once if its system is no smaller than that of the paused one."""
 
     def __init__(self, paused: Reduced, work: float) -> None:
@@ -262,12 +283,14 @@ class _Comparison(Deadline):
         It counts as easier if it has fewer actions or observers, another reduction, or a property of its own.
         """
         if attempt.reason is Reason.STATIC_REDUCTIONS and (part := attempt.part):
-            own = part.system
-            other = self._paused.system
+            paused = self._paused
+            new_reductions = set(list_switches(part.applied)) - set(list_switches(paused.applied))
+            new_properties = part.names - paused.names
             self.is_smaller = (
-                len(own.actions) < len(other.actions)
-                or len(own.observers) < len(other.observers)
-                or not {*list_switches(part.applied)} <= {*list_switches(self._paused.applied)}
-                or not part.names <= self._paused.names
+                len(part.system.actions) < len(paused.system.actions)
+                or len(part.system.observers) < len(paused.system.observers)
+                or bool(new_reductions or new_properties)
             )
-        return not self.is_smaller or (yield from super().advise(attempt, now))
+        if not self.is_smaller:
+            return True
+        return (yield from super().advise(attempt, now))

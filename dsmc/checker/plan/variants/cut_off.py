@@ -39,8 +39,8 @@ def decide_cut_off(
     # There is one group for each observer, and before them one for the remaining properties.
     observed = [observer.properties for observer in observers]
     observed_names = {name for names in observed for name in names}
-    others = tuple(name for name in _list_cut_off(decision) if name not in observed_names)
-    groups = deque(dict.fromkeys((others, *observed)))
+    unobserved = tuple(name for name in _list_cut_off(decision) if name not in observed_names)
+    groups = deque(dict.fromkeys((unobserved, *observed)))
 
     deadline = Deadline(schedule.CUT_OFF_WORK)
     while groups and not decision.is_interrupted:
@@ -50,19 +50,21 @@ def decide_cut_off(
             continue
         variant = replace(original.select(names), label=f"{', '.join(names)} alone")
         system = lower(variant.program)
-        if system.observers and group == others and len(names) > 1:
+        if system.observers and group == unobserved and len(names) > 1:
             groups.extendleft((name,) for name in reversed(names))  # not all may need an observer
         if len(system.observers) == len(observers):
             continue  # the same range error would occur
 
-        other = yield from _limit_work(decide(replace(variant, system=system)), deadline)
+        rechecked = yield from _limit_work(decide(replace(variant, system=system)), deadline)
         before = decision.ledger.decided
-        decision = decision.adopt(other.select(other.ledger.decided), Relation.SAME_PROGRAM)
+        decision = decision.adopt(rechecked.select(rechecked.ledger.decided), Relation.SAME_PROGRAM)
         properties = decision.evidence.system.properties
-        found = [properties[number].name for number in sorted(decision.ledger.decided - before)]
-        if found:
-            decision = decision.remark(MethodNote(f"{', '.join(found)}: {_NOTE}"))
-        if other.reported.evidence.statistics.cause is Cause.ABANDONED:
+        newly_decided = [
+            properties[number].name for number in sorted(decision.ledger.decided - before)
+        ]
+        if newly_decided:
+            decision = decision.remark(MethodNote(f"{', '.join(newly_decided)}: {_NOTE}"))
+        if rechecked.reported.evidence.statistics.cause is Cause.ABANDONED:
             return decision.remark("--property may decide more, because it leaves out observers")
     return decision
 
@@ -73,9 +75,12 @@ def blame_range_error(decision: Decision) -> Decision:
     It does if the program has a real range error, and only that kept an over-approximation from a proof.
     """
     properties = decision.evidence.system.properties
-    entries = decision.ledger.open.items()
-    unbounded = [n for n, entry in entries if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL]
-    cut_off = [n for n in unbounded if properties[n].name in decision.cut_off]
+    unbounded = [
+        number
+        for number, entry in decision.ledger.open.items()
+        if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL
+    ]
+    cut_off = [number for number in unbounded if properties[number].name in decision.cut_off]
     if not (cut_off and decision.has_range_error):
         return decision
     if cut_off == unbounded:  # bounding the channel would decide nothing

@@ -78,8 +78,10 @@ def recheck_doubts(variant: Variant, decision: Decision) -> Plan:
     rechecked: dict[str, None] = {}
     while doubts := _list_doubts(replace(variant, program=program), decision):
         misses_step = DoubtKind.MERGED_STEP in doubts.values()
-        if decision.is_interrupted or not (misses_step or program.alike < MOST_ALIKE):
+        has_finer_program = misses_step or program.alike < MOST_ALIKE
+        if decision.is_interrupted or not has_finer_program:
             return decision
+
         if misses_step:
             events = "merged sends" if system.enough else "throws"
             program = replace(program, counts_merges=True)
@@ -87,9 +89,11 @@ def recheck_doubts(variant: Variant, decision: Decision) -> Plan:
         else:
             program = replace(program, alike=2 * program.alike)
             label = f"up to {program.alike} identical messages distinguished"
+
         # The note names the doubted counterexamples before the doubted proofs.
         numbers = sorted(doubts, key=lambda n: decision.ledger.entries[n] is _DOUBTED_PROOF)
         rechecked |= dict.fromkeys(system.properties[number].name for number in numbers)
+
         finer_variant = replace(variant, program=program, label=label, system=None)
         finer = yield from check_variant(decision.select_open(finer_variant))
         decision = decision.adopt(finer, Relation.SAME_PROGRAM)

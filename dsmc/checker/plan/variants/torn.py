@@ -50,7 +50,9 @@ def hunt_small_tears(original: Variant, decide: Callable[[Variant], Plan]) -> Pl
     if not hunted.has_counterexample or hunted.has_range_error or spurious:
         return (yield from decide(original))
 
-    skipped = yield from check_variant(replace(original, shortcut=Shortcut(Stop(Cause.ABANDONED))))
+    # A shortcut skips the search, which gives a decision on the original with every property open.
+    unsearched = replace(original, shortcut=Shortcut(Stop(Cause.ABANDONED)))
+    skipped = yield from check_variant(unsearched)
     decision = skipped.adopt(hunted, relation).remark(_REMARK)
     if decision.list_open() or not decision.evidence.may_skip_errors:
         last = yield from decide(decision.select_open(original))

@@ -30,8 +30,8 @@ def find_filling_run(machine: PythonMachine) -> Run | None:
     That suggests an infinite state space. Channels are ignored, since the engines detect their growth.
     """
     system = machine.system
-    watched = [v for v in system.variables if not (t.fixed(v.type) or v.name in system.channels)]
-    initial = some_of(machine.initial) if watched else []
+    unbounded = [v for v in system.variables if not (t.fixed(v.type) or v.name in system.channels)]
+    initial = some_of(machine.initial) if unbounded else []
     if not initial:
         return None
 
@@ -45,13 +45,14 @@ def find_filling_run(machine: PythonMachine) -> Run | None:
         for state in islice(walk(states[0], list_moves, random), 1, _LONGEST):
             states.append(state)
             values = machine.decode(state)
-            if any(_measure(v.type, values[v.name]) >= _LARGE for v in watched):
+            sizes = (_measure_largest_collection(v.type, values[v.name]) for v in unbounded)
+            if any(size >= _LARGE for size in sizes):
                 return Run(tuple(states))
     return None
 
 
-def _measure(of: t.Type, value: t.Value) -> int:
+def _measure_largest_collection(of: t.Type, value: t.Value) -> int:
     """Return the size of the largest collection in a variable, which may have one for each node."""
     if isinstance(of, t.Map):
-        return max((_measure(of.value, entry) for entry in value), default=0)
+        return max((_measure_largest_collection(of.value, entry) for entry in value), default=0)
     return len(value) if isinstance(of, t.Seq | t.Bag) else 0

@@ -40,11 +40,13 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
     system = part.system
     required = goal.list_required(part.system)
     is_saturated = "saturation" in list_switches(part.applied)
-    if part.is_rewritten or is_saturated or system.observers or part.within != TRUE:
+    is_constrained = part.within != TRUE  # by `explore while`
+    if part.is_rewritten or is_saturated or system.observers or is_constrained:
         return part
 
     full = PythonMachine(system)
-    if goal.allowed.pays < 1 and _has_fewer_states(full, _SMALL):
+    largest_share = goal.allowed.pays  # of the transitions that may remain; 1 forces the reduction
+    if largest_share < 1 and _has_fewer_states(full, _SMALL):
         decline("partial_order", f"there are fewer than {_SMALL:,} states", NOWHERE, Remedy.NONE)
         return part
 
@@ -53,7 +55,7 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
         return part
 
     sets, share = _choose_sets(sets, full, keep_lengths=goal.allowed.keep_lengths)
-    if share > goal.allowed.pays and not _has_fewer_states(StubbornMachine(sets), _TINY):
+    if share > largest_share and not _has_fewer_states(StubbornMachine(sets), _TINY):
         decline(
             "partial_order",
             f"stubborn sets would retain {share:.0%} of the transitions",
@@ -88,6 +90,7 @@ def _choose_sets(
     sample = [machine.evaluate_conditions(state) for state in _sample_states(full)]
 
     def measure_share(variant: StubbornSets) -> float:
+        # For each state, bit masks of the enabled steps and of the stubborn set.
         selected = list(map(variant.select, sample))
         taken = sum((enabled & chosen).bit_count() for enabled, chosen in selected)
         total = sum(enabled.bit_count() for enabled, _ in selected)
@@ -95,9 +98,9 @@ def _choose_sets(
 
     share = measure_share(sets.keep_lengths())
     if sets.stable and not keep_lengths:
-        lower = measure_share(sets)
-        if lower <= (1 - _STABLE_SAVING) * share:
-            return sets, lower
+        share_with_stable = measure_share(sets)
+        if share_with_stable <= (1 - _STABLE_SAVING) * share:
+            return sets, share_with_stable
     return sets.keep_lengths(), share
 
 

@@ -46,29 +46,29 @@ class Deriver(Reasons):
             case x.Local(name), _:
                 return scope.names[name].why(test)
             case _, OneOf(values) if isinstance(e.type, t.Set) and len(values) == 1:
-                return self._set(e, scope, next(iter(values)))
+                return self._why_set_equals(e, scope, next(iter(values)))
             case x.Apply(), _:
-                way = self.way(e)
-                return (
-                    self._place(*way, scope, test) if way else self._operators.apply(e, scope, test)
-                )
+                if entry := self.way(e):  # it has the form `variable[keys]`
+                    variable, keys = entry
+                    return self._why_entry(variable, keys, scope, test)
+                return self._operators.apply(e, scope, test)
             case x.Global(name), _:
-                return self._place(name, [], scope, test)
+                return self._why_entry(name, [], scope, test)
             case x.Fold(), _:
                 return self._folds.why(e, scope, test)
             case x.Cond(), _:
-                return self._cond(e, scope, test)
+                return self._why_conditional(e, scope, test)
             case x.Let(name, value, body), _:
                 inner = scope.named(name, self.thing(value, scope))
                 return self.all([self.unless_total(value, scope), self.why(body, inner, test)])
             case x.Call(), _:
-                return self._call(e, scope, test)
+                return self._why_call(e, scope, test)
             case x.IsCase(of, case), _ if isinstance(of.type, t.Option):
-                return self._is_some(of, scope, wanted=self.value(e, scope) is (case == 1))
+                return self._why_present(of, scope, wanted=self.value(e, scope) is (case == 1))
             case x.Field(of, 1, 0), OneOf(values) if isinstance(of.type, t.Option):
                 return self.why(of, scope, OneOf(frozenset((1, v) for v in values)))
             case x.Make(t.Set(), args), _:
-                return self._listed(args, scope, test)
+                return self._why_set_literal(args, scope, test)
             case x.Make(t.Option(), _, 1), NoneOf(values) if values == {(0,)}:
                 return self.unless_total(e, scope)
             case x.Convert(of, _), _ if isinstance(e.type, t.Int) and self.total(e):
@@ -76,27 +76,28 @@ class Deriver(Reasons):
             case _:
                 return self.parts(e, scope)
 
-    def _set(self, e: Expr, scope: Scope, value: frozenset[Value]) -> Id:
+    def _why_set_equals(self, e: Expr, scope: Scope, value: frozenset[Value]) -> Id:
         """Return the reasons why a set has exactly this value: it has each of its elements, and no others."""
         elements = [self.why(e, scope, Has(element)) for element in sorted(value, key=repr)]
         assert isinstance(e.type, t.Set)
-        if len(value) == t.size(e.type.of) and value:
-            return self.all(elements)
+        is_full = len(value) == t.size(e.type.of)
+        if is_full and value:
+            return self.all(elements)  # no other element exists
         return self.all([*elements, self.why(e, scope, Only(value))])
 
-    def _place(self, variable: str, keys: list[Expr], scope: Scope, test: Test) -> Id:
+    def _why_entry(self, variable: str, keys: list[Expr], scope: Scope, test: Test) -> Id:
         """Return the reasons why `variable[keys]` passes a test: the keys stay, and the entry passes.
 
         An entry that is stored in several slots must keep its exact value in each.
         """
         ranks = tuple(rank(key.type, self.value(key, scope)) for key in keys)
-        where = [self.exact(key, scope) for key in keys]
+        keys_stay = [self.exact(key, scope) for key in keys]
         slots = list(self._slots.under(variable, ranks))
         if slots == [Slot(variable, ranks)]:
-            return self.all([*where, self.slot(slots[0], scope).why(test)])
-        return self.all([*where, *(exactly(self.slot(slot, scope)) for slot in slots)])
+            return self.all([*keys_stay, self.slot(slots[0], scope).why(test)])
+        return self.all([*keys_stay, *(exactly(self.slot(slot, scope)) for slot in slots)])
 
-    def _cond(self, e: x.Cond, scope: Scope, test: Test) -> Id:
+    def _why_conditional(self, e: x.Cond, scope: Scope, test: Test) -> Id:
         """Return the reasons why `if c then a else b` passes a test.
 
         The condition keeps its value and the chosen branch passes. If both branches pass and the condition
@@ -105,35 +106,37 @@ class Deriver(Reasons):
         chosen = bool(self.value(e.condition, scope))
         branch = self.why(e.yes if chosen else e.no, scope, test)
         condition = self.truth(e.condition, scope, wanted=chosen)
-        ways = [self.all([condition, branch])]
+        alternatives = [self.all([condition, branch])]
         try:
             other = e.no if chosen else e.yes
             if self.total(e.condition) and holds(test, self.value(other, scope)):
-                ways.append(self.all([branch, self.why(other, scope, test)]))
+                alternatives.append(self.all([branch, self.why(other, scope, test)]))
         except RangeError:
             pass
-        return self.any(ways)
+        return self.any(alternatives)
 
-    def _call(self, e: x.Call, scope: Scope, test: Test) -> Id:
+    def _why_call(self, e: x.Call, scope: Scope, test: Test) -> Id:
         """Return the reasons why a call passes a test: its arguments are defined, and its body passes."""
         function = self.functions[e.function]
-        things = [self.thing(arg, scope) for arg in e.args]
-        names = {name: thing for (name, _), thing in zip(function.parameters, things, strict=True)}
-        has_values = [self.unless_total(arg, scope) for arg in e.args]
-        return self.all([*has_values, self.why(function.body, scope.only(names), test)])
+        arguments = [self.thing(arg, scope) for arg in e.args]
+        names = {
+            name: thing for (name, _), thing in zip(function.parameters, arguments, strict=True)
+        }
+        are_defined = [self.unless_total(arg, scope) for arg in e.args]
+        return self.all([*are_defined, self.why(function.body, scope.only(names), test)])
 
-    def _listed(self, args: tuple[Expr, ...], scope: Scope, test: Test) -> Id:
+    def _why_set_literal(self, args: tuple[Expr, ...], scope: Scope, test: Test) -> Id:
         """Return the reasons why a set literal such as `{a, b}` passes a test.
 
         It has a value if any argument equals that, and lacks it if all differ.
         """
         match test:
             case Has(element):
-                others = self.all([self.unless_total(arg, scope) for arg in args])
+                are_defined = self.all([self.unless_total(arg, scope) for arg in args])
                 matching = [
                     self.exact(arg, scope) for arg in args if self.value(arg, scope) == element
                 ]
-                return self.all([others, self.any(matching)])
+                return self.all([are_defined, self.any(matching)])
             case Lacks(element):
                 differs = NoneOf(frozenset({element}))
                 return self.all([self.why(arg, scope, differs) for arg in args])
@@ -142,7 +145,7 @@ class Deriver(Reasons):
             case _:
                 return self.all([self.exact(arg, scope) for arg in args])
 
-    def _is_some(self, of: Expr, scope: Scope, *, wanted: bool) -> Id:
+    def _why_present(self, of: Expr, scope: Scope, *, wanted: bool) -> Id:
         """Return the reasons why an optional value is present (if `wanted`), or absent."""
         nothing: frozenset[Value] = frozenset({(0,)})
         return self.why(of, scope, NoneOf(nothing) if wanted else OneOf(nothing))
