@@ -64,7 +64,7 @@ HISTORICAL = {
     ),
     "the proof of `no deadlock` ignores range errors": Fault(
         "reduce/test_nonblocking.py::test_the_proof_is_not_used_if_a_range_error_blocks_a_process",
-        Edit("reduce.passes", "if is_conditional else", "if False else"),
+        Edit("reduce.passes", "if needs_no_range_error else", "if False else"),
     ),
     "a stored first node is taken for a reset": Fault(
         "reduce/test_symmetry.py::test_a_stored_first_node_is_no_reset",
@@ -117,7 +117,7 @@ FALSE_PROOFS = {
     ),
     "false proof: an old grant becomes a refusal": Fault(
         "reduce/test_composition.py::test_an_old_grant_does_not_become_a_rejection",
-        Edit("reduce.rounds.blanks", "field.name in protected", "False"),
+        Edit("reduce.rounds.blanks", "field.name in discard_inputs", "False"),
     ),
     "false proof: an assertion sees a clock that is raised for a moment": Fault(
         "reduce/test_composition.py::test_an_assertion_counts_in_the_round_in_which_its_step_ends",
@@ -407,15 +407,15 @@ DELAYS = {
     ),
     "termination: time never stops": Fault(
         f"{_ENDLESS}[no wait]",
-        Edit("reduce.termination", "else self._assume(timer_runs).finish()", "else expired"),
+        Edit("reduce.termination", "return self._assume(timer_runs).finish()", "return expired"),
     ),
     "termination: a clock never reaches its end": Fault(
         f"{_ENDLESS}[stopped clock]",
-        Edit("reduce.termination", "expired if expired.changing else", "expired if False else"),
+        Edit("reduce.termination", "if expired.changing:", "if False:"),
     ),
     "delay step: it leaves `explore while`": Fault(
         "reduce/test_delay_step.py::test_other_declarations[constraint]",
-        Edit("reduce.delays.step", "self._steady.keep(self._system.within)", "x.TRUE"),
+        Edit("reduce.delays.step", "self._steadiness.keep(self._system.within)", "x.TRUE"),
     ),
     "delay step: timers run while their node is down": Fault(
         "reduce/test_delay_step.py::test_a_timer_stands_still_while_its_node_is_down",

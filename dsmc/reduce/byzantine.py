@@ -6,7 +6,7 @@ turns might as well have turned at the start and forged that vote.
 
 This preserves invariants, `reachable` goals, assertions and range errors, provided that:
 
-1. nothing else is checked, and there is no `explore while` (`_list_run_observers`);
+1. nothing else is checked, and there is no `explore while` (`_list_path_dependencies`);
 2. messages in flight are only delivered, lost, duplicated or reordered (`has_plain_channels`);
 3. a correct node can turn whenever the budget lasts (`_is_unconditional`), and that only sets its own
    variables to constants (`_only_resets_node`);
@@ -87,13 +87,14 @@ def turn_at_start(
     counterexample, so `keep_lengths` forbids it.
     """
     network = Network(replace(system, properties=tuple(properties)))
-    steps = [
+    # A turn is lowered like a crash: it takes the correct node down.
+    turn_steps = [
         step for step in network.steps if step.crashes and step.action.origin.fault == BYZANTINE
     ]
-    all_turns = {step.action.name for step in steps}
+    turn_names = {step.action.name for step in turn_steps}
 
     result = EarlyTurns(system)
-    for step in steps:
+    for step in turn_steps:
         turn = _Turn(network, step)
         obstacle = next(turn.list_obstacles(), None)
         if obstacle:
@@ -102,7 +103,7 @@ def turn_at_start(
 
         whole_budget = not keep_lengths and turn.can_use_whole_budget()
         result = EarlyTurns(
-            system=turn.move_to_start(result.system, all_turns, whole_budget=whole_budget),
+            system=turn.move_to_start(result.system, turn_names, whole_budget=whole_budget),
             roles=(*result.roles, turn.role.name),
             uses_whole_budget=result.uses_whole_budget or whole_budget,
         )
@@ -114,7 +115,7 @@ class _Turn:
 
     def __init__(self, network: Network, step: Step) -> None:
         """Classify the variables that the `step` of turning Byzantine writes, and those of a correct node."""
-        role = step.locals[0].type
+        role = step.locals[0].type  # the first parameter is the node that turns
         assert isinstance(role, t.Role)
         self.role = role
         self._network = network
@@ -138,13 +139,13 @@ class _Turn:
         )
 
         flags = {f"{role.name}.{own(name)}" for name in ("lies", "forges", "replays")}
-        #: The variables that say what a Byzantine node may do and has signed. They only become true.
-        self._powers = (flags & step.writes).union(y.Purpose.SIGNATURES.select(changed))
+        #: The variables that say what a Byzantine node may forge and has signed. They only become true.
+        self._forging_variables = (flags & step.writes).union(y.Purpose.SIGNATURES.select(changed))
 
         correct_steps = filter(self._is_step_of_correct_node, network.steps)
         written = step.writes.union(*(other.writes for other in correct_steps))
         #: The variables that differ if a node turns earlier. No other node may use them.
-        self._private = written - bookkeeping - self._powers
+        self._private_variables = written - bookkeeping - self._forging_variables
 
     def _is_step_of_correct_node(self, step: Step) -> bool:
         """Return whether a node of the role takes the step, and can do so only until it is Byzantine."""
@@ -156,18 +157,18 @@ class _Turn:
         return bool(keys) and keys[0] is not None and narrow(keys[0]) == self._node
 
     @cached_property
-    def _arbitrary(self) -> dict[str, y.Variable]:
+    def _unconstrained_twins(self) -> dict[str, y.Variable]:
         """A twin of each private variable. Nothing constrains it, so in a proof it stands for any value."""
         return {
             variable.name: internal(own(f"any.{variable.name}"), variable.type)
             for variable in self._system.variables
-            if variable.name in self._private
+            if variable.name in self._private_variables
         }
 
     @cached_property
     def _prover(self) -> Prover:
-        """A prover for the system, which also knows the unconstrained variables of `_arbitrary`."""
-        variables = (*self._system.variables, *self._arbitrary.values())
+        """A prover for the system, which also knows the unconstrained variables of `_unconstrained_twins`."""
+        variables = (*self._system.variables, *self._unconstrained_twins.values())
         return Prover(replace(self._system, variables=variables))
 
     # ------------------------------------------------------------ conditions 1 to 7
@@ -178,7 +179,7 @@ class _Turn:
         If there are none, its turn can be moved to the start. The caller takes only the first reason, so the
         checks that need the solver come last.
         """
-        yield from self._list_run_observers()
+        yield from self._list_path_dependencies()
 
         span = self._step.action.origin.span
         if not has_plain_channels(self._network):
@@ -204,7 +205,7 @@ class _Turn:
                 reason = f"`{prop.name}` depends on the variables of a Byzantine node"
                 yield Refusal(reason, prop.span, Remedy.CORRECT_NODES)
 
-    def _list_run_observers(self) -> Iterator[Refusal]:
+    def _list_path_dependencies(self) -> Iterator[Refusal]:
         """Yield a refusal for each declaration that depends on more than the values at the end of a run.
 
         Turning a node earlier keeps the values in the last state, but changes the states on the way there.
@@ -237,7 +238,7 @@ class _Turn:
         """
         for statement in s.walk(self._step.body):
             if not isinstance(statement, s.Assign | s.For | s.If | s.Mark):
-                return False
+                return False  # it may choose, block or fail
         if not all(self._is_own_entry(place.value) for place in list_targets(self._effect)):
             return False
         if self._network.sends(self._step.body):
@@ -260,10 +261,12 @@ class _Turn:
         for expr in evaluated(block):
             for access in reads(self._expand_calls(expr)):
                 is_local = by_correct_node and access.keys[:1] == (self._node,)
-                if not is_local and access.variable in self._private:
+                if not is_local and access.variable in self._private_variables:
                     shared.add(access.variable)
 
-        protected = self._private | self._powers if by_correct_node else self._private
+        protected = self._private_variables
+        if by_correct_node:
+            protected = protected | self._forging_variables
         for place in list_targets(block):
             name = place.base.name
             # A write to `up` is another fault, whose order with the turn matters.
@@ -272,7 +275,9 @@ class _Turn:
                 shared.add(name)
 
         if by_correct_node:
-            shared |= find_unguarded_reads(self._network, step, self._is_correct) & self._private
+            # What the guard reads before it tests that the node is correct could fail after the turn.
+            early_reads = find_unguarded_reads(self._network, step, self._is_correct)
+            shared |= early_reads & self._private_variables
         return shared
 
     def _expand_calls(self, expr: x.Expr, callers: tuple[str, ...] = ()) -> x.Expr:
@@ -317,24 +322,30 @@ class _Turn:
     def _tolerates_turn(self, step: Step) -> bool:
         """Return whether a step stays enabled, with the same effect, if another node turns Byzantine first.
 
-        All that the step can see of that turn is the node's new *powers*: the variables that say what it may
-        forge and has signed. So the step may read those only in guards and `require`, and a turn must keep
-        these true. `require signed(…)` passes, while `require not signed(…)` and `if signed(…)` do not.
+        All that the step can see of that turn are the variables that say what the node may forge and has
+        signed. So the step may read those only in guards and `require`, and a turn must keep these true.
+        `require signed(…)` passes, while `require not signed(…)` and `if signed(…)` do not.
         """
-        # Of a turn, only the part that grants powers can matter: the rest is private to its node.
+        # Of a turn, only the part that allows forging can matter: the rest is private to its node.
         grants = [
-            statement for statement in self._effect if s.assigned((statement,)) <= self._powers
+            statement
+            for statement in self._effect
+            if s.assigned((statement,)) <= self._forging_variables
         ]
         any_turn = (*self._pick_node(), *grants)
 
         for statement in s.walk(step.block):
-            if isinstance(statement, s.Mark) or not self._reads_powers(*s.exprs_of(statement)):
+            if isinstance(statement, s.Mark):
+                continue
+            if not self._reads_forging_variables(*s.exprs_of(statement)):
                 continue
             if not isinstance(statement, s.Require):
                 return False
             # Earlier tests may be what makes a later one defined, so they are part of the claim.
             tests = x.conjuncts(statement.condition)
-            last = max(index for index, test in enumerate(tests) if self._reads_powers(test))
+            last = max(
+                index for index, test in enumerate(tests) if self._reads_forging_variables(test)
+            )
             if not self._prover.proves_stable(conj(*tests[: last + 1]), [any_turn]):
                 return False
         return True
@@ -343,9 +354,9 @@ class _Turn:
         """Return code that binds `self` to any node of the role."""
         return tuple(picks([ranging(me(self.role))]))
 
-    def _reads_powers(self, *expressions: x.Expr) -> bool:
+    def _reads_forging_variables(self, *expressions: x.Expr) -> bool:
         """Return whether the expressions depend on what a node may forge or has signed."""
-        return not self._powers.isdisjoint(self._network.reads(*expressions))
+        return not self._forging_variables.isdisjoint(self._network.reads(*expressions))
 
     def _ignores_past(self, condition: x.Expr) -> bool:
         """Return whether a condition is independent of what a Byzantine node did while it was correct.
@@ -359,16 +370,16 @@ class _Turn:
         for statement in self._effect:
             if isinstance(statement, s.Assign) and len(statement.place.path) == 1:
                 reset.add(statement.place.base.name)  # the node's whole entry is overwritten
-        kept = self._network.reads(condition) & (self._private - reset)
-        if not kept:
+        surviving = self._network.reads(condition) & (self._private_variables - reset)
+        if not surviving:
             return True
 
-        # The condition must survive if a Byzantine node's kept variables get arbitrary values.
-        havoc = [*self._pick_node(), s.Require(x.negation(self._is_correct))]
-        for name in sorted(kept):
-            any_value = read(self._arbitrary[name], self._node)
-            havoc.append(assign(self._system.variable(name), any_value, self._node))
-        return self._prover.proves_after(condition, [tuple(havoc)], condition)
+        # The condition must stay true if these variables of a Byzantine node get arbitrary values.
+        scramble = [*self._pick_node(), s.Require(x.negation(self._is_correct))]
+        for name in sorted(surviving):
+            any_value = read(self._unconstrained_twins[name], self._node)
+            scramble.append(assign(self._system.variable(name), any_value, self._node))
+        return self._prover.proves_after(condition, [tuple(scramble)], condition)
 
     # ------------------------------------------------------------ conditions 8 and 9
 

@@ -54,10 +54,12 @@ def list_measures(variable: y.Variable) -> list[Measure]:
     If all these *measures* are constant, so is the variable. For `option<0..3>` they are whether it is none,
     whether it is some, and its number.
     """
-    return list(_split(variable, read(variable), keys=()))
+    return list(_split_into_measures(variable, read(variable), keys=()))
 
 
-def _split(variable: y.Variable, part: x.Expr, keys: tuple[x.Local, ...]) -> Iterator[Measure]:
+def _split_into_measures(
+    variable: y.Variable, part: x.Expr, keys: tuple[x.Local, ...]
+) -> Iterator[Measure]:
     """Yield *measures* for a part of a variable: simpler values that together determine that part.
 
     A termination proof shows for each that it moves in only one direction. That often holds for a field or a
@@ -67,11 +69,11 @@ def _split(variable: y.Variable, part: x.Expr, keys: tuple[x.Local, ...]) -> Ite
         case t.Map() as map_type if _count_entries(map_type, keys) <= _MAX_ENTRIES:
             key = _name_key(variable, len(keys), map_type)
             entry = x.Apply(Op.GET, (part, key), map_type.value)
-            yield from _split(variable, entry, (*keys, key))
+            yield from _split_into_measures(variable, entry, (*keys, key))
 
         case t.Option() | t.Tuple() | t.Record() | t.Message() if t.fixed(part.type):
             for component in _list_components(part):
-                yield from _split(variable, component, keys)
+                yield from _split_into_measures(variable, component, keys)
 
         case names if isinstance(names, t.NAMES) and _count_values(names) <= _MAX_VALUES:
             # Names have no order, but a value may be entered or left for good.
@@ -159,6 +161,7 @@ def list_progress(counter: y.Variable, steps: Iterable[Step]) -> Iterator[Measur
     at_later_point: list[x.Expr] = []
     has_later_loop = False
     for component in find_components(sorted(successors), list_edges):
+        # If a component has any edge within it, each of its points has one.
         is_loop = not successors[component[0]].isdisjoint(component)
         if is_loop:
             if has_later_loop:

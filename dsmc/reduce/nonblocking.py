@@ -43,6 +43,7 @@ def prove_no_deadlock(
     """
     asked = {number: prop for number, prop in enumerate(system.properties) if number not in probes}
     search_goes_on = any(isinstance(prop, _REFUTABLE) for prop in asked.values())
+    # With `explore while`, the search for range errors does not cover every state.
     if system.within != x.TRUE or not search_goes_on:
         return frozenset()
 
@@ -67,30 +68,34 @@ def _prove_progress(
     from dsmc.smt.abstraction import Prover
     from dsmc.smt.interrupts import heeded
 
-    steps = group_by_start(system)
+    steps_by_point = group_by_start(system)
     with heeded():
         prover = Prover(system)
         if generation >= Generation.RELEASE_494818C6:
             analysis = BlockingAnalysis(system, prover)
-            passable = [start for start in steps if analysis.is_passable(start, steps[start])]
+            passable = [
+                start
+                for start in steps_by_point
+                if analysis.is_passable(start, steps_by_point[start])
+            ]
             occupied = [start.is_occupied for start in passable]
-            can_pass = any_of((*occupied, analysis.build_can_resume()))
+            can_move_on = any_of((*occupied, analysis.build_can_resume()))
         else:
             # An old checkpoint resumes only in the system of its release, which knew no passable points.
             passable = []
-            can_pass = x.FALSE
+            can_move_on = x.FALSE
 
-        # In a state that is not final and where `can_pass` is false, one of the other steps must move.
-        covered = {action.name for start in passable for action in steps[start]}
+        # In a state that is not final and where `can_move_on` is false, one of the other steps must move.
+        covered = {action.name for start in passable for action in steps_by_point[start]}
         others = [action for action in system.actions if action.name not in covered]
         proved = frozenset(
             number
             for number, final in finals.items()
-            if _moves_unless(any_of((final, can_pass)), others, system, prover)
+            if _moves_unless(any_of((final, can_move_on)), others, system, prover)
         )
 
     if len(proved) < len(finals) and generation >= Generation.RELEASE_494818C6:
-        _decline_waits(steps, passable)
+        _decline_waits(steps_by_point, passable)
     return proved
 
 
@@ -103,30 +108,31 @@ def _moves_unless(
     each of these actions changes a program counter. So such a state is no deadlock.
     """
     counters = y.Purpose.COUNTER.select(system.variables)
-    writers = [action for action in actions if counters.keys() & s.assigned(action.body)]
-    steps = list(filter(_needs_only_guard, writers))
-    enabled = [quantify(x.Quantifier.EXISTS, step.params, step.guard) for step in steps]
+    counter_writers = [action for action in actions if counters.keys() & s.assigned(action.body)]
+    unblocked = list(filter(_needs_only_guard, counter_writers))
+    enabled = [quantify(x.Quantifier.EXISTS, step.params, step.guard) for step in unblocked]
     if not prover.proves(any_of((condition, *enabled))):
         return False
 
     # A step that writes a program counter could still leave it as it was.
     values = map(read, counters.values())
     moved = any_of(x.negation(x.equal(value, x.before(value))) for value in values)
-    blocks = ((*build_head(step), *step.body) for step in steps)
+    blocks = ((*build_head(step), *step.body) for step in unblocked)
     return all(prover.proves_after(x.TRUE, [block], moved) for block in blocks)
 
 
 def _needs_only_guard(action: y.Action) -> bool:
     """Return whether an action is sure to be possible wherever its guard holds, and is no fault.
 
-    A fault does not resolve a deadlock. With `names`, the guard uses definitions outside it, and so cannot be
-    tested alone.
+    A fault does not resolve a deadlock.
     """
+    is_fault = action.origin.kind is y.Kind.FAULT
+    guard_needs_definitions = bool(action.names)  # it then cannot be tested alone
     may_block = any(
         isinstance(statement, s.Pick | s.Require | s.While) or statement == s.Choose(())
         for statement in s.walk(action.body)
     )
-    return action.origin.kind.is_own and not action.names and not may_block
+    return not is_fault and not guard_needs_definitions and not may_block
 
 
 def _decline_waits(steps: Mapping[Start, Sequence[y.Action]], passable: Sequence[Start]) -> None:

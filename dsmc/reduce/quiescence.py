@@ -12,7 +12,7 @@ temporal one holds, provided that:
 2. every last state is quiescent, although faults, requests and unfair steps may be enabled
    (`_ignore_unfair`);
 3. the condition on the last state implies the formula. For `p leads to q` it is `p implies q`, if `p` lasts
-   until `q` (`_is_remembered`); otherwise a ghost variable records that `q` is awaited. `eventually q` is
+   until `q` (`_needs_no_ghost`); otherwise a ghost variable records that `q` is awaited. `eventually q` is
    similar. Any other formula must hold even if each `eventually` is met only at the end (`find_sufficient`).
 
 Slicing comes after the proof of termination. It only removes steps and changes, so it only adds quiescent
@@ -64,10 +64,12 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     """
     undecided = goal.select(system)
     temporal = _select_restatable(system, undecided)
+    # Only the spec's own properties have a `form`. The others just test those for vacuity.
     if not any(prop.form for prop in temporal):
-        return None  # only probes for vacuity are left, which have no `form`
+        return None
     if system.has_backlogs:
-        # A run may go on forever by sends and deliveries that change no state.
+        # A backlog stands for any number of copies of a message, so a run may send and deliver forever
+        # without changing the state.
         deliveries = (a.origin for a in system.actions if a.drains is y.Supply.BACKLOG)
         if delivery := next(deliveries, None):
             reason = f"`{delivery.receives}` may be sent and received forever"
@@ -78,28 +80,28 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
         return None
 
     witnesses = [prop for prop in undecided if isinstance(prop, y.Reachable)]
-    kept = (*witnesses, *_list_failures(system))
-    source = replace(system, properties=(*temporal, *kept))
+    other_properties = (*witnesses, *_list_failures(system))
+    source = replace(system, properties=(*temporal, *other_properties))
     if not prove_termination(Network(source)):
         return None
 
-    smaller = Slice(source, left_out=())
+    sliced = Slice(source, left_out=())
     if goal.allowed.slices:
         # Once range errors have been excluded, the slice need not keep code that could cause one.
         may_fail = any(isinstance(prop, y.NoError) for prop in undecided)
-        smaller = slice_with_fairness(source, may_fail=may_fail)
+        sliced = slice_with_fairness(source, may_fail=may_fail)
 
-    restater = _Restater(smaller.system)
+    restater = _Restater(sliced.system)
     restated = [restater.restate(prop, list_clauses(system, prop.formula)) for prop in temporal]
     actions = y.order_actions(map(_ignore_unfair, restater.system.actions))
-    result = replace(restater.system, actions=actions, properties=(*restated, *kept))
+    result = replace(restater.system, actions=actions, properties=(*restated, *other_properties))
     check_names(result, "quiescence")
 
     record = Applied(
         switches=("quiescence",),
         source=source,
         lift=Identity(),  # lassos are found along its runs, not lifted
-        proves=list_names(result.properties) - smaller.unchecked,
+        proves=list_names(result.properties) - sliced.unchecked,
         exact=frozenset(),
         shortest=frozenset(),
         phrases=("every run ends, so only quiescent states are checked",),
@@ -175,7 +177,7 @@ def _select_restatable(system: y.System, properties: Iterable[y.Property]) -> li
             continue
         if can_restate(system, prop):
             restatable.append(prop)
-        elif prop.form:
+        elif prop.form:  # the spec declares it, unlike a generated test for vacuity
             reason = f"`{prop.name}` depends on more than the end of a run"
             remedy = Remedy.SIMPLE_FORMULA if _has_until_or_next(prop.formula) else Remedy.NONE
             decline("quiescence", reason, prop.span, remedy)
@@ -206,6 +208,7 @@ def _classify_by_fairness(action: y.Action, *, fair: bool) -> y.Action:
     """
     if not fair or action.fairness is y.Fairness.NONE:
         return _ignore_unfair(replace(action, fairness=y.Fairness.NONE))
+    # A fault or a request does not prevent quiescence, so a fair one becomes an ordinary action.
     kind = action.origin.kind if action.origin.kind.is_work else y.Kind.ACTION
     return replace(action, origin=replace(action.origin, kind=kind))
 
@@ -249,14 +252,14 @@ class _Restater:
         if obligation is None:
             return find_sufficient(clause.formula)
 
-        if not self._is_remembered(obligation):
+        if not self._needs_no_ghost(obligation):
             is_awaited = self._add_ghost(obligation, clause.nodes)
             return x.negation(is_awaited)
         if obligation.trigger is None:
             return obligation.goal
         return implies(obligation.trigger, obligation.goal)
 
-    def _is_remembered(self, obligation: Obligation) -> bool:
+    def _needs_no_ghost(self, obligation: Obligation) -> bool:
         """Return whether the state itself shows if the goal of an obligation is still awaited.
 
         For example, `waiting leads to served` needs no ghost variable if only being served ends the
@@ -274,7 +277,7 @@ class _Restater:
             after = disj(trigger, goal)
 
         is_defined = all(map(self._prover.proves_defined, conditions))
-        # `before` implies `after`, so the steps that cannot change it need no proof.
+        # Every step from a state with `before` must lead to `after`. A step that leaves `before` true does.
         steps = blocks(self._network.writers(before))
         return is_defined and self._prover.proves_after(before, steps, after)
 

@@ -48,12 +48,13 @@ def find_safe_states(system: y.System, properties: Sequence[y.Property]) -> x.Ex
     if not claims or system.observers:
         return x.FALSE
 
-    # This is only a heuristic, which saves the solver's time on claims that rarely become safe.
-    progress = _find_progress_variables(system)
-    if not progress:
+    # To save the solver's time, give up unless each claim reads a program counter or a clock. Other claims
+    # rarely become true for good.
+    progress_variables = _find_progress_variables(system)
+    if not progress_variables:
         return x.FALSE
     network = Network(system)
-    if not all(network.reads(claim) & progress for claim in claims):
+    if not all(network.reads(claim) & progress_variables for claim in claims):
         return x.FALSE
 
     from dsmc.smt.abstraction import Prover
@@ -80,7 +81,8 @@ def _find_progress_variables(system: y.System) -> set[str]:
     """Return the program counters, and what the environment advances by itself, such as clocks."""
     variables = set(y.Purpose.COUNTER.select(system.variables))
     for action in system.actions:
-        if action.origin.kind is y.Kind.RECOVERY and not action.origin.node:
+        is_of_environment = action.origin.kind is y.Kind.RECOVERY and not action.origin.node
+        if is_of_environment:
             variables |= s.assigned(action.body)
     return variables
 
@@ -113,9 +115,9 @@ class _Analysis:
         A small expression goes to the solver, and a larger one is split at its outermost operator. `false`
         is always a correct answer, and is given where no rule fits.
         """
-        tests = list(dict.fromkeys(_list_atomic_tests(expr)))
-        if len(tests) <= _MAX_TESTS and not _binds_names(expr):
-            return self._find_stable(expr if truth else x.negation(expr), tests)
+        atomic_tests = list(dict.fromkeys(_list_atomic_tests(expr)))
+        if len(atomic_tests) <= _MAX_TESTS and not _binds_names(expr):
+            return self._find_stable(expr if truth else x.negation(expr), atomic_tests)
 
         match expr:
             case x.Apply(Op.NOT, (inner,)):
@@ -133,7 +135,8 @@ class _Analysis:
                 # `count … <= 1` holds forever if at most one element may ever count.
                 is_upper_bound = (expr.op in (Op.LE, Op.LT)) == truth
                 if is_upper_bound and _is_count(count) and _has_fixed_domains(count):
-                    test = apply(expr.op, self._overestimate(count), bound)
+                    highest_count = self._overestimate(count)
+                    test = apply(expr.op, highest_count, bound)
                     return test if truth else x.negation(test)
         return x.FALSE
 

@@ -191,5 +191,5 @@ def test_an_empty_step_is_kept_if_a_property_asks_whether_it_runs(sample):
     idle = replace(sample.receipt, body=())
     saturator = _Saturator(replace(sample.system, actions=(idle,)), sample.facts, silent=())
     assert not list(saturator.rewrite_actions(at_rest=False))
-    saturator._fired.add(idle.name)
+    saturator._named_by_property.add(idle.name)
     assert list(saturator.rewrite_actions(at_rest=False))

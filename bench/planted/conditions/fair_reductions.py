@@ -40,11 +40,11 @@ FAULTS = {
     ),
     "fair subsystems: the key of a constraint names its owner": Fault(
         f"{_SUBSYSTEMS}violations_stay[shared timeout]",
-        Edit(_TEMPORAL, "source is Extent.SEVERAL or ", ""),
+        Edit(_TEMPORAL, "location is Extent.SEVERAL or ", ""),
     ),
     "fair subsystems: the actions of a constraint have one owner": Fault(
         f"{_SUBSYSTEMS}two_actions_with_one_constraint_need_one_owner",
-        Edit(_TEMPORAL, " or source != source_in_group", ""),
+        Edit(_TEMPORAL, " or location != first_location", ""),
     ),
     "fair subsystems: no fair step needs a budget": Fault(
         f"{_SUBSYSTEMS}no_fair_step_needs_a_shared_budget",

@@ -30,14 +30,14 @@ FAULTS = {
     ),
     "unobserved faults: a crash is silent": Fault(
         f"{_NEEDED}test_faults[assertion in a crash]",
-        Skip("reduce.unobserved", "_Crash._is_silent"),
+        Skip("reduce.unobserved", "_Crash._cannot_block_fail_or_send"),
     ),
     "unobserved faults: a crash has no condition": Fault(
         f"{_NEEDED}test_faults[conditional crash]",
         Skip("reduce.unobserved", "_Crash._is_unconditional"),
     ),
     "unobserved faults: a crash violates nothing": Fault(
-        f"{_NEEDED}test_faults[violating crash]", Skip("reduce.unobserved", "_Crash._preserves")
+        f"{_NEEDED}test_faults[violating crash]", Skip("reduce.unobserved", "_Crash._cannot_decide")
     ),
     "unobserved faults: an interrupted step has one write": Fault(
         f"{_NEEDED}test_faults[two writes]",
@@ -81,7 +81,7 @@ FAULTS = {
     ),
     "postponed faults: a loss stays enabled": Fault(
         f"{_NEEDED}test_faults[conditional loss]",
-        Edit("reduce.postponed", "not inputs.isdisjoint(mutable)", "False"),
+        Edit("reduce.postponed", "not inputs.isdisjoint(ever_written)", "False"),
     ),
     "postponed faults: a message can stay in flight": Fault(
         "reduce/test_pruning.py::test_which_faults_are_unobserved[11]",
@@ -108,7 +108,7 @@ FAULTS = {
     ),
     "Byzantine nodes: no property is about steps": Fault(
         f"{_NEEDED}test_faults[turn in a transition]",
-        Skip("reduce.byzantine", "_Turn._list_run_observers", "None"),
+        Skip("reduce.byzantine", "_Turn._list_path_dependencies", "None"),
     ),
     "Byzantine nodes: a turn has no condition": Fault(
         f"{_NEEDED}test_faults[conditional turn]",
@@ -211,7 +211,7 @@ FAULTS = {
     ),
     "dead values: a key denotes the tracked node": Fault(
         "reduce/test_dead.py::test_overwriting_the_entry_of_another_node_keeps_a_value_alive",
-        Skip("reduce.paths", "_split", "paths, set()"),
+        Skip("reduce.paths", "_split_by_key", "paths, set()"),
     ),
     "dead values: no default names a node": Fault(
         f"{_NEEDED}test_no_dead_value_is_reset_to_a_particular_node",
@@ -272,7 +272,7 @@ FAULTS = {
     ),
     "termination: no rank is renumbered": Fault(
         f"{_NEEDED}test_a_number_that_is_reset_in_flight_is_no_rank",
-        Edit("reduce.termination", "traffic.channel.name in self._renumbered", "False"),
+        Edit("reduce.termination", "traffic.channel.name in self._renumbered_channels", "False"),
     ),
     "termination: a timer has stopped or runs for good": Fault(
         f"{_NEEDED}test_termination[restarted timer]",
@@ -313,7 +313,7 @@ FAULTS = {
     ),
     "liveness: dead messages satisfy no fairness constraint": Fault(
         f"{_NEEDED}test_liveness[endless dead messages]",
-        Skip("reduce.liveness", "_list_relaxed", "frozenset()"),
+        Skip("reduce.liveness", "_list_waived_constraints", "frozenset()"),
     ),
     "liveness: dead messages run out": Fault(
         f"{_NEEDED}test_dead_messages_stay_if_a_fault_recycles_them",

@@ -21,7 +21,7 @@ FAULTS = {
     ),
     "rounds: no channel is inspected": Fault(
         f"{_TEST}a_channel_whose_length_matters_is_not_sorted",
-        Edit(_SHARING, "step.writes & opaque", "False"),
+        Edit(_SHARING, "step.writes & inspected_channels", "False"),
     ),
     "rounds: no link is FIFO": Fault(
         f"{_OBSTACLE}[fifo]", Edit(_SHARING, "step.route.is_fifo", "False")
@@ -42,7 +42,8 @@ FAULTS = {
         f"{_OBSTACLE}[loss]", Edit(_SHARING, "and is_independent", "and True")
     ),
     "rounds: a step of no node needs no round": Fault(
-        f"{_OBSTACLE}[no node]", Skip(_SHARING, "Sharing._is_transport", "not step.locals")
+        f"{_OBSTACLE}[no node]",
+        Skip(_SHARING, "Sharing._is_independent_network_fault", "not step.locals"),
     ),
     "rounds: nodes share no variable": Fault(
         "reduce/test_rounds.py::test_it_is_declined_with_a_line[several nodes use top]",
@@ -61,7 +62,7 @@ FAULTS = {
         f"{_VERDICT}[write]", Skip(_TAGS, "TagProver._is_tag_in")
     ),
     "rounds: an early message changes no variable": Fault(
-        f"{_VERDICT}[write]", Skip(_TAGS, "TagProver._leaves_no_trace", "x.TRUE")
+        f"{_VERDICT}[write]", Skip(_TAGS, "TagProver._build_unchanged_test", "x.TRUE")
     ),
     "rounds: an early message fails no assertion": Fault(
         f"{_VERDICT}[assertion]", Edit(_TAGS, "return condition", "return x.TRUE")
@@ -73,7 +74,8 @@ FAULTS = {
         f"{_VERDICT}[loop]", Edit(_TAGS, "x.FALSE  # it may never end", "x.TRUE")
     ),
     "rounds: an early message gets no reply": Fault(
-        f"{_VERDICT}[reply]", Edit(_TAGS, "conditions.append(self._is_unsent(message))", "pass")
+        f"{_VERDICT}[reply]",
+        Edit(_TAGS, "conditions.append(self._can_arrive_unsent(message))", "pass"),
     ),
     "rounds: no property asks about a receipt": Fault(
         f"{_TEST}a_receipt_that_a_property_asks_about_is_an_effect",
@@ -88,10 +90,10 @@ FAULTS = {
         Edit(_CLOSURE, "self._proves_at_end(step, is_limited)", "True"),
     ),
     "rounds: a postponed step sends nothing": Fault(
-        f"{_VERDICT}[reply]", Edit(_CLOSURE, "raise self._blame_receipt(action)", "pass")
+        f"{_VERDICT}[reply]", Edit(_CLOSURE, "raise self._build_early_effect_error(action)", "pass")
     ),
     "rounds: no step writes what a postponed one uses": Fault(
-        f"{_VERDICT}[later write]", Edit(_CLOSURE, "follower.writes & used", "False")
+        f"{_VERDICT}[later write]", Edit(_CLOSURE, "follower.writes & step_uses", "False")
     ),
     "rounds: no step reads what a postponed one writes": Fault(
         f"{_VERDICT}[later read]", Edit(_CLOSURE, "written & inputs", "False")

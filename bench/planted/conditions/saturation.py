@@ -67,7 +67,7 @@ FAULTS = {
     ),
     "saturation: no property asks about an empty step": Fault(
         f"{_TEST}an_empty_step_is_kept_if_a_property_asks_whether_it_runs",
-        Edit(_REWRITE, "if action.name in self._fired or", "if"),
+        Edit(_REWRITE, "if action.name in self._named_by_property or", "if"),
     ),
     "saturation: a final sweep only discards": Fault(
         f"{_TEST}only_a_final_discard_on_every_path_is_optional",

@@ -156,7 +156,7 @@ FAULTS = {
     ),
     "partial order: a key changes the state": Fault(
         f"{_NEAR_MISS}stubborn_sets[idle key]",
-        Skip(_TABLES, "_Analysis._select_moving", "self._to_bit_set(numbers)"),
+        Skip(_TABLES, "_Analysis._select_state_changing", "self._to_bit_set(numbers)"),
     ),
     "partial order: a violation is stable": Fault(
         f"{_NEAR_MISS}stubborn_sets[unstable]", Skip(_TABLES, "_Analysis._is_stable")

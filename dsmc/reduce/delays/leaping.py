@@ -48,12 +48,12 @@ def remove_obstacles(system: y.System) -> y.System:
     actions = tuple(action for action in system.actions if action.origin.fault != DRIFT)
     properties = tuple(prop for prop in system.properties if not counts_steps(prop))
     if (actions, properties) == (system.actions, system.properties):
-        return system  # it may have its delay step in a cache
+        return system  # the same object, because results are cached on it
     return replace(system, actions=actions, properties=properties)
 
 
 def has_long_waits(system: y.System) -> bool:
-    """Return whether the common tick of a system counts durations that are worth a leap."""
+    """Return whether a timer or clock counts so far that random runs should take many ticks at once."""
     return measure_longest_wait(remove_obstacles(system)) > NARROW
 
 
@@ -71,9 +71,9 @@ def add_leaps(system: y.System) -> y.System:
 def _replace_tick(system: y.System) -> y.System | None:
     """Return a system whose tick may *leap* over many ticks, or None if ticks cannot be combined.
 
-    The delay step of `step` takes any number of ticks that its guard allows, which is too many choices for
-    an explicit engine. The new tick computes the largest such number, picks one of four lengths up to it,
-    and then runs the body of the delay step.
+    `add_delays` gives a *delay step*, whose parameter is any number of ticks that its guard allows. That is
+    too many choices for an explicit engine. So the new tick computes the largest such number, picks one of
+    four lengths up to it, and then runs the body of the delay step.
     """
     delayed = add_delays(remove_obstacles(system), preferred=_list_comparisons(system))
     if delayed is None:
@@ -81,8 +81,8 @@ def _replace_tick(system: y.System) -> y.System | None:
     delay = find_delay(delayed)
     assert delay is not None
     tick = next(action for action in system.actions if action.name == delay.name)
-    lengths = delay.params[0].type
-    assert isinstance(lengths, t.Int)
+    length_type = delay.params[0].type
+    assert isinstance(length_type, t.Int)
 
     # The tick's own guard is tested only once, and not for each length.
     limits = [part for part in x.conjuncts(delay.guard) if part not in x.conjuncts(tick.guard)]
@@ -91,9 +91,12 @@ def _replace_tick(system: y.System) -> y.System | None:
     # The longest leap depends on the state, so the generated code finds it by bisection.
     reads = [part for part in x.walk(is_allowed) if isinstance(part, x.Global)]
     variables = list(dict.fromkeys(reads))
-    bisection = _build_bisection(is_allowed, variables, lengths)
-    ends = (x.Lit(lengths.low, lengths), x.Lit(lengths.high, lengths))
-    find_longest = x.Call(bisection.name, (*ends, *variables), lengths)
+    bisection = _build_bisection(is_allowed, variables, length_type)
+    shortest_and_longest = (
+        x.Lit(length_type.low, length_type),
+        x.Lit(length_type.high, length_type),
+    )
+    find_longest = x.Call(bisection.name, (*shortest_and_longest, *variables), length_type)
 
     leap = replace(tick, body=(*_choose_length(find_longest), *delay.body))
     actions = tuple(leap if action is tick else action for action in system.actions)
@@ -118,10 +121,10 @@ def _list_comparisons(system: y.System) -> Iterator[x.Expr]:
         if not (is_comparison or is_test_in_function):
             continue
         # It is watched for all values of its local names, such as the node.
-        names = _list_free_locals(part)
-        instances = math.prod(t.size(name.type) or math.inf for name in names)
+        free_locals = _list_free_locals(part)
+        instances = math.prod(t.size(name.type) or math.inf for name in free_locals)
         if instances <= _MOST_INSTANCES:
-            yield quantify(x.Quantifier.EXISTS, map(ranging, names), part)
+            yield quantify(x.Quantifier.EXISTS, map(ranging, free_locals), part)
 
 
 def _list_free_locals(expression: x.Expr) -> list[x.Local]:

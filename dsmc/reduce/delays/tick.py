@@ -60,21 +60,21 @@ def skip_merges(block: s.Block) -> s.Block:
 
     Messages become identical only when one becomes due, so of many ticks in a row only the last merges any.
     """
-    plain: list[s.Statement] = []
+    simplified: list[s.Statement] = []
     for statement in block:
-        last_three = (*plain[-2:], statement)
+        last_three = (*simplified[-2:], statement)
         if assignment := _match_refill(last_three):
-            plain[-2:] = [assignment]
+            simplified[-2:] = [assignment]
         else:
-            plain.append(map_blocks(statement, skip_merges))
-    return tuple(plain)
+            simplified.append(map_blocks(statement, skip_merges))
+    return tuple(simplified)
 
 
 def _match_refill(code: s.Block) -> s.Assign | None:
-    """Recognise `let aged = …; channel := {}; for m in aged { <add m> }`, and return `channel := …`."""
+    """Recognise `let aged = v; channel := {}; for m in aged { <add m> }`, and return `channel := v`."""
     match code:
-        case s.Let(name, aged), s.Assign(channel, x.Lit(())), s.For(domain=x.Local(added)):
-            return s.Assign(channel, aged) if added == name else None
+        case s.Let(name, messages), s.Assign(channel, x.Lit(())), s.For(domain=x.Local(domain)):
+            return s.Assign(channel, messages) if domain == name else None
     return None
 
 

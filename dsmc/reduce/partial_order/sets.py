@@ -78,7 +78,8 @@ class StubbornSets(Frozen):
         true or undefined in the state.
         """
         selection = _Selection(self, true)
-        stubborn = selection.close(0, self.visible)
+        # Every set has the transitions that may themselves decide a property.
+        stubborn = selection.close(members=0, added=self.visible)
         for target in self.targets:
             stubborn = selection.cover(stubborn, target)
         return selection.enabled, stubborn
@@ -89,14 +90,16 @@ class _Selection:
 
     def __init__(self, tables: StubbornSets, true: Sequence[bool]) -> None:
         self._tables = tables
-        self._true = true
+        self._is_true = true
         self.enabled = 0
         for transition, guard in enumerate(tables.guards):
             if all(true[condition] for condition in guard):
                 self.enabled |= 1 << transition
 
     def close(self, members: int, added: int) -> int:
-        """Add transitions to a closed set, and then all that are needed to close it again.
+        """Return the stubborn set `members` with the `added` transitions, and all that these need in turn.
+
+        The sets are integers with one bit for each transition.
 
         An enabled member needs the transitions that depend on it. A disabled one needs the enablers of just
         one false condition, since it stays disabled until one of those runs.
@@ -130,11 +133,14 @@ class _Selection:
         best = members
         for alternative in target.alternatives:
             enablers = self._choose_enablers(alternative, best)
-            best = self.close(best, target.otherwise if enablers is None else enablers)
+            if enablers is None:  # no condition of the alternative is false
+                enablers = target.otherwise
+            best = self.close(best, enablers)
 
         # The other is to include any one key, which adds at least one enabled transition.
         for key in list_bits(enabled_keys):
-            if self._count_enabled(best) <= self._count_enabled(members) + 1:
+            fewest_with_key = self._count_enabled(members) + 1
+            if self._count_enabled(best) <= fewest_with_key:
                 break
             with_key = self.close(members, 1 << key)
             best = min(best, with_key, key=self._count_enabled)
@@ -149,7 +155,7 @@ class _Selection:
         candidates = [
             self._tables.enablers[condition] & ~members
             for condition in conditions
-            if not self._true[condition]
+            if not self._is_true[condition]
         ]
         return min(candidates, key=self._estimate_cost, default=None)
 

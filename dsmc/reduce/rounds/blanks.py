@@ -72,17 +72,18 @@ def find_blanks(
         tag = next((tag for tag in tags if tag in list_fields(route)), None)
         if tag is None or route in skipped:
             continue
+        # Where equal messages merge, blanks would merge more of them, and so lose deliveries.
         if route.channel.name in network.merging or _do_faults_read_fields(network, route):
             continue
         is_old = order.is_past(tag)
         if order.prover.proves(implies(is_old, dead.get(route, x.FALSE))):
             continue  # no old message stays in flight
 
-        protected = x.free_names(unstored.get(route, x.FALSE))
+        discard_inputs = x.free_names(unstored.get(route, x.FALSE))
         values: list[x.Expr] = list(route.field_locals)
         for index, field in enumerate(route.field_locals):
             blank = _choose_blank(field, tag)
-            if blank is None or field.name in protected:
+            if blank is None or field.name in discard_inputs:
                 continue
             if _is_ignored(network, order, route, is_old, {field.name: blank}):
                 values[index] = blank
@@ -94,7 +95,8 @@ def _do_faults_read_fields(network: Network, route: Route) -> bool:
     """Return whether the condition of a loss or duplication may read the content of a route's messages."""
     parts: list[x.Expr] = []
     for step in network.steps:
-        if step.action.name in network.transport and route.channel.name in step.writes:
+        is_network_fault = step.action.name in network.transport
+        if is_network_fault and route.channel.name in step.writes:
             for condition in evaluated(step.head):
                 parts += x.walk(condition)
     return any(isinstance(part, x.Field) and part.index >= _FIRST_CONTENT_FIELD for part in parts)
@@ -131,6 +133,7 @@ def _is_ignored(
     for delivery in network.deliveries(route):
         # A `let` that merely names a field would count as a use of it.
         inlined = replace(delivery, body=inline_aliases(delivery.body))
+        # The order of rounds may itself keep an old message from reaching a statement.
         code = order.constrain_step(inlined).block
 
         claims = []
@@ -151,14 +154,17 @@ def _is_ignored(
 def blank_fields(system: y.System, order: Order, blanks: Sequence[Blank]) -> y.System:
     """Return a system that gives the unread fields of messages from past rounds their fixed values.
 
-    A round can end only in a step that records its position in the order, so only those steps do it.
+    The code for that is appended only to the steps that write `order.variable`, which says how far the run
+    has come. No other step can end a round.
     """
-    sweeps = [_build_sweep(blank, own(f"old{number}")) for number, blank in enumerate(blanks)]
+    blanking_code = [
+        _build_sweep(blank, own(f"old{number}")) for number, blank in enumerate(blanks)
+    ]
 
     def add_sweeps(action: y.Action) -> y.Action:
         if order.variable.name not in s.assigned(action.body):
             return action
-        return replace(action, body=followed_by(action.body, *sweeps))
+        return replace(action, body=followed_by(action.body, *blanking_code))
 
     return replace(system, actions=tuple(map(add_sweeps, system.actions)))
 

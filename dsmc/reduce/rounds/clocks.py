@@ -29,11 +29,10 @@ _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
 def list_counters(network: Network, component: Component) -> list[x.Expr]:
-    """Return the integers in a component's variables that may count rounds, such as `self.term`.
+    """Return the integers of a node that may count rounds, such as `self.term`, the most often read first.
 
-    Those that the most steps read come first.
-
-    A round is communicated, so only variables that are sent, or set to or compared with an input, qualify.
+    They are taken from one `component`, a group of a role's steps with their variables. Nodes tell each other
+    their rounds, so a variable qualifies only if it is sent, or set to or compared with an input.
     """
     exchanged: set[str] = set()
     readers: Counter[str] = Counter()

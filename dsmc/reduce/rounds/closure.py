@@ -152,15 +152,15 @@ def _enumerate_by_rank(rankings: Sequence[Sequence[x.Expr]]) -> Iterator[list[x.
 
     Each list has its best element first. For `[a, b]` and `[c, d]`, the order is ac, bc, ad, bd.
     """
-    level = [(0,) * len(rankings)]
-    while level:
-        next_level = []
-        for indices in level:
+    same_sum = [(0,) * len(rankings)]
+    while same_sum:
+        next_sum = []
+        for indices in same_sum:
             yield [ranking[index] for ranking, index in zip(rankings, indices, strict=True)]
             for column, index in enumerate(indices):
                 if index + 1 < len(rankings[column]):
-                    next_level.append((*indices[:column], index + 1, *indices[column + 1 :]))
-        level = list(dict.fromkeys(next_level))
+                    next_sum.append((*indices[:column], index + 1, *indices[column + 1 :]))
+        same_sum = list(dict.fromkeys(next_sum))
 
 
 class _Proof:
@@ -187,7 +187,7 @@ class _Proof:
         #: The steps of each action, and the messages that they use, by the action's name.
         self._steps: dict[str, list[Step]] = {}
         self._receipts: dict[str, list[Receipt]] = {}
-        # Of a quorum's steps only the firings remain, and each receives all its votes at once.
+        # The steps that collect a quorum are replaced by its firings, which receive all votes at once.
         replaced: set[str] = set()
         for quorum in quorums:
             replaced.update(step.action.name for step in quorum.steps)
@@ -213,37 +213,46 @@ class _Proof:
     # ------------------------------------------------------------ clocks
 
     def list_clock_choices(self) -> Iterator[list[x.Expr]]:
-        """Yield the promising choices of one clock for each component, likeliest first."""
+        """Yield guesses at which integer holds the round, such as `term`, the likeliest first.
+
+        A guess has one such *clock* for each component, which is a group of steps that share variables.
+        """
         components = self._sharing.components
         candidates = [self._list_clocks(component) for component in components]
-        senders = [index for index, component in enumerate(components) if self._sends(component)]
+        senders = [
+            index for index, component in enumerate(components) if self._sends_messages(component)
+        ]
         for clocks in itertools.islice(_enumerate_by_rank(candidates), _MAX_CHOICES):
             # If every message is sent in round 0, there is little to sort.
-            if not all(isinstance(clocks[index], x.Lit) for index in senders):
+            has_only_round_0 = all(isinstance(clocks[index], x.Lit) for index in senders)
+            if not has_only_round_0:
                 yield clocks
 
-    def _sends(self, component: Component) -> bool:
+    def _sends_messages(self, component: Component) -> bool:
         return any(self._network.sends(step.body) for step in component.steps)
 
     def _list_clocks(self, component: Component) -> list[x.Expr]:
         """Return the integers that never decrease and may be a component's round, likeliest first.
 
-        The last is 0, which puts all its steps in one round.
+        They are counters such as `term`, and constants of a node such as `self.index + 1`. The last is 0,
+        which puts all the component's steps in one round.
         """
         network = self._network
         own_constants = list_constants(network, component.role, component.steps)
-        needs_counter = self._sends(component) and not own_constants
+        needs_counter = self._sends_messages(component) and not own_constants
 
         counters = []
         for rank, counter in enumerate(list_counters(network, component)[:_MAX_COUNTERS]):
-            culprit = self._find_lowering_step(component, counter)
-            if culprit is None:
+            lowering_step = self._find_lowering_step(component, counter)
+            if lowering_step is None:
                 counters.append(counter)
             elif rank == 0 and needs_counter:
                 # This was probably meant to be the round, so keep the reason in case no other clock works.
                 (name,) = network.reads(counter)
                 reason = f"{label_variable(network.system.variable(name))} may decrease"
-                self.decreasing_counters.append(NotClosedError(reason, culprit.action.origin.span))
+                self.decreasing_counters.append(
+                    NotClosedError(reason, lowering_step.action.origin.span)
+                )
 
         other_constants = list_constants(network, component.role)
         return list(dict.fromkeys((*own_constants, *counters, *other_constants, x.number(0))))
@@ -260,20 +269,21 @@ class _Proof:
     # ------------------------------------------------------------ stamps
 
     def close(self, component_clocks: Sequence[x.Expr]) -> Closure:
-        """Prove closure with one clock for each component. Raises `NotClosedError`.
+        """Prove that runs can be sorted by these round numbers, such as `term`, or raise `NotClosedError`.
 
-        A *component* is a group of one role's steps that share variables, such as an acceptor. The result
-        gives each action a *stamp*, its place among the rounds.
+        There is one such *clock* for each group of steps that share variables, such as an acceptor's. The
+        result gives each action a *stamp*, its place among the rounds.
         """
         clocks = {}
         for component, clock in zip(self._sharing.components, component_clocks, strict=True):
             for step in component.steps:
                 clocks[step.action.name] = clock
 
+        # For each kind of message, find its integers that are never below the sender's round.
         tags = {route: self._tag_prover.list_tags(route, clocks) for route in self._network.routes}
         stamps = {action: self._find_stamp(action, clocks[action], tags) for action in self._steps}
 
-        # An action that fits no round comes last, and takes along those that it cannot pass.
+        # An action that fits no round comes after all rounds, and so must those that have to follow it.
         postponed: set[str] = set()
         for action, stamp in stamps.items():
             if stamp.timing is Timing.LAST:
@@ -310,6 +320,7 @@ class _Proof:
         def may_fail(statement: s.Statement) -> bool:
             return isinstance(statement, s.Assert | s.While)
 
+        # It fits the round of its old clock if no message from a later round has an effect on it.
         fits_old_round = self._find_awaited_tags(action, tags, x.before(clock)) is not None
         fallback = Stamp(clock, Timing.BEFORE if fits_old_round else Timing.LAST)
 
@@ -320,8 +331,7 @@ class _Proof:
         if fits_old_round and self._raises_by_at_most_one(steps, clock):
             return Stamp(clock, Timing.LEAVING)
 
-        # `waits_for` compares the tag with the clock at the statement that may fail. A joining step is
-        # placed by its final clock, so the clock must not change after that statement.
+        # A joining step is placed by its final clock. One that fails earlier never reaches that value.
         if any(may_follow(step.body, may_fail, sets_clock) for step in steps):
             return fallback
         awaited = self._find_awaited_tags(action, tags, clock)
@@ -339,8 +349,8 @@ class _Proof:
         """
         awaited = set()
         for receipt in self._receipts[action]:
-            for route_tag in tags[receipt.route]:
-                tag = x.renamed(route_tag, receipt.names)
+            for candidate in tags[receipt.route]:
+                tag = x.renamed(candidate, receipt.names)
                 if self._tag_prover.waits_for(receipt, tag, clock):
                     awaited.add(tag)
                     break
@@ -389,14 +399,14 @@ class _Proof:
         while waiting:
             for step in self._steps[waiting.pop()]:
                 if self._network.sends(step.body):
-                    raise self._blame_receipt(action)
+                    raise self._build_early_effect_error(action)
                 for other in self._steps:
                     if other not in postponed and not self._can_move_after(step, other):
                         postponed.add(other)
                         waiting.append(other)
         return postponed
 
-    def _blame_receipt(self, action: str) -> NotClosedError:
+    def _build_early_effect_error(self, action: str) -> NotClosedError:
         """Return the error for an action that may act on a later round's message, and cannot come last."""
         receipt = self._receipts[action][0]
         reason = f"`{receipt.route.kind}` may have an effect in an earlier round than its own"
@@ -408,27 +418,30 @@ class _Proof:
         The action must write nothing that the step uses, and must not depend on the step's writes. Buffers
         of messages do not count: the step sends nothing, and its own messages can wait in flight.
         """
-        written = step.writes - self._buffers
-        # `_check_shared_write` covers the step's own uses of growing variables.
-        used = (written | self._sharing.list_reads(step)) - self._buffers - self._sharing.growing
-        used |= self._list_vote_reads(step)
+        step_writes = step.writes - self._buffers
+        # Shared variables that only grow, as in `chosen += v`, are left to `_check_shared_write`.
+        accessed = step_writes | self._sharing.list_reads(step)
+        step_uses = accessed - self._buffers - self._sharing.growing
+        step_uses |= self._list_vote_reads(step)
 
         followers = self._steps[action]
-        if written & self._list_vote_reads(followers[0]):
+        # If the action completes a quorum, the step must not change which votes count.
+        if step_writes & self._list_vote_reads(followers[0]):
             return False
         for follower in followers:
-            if follower.writes & used:
+            if follower.writes & step_uses:
                 return False
             if self._may_depend_on(follower, step):
                 return False
         return True
 
     def _list_vote_reads(self, step: Step) -> set[str]:
-        """Return the variables that decide which votes a step may use, if it is the firing of a quorum."""
+        """Return the variables that decide which votes count, if a step acts on a complete quorum."""
         names: set[str] = set()
         for quorum in self._quorums:
             if step in quorum.firings:
-                names |= self._network.reads(*quorum.lasting.values())
+                vote_conditions = quorum.lasting.values()
+                names |= self._network.reads(*vote_conditions)
         return names
 
     def _may_depend_on(self, follower: Step, step: Step) -> bool:
@@ -438,8 +451,9 @@ class _Proof:
         disable it.
         """
         written = step.writes - self._buffers
-        *choices, _guard = follower.head
-        inputs = self._network.reads(*evaluated((*choices, *follower.body)))
+        # The guard is examined below. Everything else that the follower reads must be unaffected.
+        *parameter_picks, _guard = follower.head
+        inputs = self._network.reads(*evaluated((*parameter_picks, *follower.body)))
         # `chosen += v` reads `chosen`, but such updates commute.
         inputs -= follower.writes & self._sharing.growing
         if written & inputs:
@@ -457,7 +471,8 @@ class _Proof:
     def _check_shared_write(self, writer: Step, reader: Step, may_be_later: x.Expr) -> None:
         """Raise `NotClosedError` if sorting two users of a growing variable may disable the reader.
 
-        The writer must make no test of the reader false. If it `may_be_later`, it must make none true.
+        The writer must make no test of the reader false. Under the condition `may_be_later`, sorting by round
+        may move the writer behind the reader, so it must then make no test true either.
 
         Example: one node runs `signed += m`, and another requires `m in signed`. Sorting may move the write
         ahead of a reader, which is harmless here. But it must not move it behind a reader that needed it.
@@ -494,13 +509,13 @@ def _list_votes(quorum: Quorum, firing: Step) -> Iterator[Receipt]:
     The *firing* is the step that acts on a complete quorum. Its votes are renamed to `vote.…`, to keep
     their fields apart from its own local names.
     """
-    for collector, lasting_guard in quorum.lasting.items():
+    for collector, vote_condition in quorum.lasting.items():
         route = collector.step.route
         if route is not None:
             # The names in the quorum's scope identify its collection, so they are equal in all its votes.
-            varying = [local.name for local in route.locals if local.name not in quorum.scope]
-            names = {name: f"vote.{name}" for name in varying}
-            yield Receipt(firing, route, x.before(lasting_guard), names)
+            own_names = [local.name for local in route.locals if local.name not in quorum.scope]
+            names = {name: f"vote.{name}" for name in own_names}
+            yield Receipt(firing, route, x.before(vote_condition), names)
 
 
 def _may_be_later(

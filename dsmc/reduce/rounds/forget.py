@@ -85,8 +85,10 @@ def forget_variables(
     actions = []
     for action in system.actions:
         written = s.assigned(action.body)
-        due = [reset.statement for reset in resets.values() if reset.triggers & written]
-        actions.append(replace(action, body=followed_by(action.body, *due)))
+        triggered_resets = [
+            reset.statement for reset in resets.values() if reset.triggers & written
+        ]
+        actions.append(replace(action, body=followed_by(action.body, *triggered_resets)))
 
     init = followed_by(system.init, *(reset.statement for reset in resets.values()))
     return replace(system, init=init, actions=tuple(actions)), tuple(resets)
@@ -126,7 +128,7 @@ def is_resettable(type_: t.Type) -> bool:
 
 def _name_node(variable: y.Variable) -> x.Local:
     """Return the local name by which conditions refer to the node whose variable may be dead."""
-    role, _ = t.parts(variable.type)
+    role, _value_type = t.parts(variable.type)  # it maps each node to its value
     assert isinstance(role, t.Role)
     return x.Local(own(f"{role.name}.forgetting"), role)
 
@@ -134,27 +136,25 @@ def _name_node(variable: y.Variable) -> x.Local:
 def _guess_conditions(system: y.System, order: Order, variable: y.Variable) -> list[x.Expr]:
     """Guess conditions on a node under which it will not read a variable again before overwriting it.
 
-    One example is "its term is over". The caller proves each guess, so a wrong one does no harm.
+    The system takes its steps in the `order` of their rounds: all of term 1, then all of term 2, and so on.
+    The caller proves each guess, so a wrong one does no harm.
     """
     node = _name_node(variable)
-    stamps = order.closure.stamps
     conditions = []
 
-    # The node has fallen behind, by the clock of a step that writes the variable.
-    clocks = []
-    for step in order.network.steps:
-        is_writer = x.Local(SELF, node.type) in step.locals and variable.name in step.writes
-        if is_writer and step.action.name in stamps:
-            clocks.append(stamps[step.action.name].clock)
-    for clock in dict.fromkeys(clocks):
-        for leaving in (False, True):
-            conditions.append(x.substitute(order.is_past(clock, leaving=leaving), {SELF: node}))
+    # Guess 1: the run has gone on to a later round than the one that the node is still in.
+    for node_round in _list_writer_rounds(order, variable, node.type):
+        # A round ends with the steps that leave it, such as timeouts.
+        only_exits_remain = order.is_past(node_round)
+        exits_are_past_too = order.is_past(node_round, leaving=True)
+        conditions.append(x.substitute(only_exits_remain, {SELF: node}))
+        conditions.append(x.substitute(exits_are_past_too, {SELF: node}))
 
-    # Only postponed steps are left.
-    if any(stamp.timing is Timing.LAST for stamp in stamps.values()):
+    # Guess 2: all rounds are over, and only the actions that are sorted after them can still run.
+    if any(stamp.timing is Timing.LAST for stamp in order.closure.stamps.values()):
         conditions.append(order.is_over)
 
-    # The node is in a certain mode, such as `state == follower`.
+    # Guess 3: another variable of the node has a certain value, as in `state == follower`.
     for other in system.variables:
         if other == variable or other.owner != node.type or other.storage is y.Storage.INTERNAL:
             continue
@@ -162,6 +162,17 @@ def _guess_conditions(system: y.System, order: Order, variable: y.Variable) -> l
         if isinstance(mode.type, t.Enum | t.Bool):
             conditions += [x.equal(mode, x.Lit(value, mode.type)) for value in t.values(mode.type)]
     return conditions[:_MAX_CONDITIONS]
+
+
+def _list_writer_rounds(order: Order, variable: y.Variable, role: t.Type) -> list[x.Expr]:
+    """Return the round numbers, such as `self.term`, by which a role's writes to a variable are sorted."""
+    stamps = order.closure.stamps
+    clocks = []
+    for step in order.network.steps:
+        is_writer = x.Local(SELF, role) in step.locals and variable.name in step.writes
+        if is_writer and step.action.name in stamps:
+            clocks.append(stamps[step.action.name].clock)
+    return list(dict.fromkeys(clocks))
 
 
 def _build_reset(variable: y.Variable, is_dead: x.Expr) -> _Reset:
@@ -191,7 +202,7 @@ class _Liveness:
 
     def __init__(self, system: y.System, variables: Sequence[y.Variable], position: str) -> None:
         #: The name of the variable that holds the position of the latest step.
-        self._position = position
+        self._position_variable = position
         self._shadows = {
             variable.name: internal(own(f"shadow.{variable.name}"), variable.type)
             for variable in variables
@@ -249,13 +260,15 @@ class _Liveness:
         claims = [self._list_independence_claims(variable, action) for action in self._actions]
         conditions = [guess for guess in guesses if self._is_unread(guess, claims)]
 
-        # A condition may hand over to another, so dropping one can invalidate others.
+        # A step may lead from one condition to another, so dropping one can invalidate others.
         while True:
             is_dead = any_of(conditions)
-            lasting = [guess for guess in conditions if self._stays_dead(variable, guess, is_dead)]
-            if lasting == conditions:
+            still_valid = [
+                guess for guess in conditions if self._stays_dead(variable, guess, is_dead)
+            ]
+            if still_valid == conditions:
                 return any_of(self._drop_subsumed(conditions))
-            conditions = lasting
+            conditions = still_valid
 
     def _is_unread(self, condition: x.Expr, claims_by_action: Sequence[list[_Claim]]) -> bool:
         """Return whether each action is independent of a variable, if a condition holds before it.
@@ -283,7 +296,7 @@ class _Liveness:
 
         # Only a step that writes an input of the condition can falsify it. The position in the order of
         # rounds does not count: it only increases, and a round that is past stays past.
-        inputs = variables_in([condition]) - {self._position}
+        inputs = variables_in([condition]) - {self._position_variable}
         writers = (action for action in self._actions if s.assigned(action.plain) & inputs)
         return all(
             self._prover.proves_within(action.shadowed, [(END, claim)]) for action in writers
@@ -329,8 +342,8 @@ class _Liveness:
         for place in reads(expr):
             if place.variable == variable.name:
                 # Compare the entry of the node that is read, or the whole variable if that node is unknown.
-                node = [key for key in place.keys[:1] if key is not None]
-                same_inputs.append(x.equal(read(variable, *node), read(shadow, *node)))
+                node_key = [key for key in place.keys[:1] if key is not None]
+                same_inputs.append(x.equal(read(variable, *node_key), read(shadow, *node_key)))
         has_same_inputs = conj(*dict.fromkeys(same_inputs))
         return any_of((has_same_inputs, has_same_value))
 

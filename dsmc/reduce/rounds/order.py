@@ -38,7 +38,7 @@ class Order:
 
     def __init__(self, network: Network, closure: Closure, free: Collection[str]) -> None:
         self.closure = closure
-        self._unordered = network
+        self._unsorted_network = network
         self._stamps = {name: stamp for name, stamp in closure.stamps.items() if name not in free}
 
         self._positions = _find_position_range(closure)
@@ -87,16 +87,17 @@ class Order:
         if stamp is None:
             return action
         if stamp.limit is not None:
+            # The limit is a field of the received message, which this action takes as a parameter.
             stamp = replace(stamp, limit=self._translate_field(stamp.limit, action))
         guard = self._strengthen_guard(stamp, action.guard)
         return replace(action, guard=guard, body=self._record_position(stamp, action.body))
 
     def _translate_field(self, field: x.Expr, action: y.Action) -> x.Expr | None:
-        """Express a field of a route in terms of the message that is an action's first parameter.
+        """Turn the name of a received field, such as `term`, into `message.term` for an action.
 
-        Return None if the action takes no message from a channel.
+        The message is the action's first parameter. Return None if the action receives none.
         """
-        for step in self._unordered.steps:
+        for step in self._unsorted_network.steps:
             if step.route and step.action.name == action.name:
                 param = action.params[0]
                 message = Envelope.in_bag(step.route.channel, x.Local(param.name, param.type))
@@ -108,7 +109,11 @@ class Order:
         return conj(simplify(x.negation(self._is_late(stamp))), guard)
 
     def _is_late(self, stamp: Stamp) -> x.Expr:
-        """Return the condition, before a step, that even the latest round in which it could count is past."""
+        """Return the condition that a step would come too late, because the run has left its round behind.
+
+        `stamp` says how the round of the step follows from its node's `clock`, such as `term`. The condition
+        is for the state before the step.
+        """
         match stamp.timing:
             case Timing.BEFORE:
                 return self.is_past(stamp.clock)
@@ -129,26 +134,26 @@ class Order:
         clock = stamp.clock
         match stamp.timing:
             case Timing.BEFORE:
-                return (self._move_to(_compute_position(clock)), *body)
+                return (self._assign_position(_compute_position(clock)), *body)
             case Timing.JOINING:
                 return followed_by(body, *self._enter_round(clock))
             case Timing.LAST:
-                return followed_by(body, self._move_to(x.number(self._positions.high)))
+                return followed_by(body, self._assign_position(x.number(self._positions.high)))
             case Timing.LEAVING:
-                # The guard has tested only the position for leaving. If the step stays in its round after
-                # all, it has the one below, which must be tested too.
+                # A step that raises its clock comes after the others of its round, and the guard has
+                # allowed for that. If it keeps its clock after all, it must pass the stricter test.
                 old_clock = x.Local(own("round"), clock.type)
                 has_left = apply(Op.GT, clock, old_clock)
-                leave = self._move_to(_compute_position(old_clock, leaving=True))
+                leave = self._assign_position(_compute_position(old_clock, leaving=True))
                 record = s.If(has_left, (leave,), self._enter_round(old_clock))
                 return (s.Let(old_clock.name, clock), *followed_by(body, record))
 
     def _enter_round(self, round_: x.Expr) -> s.Block:
         """Return code that moves to a round's position, or disables the step if that is past."""
         is_in_time = x.negation(self.is_past(round_))
-        return s.Require(is_in_time), self._move_to(_compute_position(round_))
+        return s.Require(is_in_time), self._assign_position(_compute_position(round_))
 
-    def _move_to(self, position: x.Expr) -> s.Statement:
+    def _assign_position(self, position: x.Expr) -> s.Statement:
         return assign(self.variable, simplify(narrowed(position, self._positions)))
 
 

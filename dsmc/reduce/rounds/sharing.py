@@ -8,9 +8,9 @@ Sorting by round (see `closure`) needs that:
 
 1. each property is decided by one state or one step, and no constraint cuts runs off (`_check_properties`);
 2. channels are plain bags, in which nothing depends on the order of sends (`Sharing._check_channels`);
-3. nodes turn Byzantine only before all other steps (`Sharing._is_setup`);
+3. nodes turn Byzantine only before all other steps (`Sharing._is_initial_byzantine_choice`);
 4. a fault budget is only spent, one unit at a time (`Sharing._is_only_spent`);
-5. no loss or duplication depends on a variable of a node (`Sharing._is_transport`);
+5. no loss or duplication depends on a variable of a node (`Sharing._is_independent_network_fault`);
 6. every other step belongs to one node (`get_role`);
 7. a shared variable is only set to `true` or extended, and is read only by the conditions at the start of
    a step (`Sharing._list_shared`, `Sharing._check_growing`).
@@ -90,17 +90,18 @@ class Sharing:
         self._check_channels()
 
         # The choice of the Byzantine nodes precedes all other steps, and so needs no sorting.
-        steps = [step for step in network.steps if not self._is_setup(step)]
+        steps = [step for step in network.steps if not self._is_initial_byzantine_choice(step)]
         #: The variables through which the order of two steps may matter.
-        self._changing: set[str] = set()
+        self._changing_variables: set[str] = set()
         for step in steps:
-            self._changing.update(step.writes.difference(system.channels))
+            self._changing_variables.update(step.writes.difference(system.channels))
+        # A budget of faults that is only counted down suffices for the same faults in any order.
         for name in set(y.Purpose.BUDGET.select(system.variables)):
             if self._is_only_spent(system.variable(name), steps):
-                self._changing.discard(name)
+                self._changing_variables.discard(name)
 
         #: The steps of nodes, which are the ones to sort.
-        self.steps = [step for step in steps if not self._is_transport(step)]
+        self.steps = [step for step in steps if not self._is_independent_network_fault(step)]
         #: The variables that several nodes use. Steps may only extend them, as in `chosen += v`.
         self.growing: set[str] = set()
         for step in self.steps:
@@ -123,15 +124,15 @@ class Sharing:
         """Raise `NotClosedError` if the order of steps may affect which messages can be received."""
         network = self._network
         # The channels that are used for more than plain sends and receipts.
-        opaque = network.list_unrouted_channels()
-        opaque |= set(network.system.watched).intersection(network.system.channels)
+        inspected_channels = network.list_unrouted_channels()
+        inspected_channels |= set(network.system.watched).intersection(network.system.channels)
 
         for step in network.steps:
             span = step.action.origin.span
-            if step.writes & opaque:
+            if step.writes & inspected_channels:
                 raise NotClosedError("messages in flight are timed, altered or inspected", span)
             # "disown" marks where a node turns Byzantine, and the messages that it has sent are dropped.
-            if has_mark(step.body, "disown") and not self._is_setup(step):
+            if has_mark(step.body, "disown") and not self._is_initial_byzantine_choice(step):
                 raise NotClosedError("a node may turn Byzantine at any time", span)
             if step.route is None:
                 continue
@@ -149,7 +150,7 @@ class Sharing:
         merges = route.channel.name in self._network.merging
         return merges and all(delivery.consumes for delivery in self._network.deliveries(route))
 
-    def _is_setup(self, step: Step) -> bool:
+    def _is_initial_byzantine_choice(self, step: Step) -> bool:
         """Return whether the step makes a node Byzantine, and can run only before all other steps."""
         turns_byzantine = step.crashes and step.action.origin.fault == BYZANTINE
         # These variables exist only if another reduction has moved all such steps to the start.
@@ -168,13 +169,14 @@ class Sharing:
         it.
         """
         budget = read(variable)
-        is_left = apply(Op.GT, budget, x.number(0))
+        has_units_left = apply(Op.GT, budget, x.number(0))
         one_less = apply(Op.SUB, x.before(budget), x.number(1), type=budget.type)
         is_spent = x.equal(budget, one_less)
 
         claims: dict[s.Statement, x.Expr] = {END: is_spent}
         if step.crashes:
-            # A path that returns before the crash spends nothing, but the uninterrupted step has it too.
+            # A path that returns before the crash leaves the node up, and need spend nothing: the step
+            # without a crash has that path too.
             role = get_role(step)
             is_up = read(up_of(role), me(role))
             claims[END] = disj(is_spent, is_up)
@@ -186,22 +188,22 @@ class Sharing:
                     continue
                 case s.Assign(place) if place.base == budget:
                     continue
-                case s.Require(condition) if is_left in x.conjuncts(condition):
+                case s.Require(condition) if has_units_left in x.conjuncts(condition):
                     # After the unit is spent, this test would ask for a second one.
                     claims[statement] = x.equal(budget, x.before(budget))
-                    other_uses = [test for test in x.conjuncts(condition) if test != is_left]
+                    other_uses = [test for test in x.conjuncts(condition) if test != has_units_left]
                 case _:
                     other_uses = s.exprs_of(statement)
             if variable.name in self._network.reads(*other_uses):
                 return False
         return self._prover.proves_within(code, claims.items())
 
-    def _is_transport(self, step: Step) -> bool:
+    def _is_independent_network_fault(self, step: Step) -> bool:
         """Return whether the step loses or copies a message, whatever the nodes have done.
 
         Such a step needs no round of its own, because it can always follow the send of its message.
         """
-        is_independent = self._changing.isdisjoint(self._list_used(step))
+        is_independent = self._changing_variables.isdisjoint(self._list_used(step))
         return step.action.name in self._network.transport and is_independent
 
     def _list_shared(self, step: Step) -> set[str]:
@@ -210,6 +212,7 @@ class Sharing:
         Another node may use them too, so the order of the two nodes' steps could matter.
         """
         node = simplify(me(get_role(step)))
+        # Testing whether a receiver has crashed for good only drops a message that would never arrive.
         code = without_drops(step.block)
         targets = [store.place.value for store in list_assignments(code)]
         expressions = [*evaluated(code), *targets]
@@ -223,7 +226,7 @@ class Sharing:
                 owner = place.keys[0] if place.keys else None
                 if owner is None or narrow(owner) != node:
                     shared.add(place.variable)
-        return shared & self._changing
+        return shared & self._changing_variables
 
     def _check_growing(self, step: Step) -> None:
         """Raise `NotClosedError` unless a step only tests shared variables at its start, or extends them.
@@ -232,15 +235,16 @@ class Sharing:
         checks that the new order falsifies none of the tests.
         """
         tests, rest = split_tests(step)
-        # `closure` analyses the tests, but it does not look into functions.
-        other_uses: list[x.Expr] = [*_list_calls(tests)]
+        # Collect the expressions that must not read a shared variable. Calls in the tests are among them,
+        # because `closure` does not look into functions.
+        forbidden_uses: list[x.Expr] = [*_list_calls(tests)]
         for statement in s.walk(without_drops(rest)):
             if isinstance(statement, s.Assign) and statement.place.base.name in self.growing:
-                other_uses += _list_inputs_of_growth(statement)
+                forbidden_uses += _list_inputs_of_growth(statement)
             elif not isinstance(statement, s.Mark):
-                other_uses += s.exprs_of(statement)
+                forbidden_uses += s.exprs_of(statement)
 
-        misused = self._network.reads(*other_uses) & self.growing
+        misused = self._network.reads(*forbidden_uses) & self.growing
         if misused:
             label = label_variable(self._network.system.variable(min(misused)))
             raise NotClosedError(f"several nodes use {label}", step.action.origin.span)
@@ -257,7 +261,7 @@ class Sharing:
             steps = tuple(group)
             role = get_role(steps[0])
             used = frozenset[str]().union(*map(self._list_used, steps))
-            variables = (used & self._changing) - self.growing
+            variables = (used & self._changing_variables) - self.growing
 
             connected = [other for other in components if other.variables & variables]
             if any(other.role != role for other in connected):
@@ -319,6 +323,7 @@ def split_tests(step: Step) -> tuple[list[x.Expr], s.Block]:
     """Return the conditions that a step requires before its first effect, and its other statements."""
     tests = x.conjuncts(step.guard)
     rest = [*picks(step.params)]
+    # A `let` that only renames a value would otherwise end the leading tests.
     body = inline_aliases(step.body)
     for index, statement in enumerate(body):
         if isinstance(statement, s.Require):

@@ -68,7 +68,7 @@ class TagProver:
         #: The variables that only hold messages.
         self._buffers = buffers
         #: A condition that every message on a route meets.
-        self._invariants = self._find_invariants()
+        self._message_invariants = self._find_invariants()
 
     # ------------------------------------------------------------ sends
 
@@ -141,11 +141,12 @@ class TagProver:
 
         def claim(message: Envelope) -> x.Expr:
             value = x.substitute(tag, route.bind(message))
-            # The step may get its position from the old clock or from the new one.
+            # The step may be sorted into the round of its old clock or of its new one.
             is_high_enough = conj(at_most(clock, value), at_most(x.before(clock), value))
-            return any_of((self._is_unsent(message), is_high_enough))
+            return any_of((self._can_arrive_unsent(message), is_high_enough))
 
-        premise = self._invariants[step.route] if step.route else x.TRUE
+        # If the step receives a message, assume what is known about all messages of that kind.
+        premise = self._message_invariants[step.route] if step.route else x.TRUE
         return self._proves_of_sends(mark_end(step), route, premise, claim)
 
     def _proves_of_sends(
@@ -179,7 +180,7 @@ class TagProver:
             code.append(statement)
         return tuple(code)
 
-    def _is_unsent(self, message: Envelope) -> x.Expr:
+    def _can_arrive_unsent(self, message: Envelope) -> x.Expr:
         """Return the condition that a message could also be received without being sent.
 
         Another reduction lets a node receive some rejections at any time. Sorting need not keep those after
@@ -205,9 +206,9 @@ class TagProver:
         """
         step = receipt.step
         was_sent = x.negation(self._unsent.get(receipt.route, x.FALSE))
-        premise = conj(self._invariants[receipt.route], receipt.condition, was_sent)
-        # The clock has reached the tag. A message that is unsent, or cannot occur here, is always due.
-        is_due = implies(x.renamed(premise, receipt.names), at_most(tag, clock))
+        premise = conj(self._message_invariants[receipt.route], receipt.condition, was_sent)
+        # The clock must have reached the tag, unless the message needs no sender or cannot occur here.
+        may_have_effect = implies(x.renamed(premise, receipt.names), at_most(tag, clock))
 
         # A crash before any effect is as good as a crash between steps, which needs no message.
         body = _stop_at_crash(step.body, step.action.origin.fault) if step.crashes else step.body
@@ -215,21 +216,21 @@ class TagProver:
         # The two are the same expression if the clock is a constant, or reads only the old state.
         counts_errors = clock == x.before(clock)
 
-        # Wherever the message is not due, the statement that is about to run must be harmless.
+        # Where the message may have no effect, no statement may send or fail, and no write may remain.
         claims = []
         for statement in dict.fromkeys(s.walk(code)):
             if statement == END:
-                is_harmless = self._leaves_no_trace(step, body)
+                is_harmless = self._build_unchanged_test(step, body)
             else:
                 is_harmless = self._is_harmless(statement, counts_errors=counts_errors)
             if is_harmless != x.TRUE:
-                claims.append((statement, any_of((is_due, is_harmless))))
+                claims.append((statement, any_of((may_have_effect, is_harmless))))
         return self._prover.proves_within(code, claims)
 
-    def _leaves_no_trace(self, step: Step, body: s.Block) -> x.Expr:
-        """Return the condition, at the end of a step's body, that every variable has its old value."""
+    def _build_unchanged_test(self, step: Step, body: s.Block) -> x.Expr:
+        """Return the condition, at the end of a step's body, that it has changed only messages in flight."""
         if step.action.name in self._network.fired:
-            return x.FALSE  # a property asks whether it is ever taken
+            return x.FALSE  # a property asks whether it is ever taken, so taking it is an effect
         written = sorted(s.assigned(body).difference(self._buffers))
         values = [read(self._network.system.variable(name)) for name in written]
         return conj(*(x.equal(value, x.before(value)) for value in values))
@@ -261,7 +262,7 @@ class TagProver:
             may_fail = [expr for expr in operands if not total(expr, self._network.functions)]
             conditions.append(defined(*may_fail))
         if message is not None:
-            conditions.append(self._is_unsent(message))
+            conditions.append(self._can_arrive_unsent(message))
         return conj(*conditions)
 
 

@@ -69,9 +69,9 @@ class _Conditions:
     def __init__(self, system: y.System, facts: Facts, work: Sequence[y.Action]) -> None:
         self._system = system
         self._facts = facts
-        self._work = work
+        self._work_actions = work
         self._merging = list_merging(work, facts.channels)
-        self._numbers = itertools.count()
+        self._name_suffixes = itertools.count()
 
     def needs_no_fact(self, block: s.Block) -> bool:
         """Return whether code uses the channels in `facts` only to add or remove messages.
@@ -89,12 +89,13 @@ class _Conditions:
         replaced by sets of values.
         """
         channels = self._facts.channels
-        # With no variable declared a record, the silent paths are those that only send.
+        # Keep the paths through the action that change nothing but these channels.
         only_sending = find_silent(flatten(action), self._system, Facts(channels))
         marked = map_uses(only_sending, channels, self._mark_if_busy)
         # Each read of a record becomes a pick, and a marked send must be reached for all picked values.
         with_picks = Relaxer(self._facts).rewrite(marked)
-        return express_reaching(rename_locals(with_picks, own(f"sender{next(self._numbers)}")))
+        suffix = own(f"sender{next(self._name_suffixes)}")
+        return express_reaching(rename_locals(with_picks, suffix))
 
     def _mark_if_busy(self, send: Use) -> s.Block:
         """Replace a send by code that gets to `REACHED` if the system then has a step that changes its state.
@@ -106,21 +107,25 @@ class _Conditions:
         if send.channel.name not in self._merging:
             return REACHED  # it adds one more copy
 
-        handlers = [action for action in self._work if get_inbox(action) == send.channel.name]
+        handlers = [
+            action for action in self._work_actions if get_inbox(action) == send.channel.name
+        ]
         is_consumed = any_of(self._is_consumed_by(handler, send) for handler in handlers)
         return (s.If(is_consumed, REACHED),)
 
     def _is_consumed_by(self, handler: y.Action, send: Send) -> x.Expr:
         """Return the condition that a handler can remove the message of a send, if that is in flight."""
-        # The message is in the sender's names, which the handler may use too.
-        pick, *tests = rename_locals(build_head(handler), own(f"receipt{next(self._numbers)}"))
+        # The message is written with the sender's local names, so the handler gets fresh ones.
+        suffix = own(f"receipt{next(self._name_suffixes)}")
+        pick, *tests = rename_locals(build_head(handler), suffix)
         assert isinstance(pick, s.Pick)
         # The handler's tests, applied to this message instead of one that it picks from the channel.
         head = (s.Let(pick.name, send.message), s.Require(pick.where), *tests)
 
+        # The handler must not depend on any other message, since that may not really be in flight.
         if not (_always_consumes(handler.body, send.channel) and self.needs_no_fact(head)):
             return x.FALSE
-        # The head changes nothing, so its silent paths are the ways to pass its tests.
+        # Turn the tests into one condition: mark the end of each path through them, and ask if one is taken.
         no_facts = Facts(channels=frozenset())
         mark_if_enabled = find_silent(head, self._system, no_facts, last=REACHED)
         return express_reaching(mark_if_enabled)

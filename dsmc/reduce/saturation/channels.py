@@ -49,7 +49,8 @@ Use = Send | Take | Sweep
 def build_set_send(channel: x.Global, message: x.Expr) -> s.Statement:
     """Return code that adds a message unless it is there already, so that the bag stays a set."""
     is_there = x.Apply(Op.BAG_HAS, (message, channel), t.BOOL)
-    return s.If(is_there, (s.Mark("join", ()),), (build_send(s.Place(channel), message),))
+    mark_merge = s.Mark("join", ())  # it changes nothing, but identifies this code as a send
+    return s.If(is_there, (mark_merge,), (build_send(s.Place(channel), message),))
 
 
 def build_set_sweep(sweep: Sweep) -> s.Statement:
@@ -74,8 +75,9 @@ def classify(statement: s.Statement, channels: Collection[str]) -> Use | None:
     """
     match classify_write(statement, channels) or statement:
         case Send() | Sweep() | Take(chosen=x.Local()) as use if not is_queued(use):
-            return use
+            return use  # the channel is a bag, and no FIFO queue
         case Clear(x.Global(type=t.Bag(of)) as bag):
+            # Emptying a bag is a sweep that keeps nothing.
             element = x.Local(own("dropped"), of)
             return Sweep(bag, element, kept=x.FALSE, image=element)
         case s.Assign(place, x.Apply(Op.BAG_DISTINCT, (with_copies,))):

@@ -161,7 +161,7 @@ class Relaxer:
         self._inbox = inbox
         self._local_numbers = itertools.count()
         #: The local names whose values depend on a record.
-        self._derived: set[str] = set()
+        self._locals_from_records: set[str] = set()
 
     def rewrite_action(self, action: y.Action) -> y.Action:
         """Return the action in which each read of an approximated variable picks one of its possible values.
@@ -171,7 +171,8 @@ class Relaxer:
         picks a value of `acks`, and requires the rest.
         """
         without_guard = replace(action, guard=x.TRUE)
-        if self._reads_record(*head_of(without_guard)):
+        parameters_read_record = self._reads_record(*head_of(without_guard))
+        if parameters_read_record:
             params = []
             for param in action.params:
                 if self._reads_record(param.domain, param.where):
@@ -207,7 +208,7 @@ class Relaxer:
     def reset(self, variable: y.Variable) -> s.Statement:
         """Return the statement that makes the default the only possible value of an approximated variable."""
         record = x.Global(variable.name, variable.type)
-        return self._store(record, default(variable.type), adds=False)
+        return self._build_store(record, default(variable.type), adds=False)
 
     # ------------------------------------------------------------ statements
 
@@ -242,8 +243,9 @@ class Relaxer:
 
         The picks come before it. Its inner blocks are rewritten too, and use the same picked values.
         """
+        # An assignment of such a name will have to keep the old possible values (see `_rewrite_store`).
         if isinstance(statement, s.Let) and self._depends_on_record(statement.value):
-            self._derived.add(statement.name)
+            self._locals_from_records.add(statement.name)
 
         with_picks = s.map_parts(
             statement, lambda expr: self._replace_reads(expr, output), lambda inner: inner
@@ -263,8 +265,10 @@ class Relaxer:
 
         kept = sweep.kept
         if self._reads_record(kept):
+            # `express_reaching` gives the condition that every pick of values leads to the marker.
             mark_if_dropped = self.rewrite((s.If(kept, (), REACHED),))
-            kept = x.negation(express_reaching(mark_if_dropped))
+            is_surely_dropped = express_reaching(mark_if_dropped)
+            kept = x.negation(is_surely_dropped)
         output.code.append(build_set_sweep(replace(sweep, kept=kept, image=image)))
 
     def _rewrite_store(self, store: s.Assign, output: _Output) -> None:
@@ -281,22 +285,23 @@ class Relaxer:
         # answers arrive one by one, and dropping them after `acks := {}` avoids false alarms.
         # The first key is the node that owns the record.
         sets_one_entry = len(keys) > 1 and not isinstance(store.place.type, t.Map | t.Set)
-        notes_answer = sets_one_entry and (self._inbox, store.place.base.name) in self._facts.filled
+        collects_this_channel = (self._inbox, store.place.base.name) in self._facts.filled
+        notes_answer = sets_one_entry and collects_this_channel
         adds = self._only_adds or self._depends_on_record(value) or notes_answer
-        output.code.append(self._store(entry, new_value, adds=adds))
+        output.code.append(self._build_store(entry, new_value, adds=adds))
 
         # Later reads of this entry in the step see the new value, and pick no other.
         output.invalidate(store)
         output.picked[entry] = new_value
 
-    def _store(self, entry: x.Expr, value: x.Expr, *, adds: bool) -> s.Statement:
+    def _build_store(self, entry: x.Expr, value: x.Expr, *, adds: bool) -> s.Statement:
         """Return code that `adds` a value to the possible ones of an entry, or makes it the only one.
 
         A map has a set of possible values for each key, so the code loops over its keys.
         """
         if isinstance(entry.type, t.Map):
             key = self._make_local(entry.type.key)
-            store_at_key = self._store(get(entry, key), get(value, key), adds=adds)
+            store_at_key = self._build_store(get(entry, key), get(value, key), adds=adds)
             return s.For(key.name, key.type, x.whole(key.type), (store_at_key,))
 
         possible = _locate_values(entry)
@@ -313,7 +318,9 @@ class Relaxer:
 
     def _depends_on_record(self, expr: x.Expr) -> bool:
         """Return whether an expression reads an approximated variable, directly or through a `let`."""
-        return self._reads_record(expr) or not self._derived.isdisjoint(x.free_names(expr))
+        if self._reads_record(expr):
+            return True
+        return not self._locals_from_records.isdisjoint(x.free_names(expr))
 
     def _make_local(self, type_: t.Type) -> x.Local:
         return x.Local(own(f"possible{next(self._local_numbers)}"), type_)
@@ -334,6 +341,7 @@ class Relaxer:
             return x.map_children(lambda part: self._replace_reads_under(bound, part, output), expr)
 
         remaining_keys = [self._replace_reads_under(bound, key, output) for key in keys]
+        # Go down to the smallest entry that can be picked in advance, or to one that has been picked.
         entry: x.Expr = base
         while remaining_keys and entry not in output.picked:
             key = remaining_keys[0]
@@ -341,9 +349,9 @@ class Relaxer:
             if not can_evaluate_early:
                 break
             entry = get(entry, remaining_keys.pop(0))
-        return look_up(self._pick(entry, output), remaining_keys)
+        return look_up(self._pick_value(entry, output), remaining_keys)
 
-    def _pick(self, entry: x.Expr, output: _Output) -> x.Expr:
+    def _pick_value(self, entry: x.Expr, output: _Output) -> x.Expr:
         """Return a local name that holds one possible value of an approximated entry, such as `acks[self]`.
 
         Its `pick` is appended to the output, unless the step has one already: all reads must agree.
@@ -356,7 +364,7 @@ class Relaxer:
         if isinstance(entry.type, t.Map):
             # Only the innermost entries have sets of possible values, so a map is picked key by key.
             keys = [x.Lit(key, entry.type.key) for key in t.values(entry.type.key)]
-            values = tuple(self._pick(get(entry, key), output) for key in keys)
+            values = tuple(self._pick_value(get(entry, key), output) for key in keys)
             output.code.append(s.Let(local.name, x.Make(entry.type, values)))
         else:
             output.code.append(s.Pick(local.name, entry.type, _locate_values(entry).value))

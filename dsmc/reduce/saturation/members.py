@@ -58,7 +58,9 @@ class _Splitter:
         self._local_numbers = itertools.count()
 
     def rewrite_action(self, action: y.Action) -> y.Action:
-        head = replace(action, params=tuple(map(self._widen_choice, action.params)), body=())
+        """Return an action that does the same, with maps of flags in place of the split sets."""
+        params = tuple(map(self._choose_from_whole_type, action.params))
+        head = replace(action, params=params, body=())
         new_head = y.map_action(head, self._rewrite_expr)
         return replace(new_head, body=self.rewrite_block(action.body))
 
@@ -79,7 +81,7 @@ class _Splitter:
                 iteration = s.If(is_member, self.rewrite_block(body))
                 return (s.For(name, type_, x.whole(type_), (iteration,)),)
             case s.Pick():
-                statement = self._widen_choice(statement)
+                statement = self._choose_from_whole_type(statement)
         return (s.map_parts(statement, self._rewrite_expr, self.rewrite_block),)
 
     def _can_test_in_loop(self, loop: s.For) -> bool:
@@ -92,7 +94,7 @@ class _Splitter:
             return False
         return variables_in([loop.domain]).isdisjoint(s.assigned(loop.body))
 
-    def _widen_choice(self, choice: Choice) -> Choice:
+    def _choose_from_whole_type(self, choice: Choice) -> Choice:
         """Turn `pick m in box` into `pick m in T where m in box`, which reads only one flag."""
         is_split_set = self._find_flags(choice.domain) is not None
         if not (is_split_set and _has_flags_for(choice.domain, choice.type)):

@@ -93,11 +93,11 @@ class _Extractor:
 
     def __init__(self, system: y.System, facts: Facts, last: s.Block) -> None:
         self._facts = facts
-        self._last = last
+        self._final_code = last
         channels = map(system.variable, system.channels)
         self._bags = {channel.name for channel in channels if isinstance(channel.type, t.Bag)}
         #: The variables that may change along a silent path. All but the records must change back.
-        self._tracked = facts.variables.union(
+        self._tracked_variables = facts.variables.union(
             variable.name for variable in system.variables if variable.storage in _TEMPORARY
         )
         self._local_numbers = itertools.count()
@@ -138,10 +138,11 @@ class _Extractor:
             case s.Scoped(name, body):
                 return self.follow((*body, _mark_scope_end(name), *rest), path)
             case s.Leave(name) if name:
-                return self.follow(rest[rest.index(_mark_scope_end(name)) :], path)
+                scope_end = rest.index(_mark_scope_end(name))
+                return self.follow(rest[scope_end:], path)
             case s.Leave():
                 return self._finish(path)
-            case s.Assign(place) as store if place.base.name in self._tracked:
+            case s.Assign(place) as store if place.base.name in self._tracked_variables:
                 return self._follow_store(store, rest, path)
             case s.If(condition, then, orelse) if self._splits_path(first):
                 return self._follow_if(condition, then + rest, orelse + rest, path)
@@ -155,7 +156,9 @@ class _Extractor:
 
         That is so if a branch may choose, block or jump, or assigns a variable whose value the path tracks.
         """
-        return _has_control(conditional) or not self._tracked.isdisjoint(s.assigned((conditional,)))
+        if _has_control(conditional):
+            return True
+        return not self._tracked_variables.isdisjoint(s.assigned((conditional,)))
 
     def _follow_if(self, condition: x.Expr, then: s.Block, orelse: s.Block, path: _Path) -> s.Block:
         """Return the code for the silent paths through an `if`. Each branch includes the rest of the step."""
@@ -224,8 +227,9 @@ class _Extractor:
         Straight code makes no choice, cannot block and does not jump, like a loop that sends to all peers.
         Its sends to approximated channels join the path, which goes on only where it changes nothing else.
         """
-        changes_state = express_reaching(self._project((statement,), path, self._mark_change))
-        sends = self._project((statement,), path, self._keep_send)
+        changes_marked = self._translate_effects((statement,), path, self._mark_change)
+        changes_state = express_reaching(changes_marked)
+        sends = self._translate_effects((statement,), path, self._keep_send)
         extended = replace(path, sends=path.sends + sends)
         return self._follow_assuming(simplify(x.negation(changes_state)), rest, extended)
 
@@ -249,12 +253,12 @@ class _Extractor:
         ]
         is_silent = simplify(conj(*are_restored))
         # The sends are expressed in the state before the step, so they precede the assignments.
-        effects = (*path.sends, *record_stores, *self._last)
+        effects = (*path.sends, *record_stores, *self._final_code)
         if not effects or is_silent == x.FALSE:
             return ()
         return (s.If(is_silent, effects),)
 
-    def _project(
+    def _translate_effects(
         self, block: s.Block, path: _Path, translate: Callable[[Use | s.Statement, _Path], s.Block]
     ) -> s.Block:
         """Keep the `let`, `if` and `for` statements of a block, and replace the others by `translate`.
@@ -263,12 +267,12 @@ class _Extractor:
         statement would run. Its tests are evaluated at the end of `path`, which is right as long as the
         block itself has changed nothing.
         """
-        project_inner = functools.partial(self._project, path=path, translate=translate)
+        translate_inner = functools.partial(self._translate_effects, path=path, translate=translate)
         code: list[s.Statement] = []
         for statement in block:
             classified = classify(statement, self._bags) or statement
             if isinstance(classified, s.Let | s.If | s.For):
-                code.append(s.map_parts(statement, path.evaluate, project_inner))
+                code.append(s.map_parts(statement, path.evaluate, translate_inner))
             else:
                 code += translate(classified, path)
 
@@ -292,7 +296,7 @@ class _Extractor:
             case Send(channel) if channel.name in self._facts.channels:
                 return ()
             case Send() | Take() | Sweep() | s.Assign(_, x.Observe()):
-                return REACHED
+                return REACHED  # it changes a channel, or adds an event to a history
             case s.Assign(place, value) if place.base.name not in self._facts.variables:
                 keeps_value = path.evaluate(x.equal(place.value, value))
                 return (s.If(keeps_value, (), REACHED),)
@@ -326,12 +330,12 @@ def _never_changes_back(store: s.Assign, rest: s.Block, path: _Path) -> bool:
     An example is `pc := 3` in a step that requires `pc == 2`, and only assigns other constants to it. This
     test only saves time, since `_finish` would reject each of those paths.
     """
-    start = dict(path.known).get(store.place.value)
-    if start is None:
+    first_value = dict(path.known).get(store.place.value)
+    if first_value is None:
         return False
     stores = list_assignments((store, *rest))
     values = [later.value for later in stores if later.place.base == store.place.base]
-    return all(isinstance(value, x.Lit) and value != start for value in values)
+    return all(isinstance(value, x.Lit) and value != first_value for value in values)
 
 
 def _has_control(statement: s.Statement) -> bool:

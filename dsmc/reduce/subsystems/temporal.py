@@ -26,14 +26,15 @@ def find_shared_fairness(
     Such a constraint couples the subsystems: a fair run may serve one forever and starve another, which is
     no longer fair once the first is idle. `owners` pairs each action with the subsystem of its steps.
     """
-    seen: dict[str, Owner | int] = {}
+    # For each constraint, how its first action identifies the subsystem: by a constant or by a parameter.
+    first_locations: dict[str, Owner | int] = {}
     for action, owner in owners:
         if action.fairness is y.Fairness.NONE:
             continue
-        source = _locate_owner(ownership, action, owner)
-        # `owed` names a constraint that several actions share.
-        source_in_group = seen.setdefault(action.owed or action.name, source)
-        if source is Extent.SEVERAL or source != source_in_group:
+        location = _locate_owner(ownership, action, owner)
+        constraint = action.owed or action.name  # `owed` is set if several actions share one
+        first_location = first_locations.setdefault(constraint, location)
+        if location is Extent.SEVERAL or location != first_location:
             return action
     return None
 

@@ -72,7 +72,7 @@ class _Rewriter:
     """Rewrites the parts of a system that depend on the order of some types."""
 
     def __init__(self, system: y.System, types: set[Named]) -> None:
-        self._types = types
+        self._symmetric_types = types
         self._roles = {role.name: role for role in system.roles}
         self._functions = system.functions_by_name
 
@@ -84,10 +84,10 @@ class _Rewriter:
     def rewrite_property(self, prop: y.Property) -> y.Property:
         """Return a property whose quantifiers prefer no order, if it is checked state by state."""
         if isinstance(prop, y.APART):
-            return prop
+            return prop  # a law, scenario or temporal property, which has a search of its own
         strict = map_property(prop, self.make_strict)
         if isinstance(strict, y.Reachable) and _may_become_undefined(prop, strict):
-            # An undefined goal is not reached, whereas an undefined invariant is violated.
+            # A state with an undefined goal would go unnoticed. As an invariant, it is reported.
             return y.Invariant(prop.name, x.negation(strict.expr)).at(prop.span)
         return strict
 
@@ -100,8 +100,8 @@ class _Rewriter:
         expression = x.map_children(self.make_strict, expression)
         match expression:
             case x.Fold(x.Quantifier.FORALL | x.Quantifier.EXISTS as quantifier, binders, body):
-                is_over_names = any(names_in(binder.type) for binder in binders)
-                if is_over_names and not total(expression, self._functions):
+                is_over_nodes_or_symbols = any(names_in(binder.type) for binder in binders)
+                if is_over_nodes_or_symbols and not total(expression, self._functions):
                     results = x.Fold(x.Quantifier.SET, binders, body, t.Set(t.BOOL))
                     if quantifier is x.Quantifier.EXISTS:
                         return apply(Op.IN, x.TRUE, results)
@@ -119,10 +119,10 @@ class _Rewriter:
         match statement:
             case s.Let(name, x.Fold(binders=(unvisited,)) as value) if is_first_of(value):
                 # A step of a process takes the first element that its loop has not yet visited.
-                is_over_names = bool(names_in(unvisited.type) & self._types)
+                is_over_names = bool(names_in(unvisited.type) & self._symmetric_types)
                 if is_over_names and self._is_worth_unordering(unvisited.type, origin):
                     return s.Pick(name, unvisited.type, unvisited.domain, x.TRUE).at(statement.span)
-            case s.For(_, t.Role() | t.Symbols() as of, domain) if of in self._types:
+            case s.For(_, t.Role() | t.Symbols() as of, domain) if of in self._symmetric_types:
                 is_small_set = isinstance(domain.type, t.Set) and of.size <= _MAX_INTERRUPTED
                 if is_small_set and origin.kind is y.Kind.FAULT:
                     return self._interrupt_anywhere(statement, origin)
@@ -135,14 +135,14 @@ class _Rewriter:
         divides the states by up to the number of permutations.
         """
         role = self._roles[origin.role]
-        length = t.size(element_type) or 0
+        element_count = t.size(element_type) or 0
         if element_type == role:
-            length -= 1  # such a loop is usually over `others`
+            element_count -= 1  # such a loop is usually over `others`
 
         permutations = prod(factorial(names.size) for names in names_in(element_type))
         # For r nodes, compare (2^n)^r with permutations × (n + 1)^r, by their logarithms.
-        log_unordered_states = length * role.size
-        log_ordered_states = log2(length + 1) * role.size
+        log_unordered_states = element_count * role.size
+        log_ordered_states = log2(element_count + 1) * role.size
         return log_unordered_states <= log2(permutations) + log_ordered_states
 
     def _interrupt_anywhere(self, loop: s.For, origin: y.Origin) -> s.Statement:
@@ -160,7 +160,7 @@ class _Rewriter:
         subsets = apply(Op.SUBSETS, loop.domain, type=t.Set(finished.type)).at(loop.span)
         unfinished = apply(Op.MINUS, loop.domain, finished, type=finished.type)
         loop_over_finished = replace(uninterrupted, domain=finished)
-        crash = (
+        crash_midway = (
             # With the picks in this order the prefixes come first, so that traces tend to replay.
             s.Pick(finished.name, finished.type, subsets, x.TRUE),
             s.Pick(loop.name, loop.type, unfinished, x.TRUE),
@@ -168,8 +168,8 @@ class _Rewriter:
             *self._unorder_block(loop.body, origin),
             s.Require(x.FALSE),  # only the paths that have jumped out of the loop remain
         )
-        finish = rename_locals((uninterrupted,), own(f".whole.{loop.name}"))
-        return s.Choose((finish, crash))
+        finish_loop = rename_locals((uninterrupted,), own(f".whole.{loop.name}"))
+        return s.Choose((finish_loop, crash_midway))
 
 
 def _drop_exits(block: s.Block, inner_labels: set[str]) -> s.Block:

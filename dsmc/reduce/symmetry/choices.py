@@ -51,9 +51,9 @@ class _Rewriter:
     """Replaces each *choice*, a `choose` from a set of one of the given types, by a picked name."""
 
     def __init__(self, system: y.System, types: Collection[Named]) -> None:
-        self._types = types
+        self._symmetric_types = types
         self._functions = system.functions_by_name
-        self._numbers = itertools.count()
+        self._name_suffixes = itertools.count()
         #: The statements to put before the current one.
         self._hoisted: list[s.Statement] = []
         #: The functions that contain a choice, and are inlined.
@@ -63,7 +63,7 @@ class _Rewriter:
     def rewrite(self, block: s.Block) -> s.Block:
         """Rewrite the code of a step."""
         # Each step numbers its new names from 0. So equal code stays equal, as other reductions need.
-        self._numbers = itertools.count()
+        self._name_suffixes = itertools.count()
         return self._rewrite_block(block)
 
     def _rewrite_block(self, block: s.Block) -> s.Block:
@@ -103,7 +103,7 @@ class _Rewriter:
                 if x.is_first_of(expression):
                     return False  # `any_order` handles the loops of processes
                 is_from_set = isinstance(binder.domain.type, t.Set)
-                return is_from_set and not names_in(binder.type).isdisjoint(self._types)
+                return is_from_set and not names_in(binder.type).isdisjoint(self._symmetric_types)
         return False
 
     def _contains_choice(self, expression: x.Expr) -> bool:
@@ -169,7 +169,7 @@ class _Rewriter:
         """Return the body of the called function, with fresh names and a `let` for each argument."""
         function = self._functions[call.function]
         parameters = [name for name, _ in function.parameters]
-        suffix = own(f".call{next(self._numbers)}")
+        suffix = own(f".call{next(self._name_suffixes)}")
         fresh_names = {name: name + suffix for name in (*parameters, *x.bound_in(function.body))}
 
         body = x.renamed(function.body, fresh_names)
@@ -185,7 +185,7 @@ class _Rewriter:
         """
         (binder,) = choice.binders
         element = x.Local(binder.name, binder.type)
-        number = next(self._numbers)
+        number = next(self._name_suffixes)
         candidates = x.Local(own(f"candidates{number}"), t.Set(element.type))
         chosen = x.Local(own(f"chosen{number}"), element.type)
 

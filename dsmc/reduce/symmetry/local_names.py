@@ -99,9 +99,9 @@ class _OptionalLocal:
 
     def _rewrite_init(self, init: s.Block) -> s.Block:
         """Rewrite the initial code, so that the default with which the variable starts becomes `none`."""
-        length = self._resets.find_start(init)
-        start = self._rewrite_writes(init[:length], is_start=True)
-        return (*start, *self._rewrite_writes(init[length:]))
+        after_first_write = self._resets.find_start(init)
+        start = self._rewrite_writes(init[:after_first_write], is_start=True)
+        return (*start, *self._rewrite_writes(init[after_first_write:]))
 
     def _rewrite_writes(self, block: s.Block, *, is_start: bool = False) -> s.Block:
         """Let the assignments to the variable in a block write the option instead.
@@ -109,7 +109,7 @@ class _OptionalLocal:
         An assignment of the default becomes `none` if it is a *reset*, whose value is never read.
         `is_start` marks the beginning of the initial code, where each such assignment is one.
         """
-        resets = (
+        reset_positions = (
             self._resets.list_candidates(block) if is_start else self._resets.list_resets(block)
         )
         rewrite_inner = partial(self._rewrite_writes, is_start=is_start)
@@ -117,7 +117,9 @@ class _OptionalLocal:
         result = []
         for position, statement in enumerate(block):
             if isinstance(statement, s.Assign) and statement.place.base.name == self._name:
-                result.append(self._rewrite_assignment(statement, is_reset=position in resets))
+                result.append(
+                    self._rewrite_assignment(statement, is_reset=position in reset_positions)
+                )
             else:
                 result.append(map_blocks(statement, rewrite_inner))
         return tuple(result)
@@ -125,6 +127,7 @@ class _OptionalLocal:
     def _rewrite_assignment(self, assignment: s.Assign, *, is_reset: bool) -> s.Statement:
         """Return an assignment of `none` for a reset, and of `some(value)` otherwise."""
         place = s.Place(self._replacement, assignment.place.path)
+        # The keys select a node and a thread. Only a reset leaves one out, to write all threads at once.
         resets_several_threads = len(place.path) < self._key_count
         if is_reset or resets_several_threads:
             return s.Assign(place, default(place.type))

@@ -63,9 +63,10 @@ def _rewrite_loop(loop: s.For, types: Collection[Named], functions: Functions) -
         return (loop,)
     # With this length, there are at most as many orders as symmetry has permutations.
     length = max((names.size for names in names_in(loop.type) if names in types), default=0)
-    if 1 < length <= _MAX_LENGTH and clash(loop, functions) is not None:
-        return _pick_order(loop, length)
-    return (loop,)
+    if not 1 < length <= _MAX_LENGTH:
+        return (loop,)
+    order_may_matter = clash(loop, functions) is not None
+    return _pick_order(loop, length) if order_may_matter else (loop,)
 
 
 def _pick_order(loop: s.For, length: int) -> s.Block:

@@ -27,7 +27,7 @@ class Resets:
 
     def __init__(self, system: y.System, variable: y.Variable) -> None:
         self._variable = variable
-        self._counters = {
+        self._program_counters = {
             name
             for name, counter in y.Purpose.COUNTER.select(system.variables).items()
             if (counter.owner, counter.subject) == (variable.owner, variable.subject)
@@ -73,7 +73,7 @@ class Resets:
         for statement in reversed(before):
             if not isinstance(statement, s.Assign):
                 break
-            if statement.place.base.name in self._counters:
+            if statement.place.base.name in self._program_counters:
                 return isinstance(statement.value, x.Lit) and statement.value.value != _STOPPED
         return False
 
@@ -87,6 +87,6 @@ class Resets:
             if not is_straight or self._variable.name in variables_in(s.exprs_of(statement)):
                 break
             match statement:
-                case s.Assign(place, x.Lit(point)) if place.base.name in self._counters:
+                case s.Assign(place, x.Lit(point)) if place.base.name in self._program_counters:
                     return point not in self._variable.live_at
         return False
