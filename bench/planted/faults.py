@@ -185,7 +185,7 @@ SIDE_CONDITIONS = {
     ),
     "partial order: no step disables an independent one": Fault(
         "reduce/test_partial_order.py::test_a_blocked_step_depends_on_one_that_falsifies_its_guard",
-        Edit("smt.independence", "sc.negated(theirs.after(guard)), *", "*"),
+        Edit("smt.independence", "[disables, *", "[*"),
     ),
     "partial order: a key is finite": Fault(
         "reduce/test_partial_order.py::test_a_cycle_does_not_postpone_a_stable_violation",
@@ -309,7 +309,11 @@ SYMBOLIC = {
     ),
     "projection: a disequality excludes nothing": Fault(
         _name_case("disequalities"),
-        Edit("smt.linear.projection", "chosen.disequalities and not _has_room(chosen)", "False"),
+        Edit(
+            "smt.linear.projection",
+            "chosen.disequalities and not _can_avoid_disequalities(chosen)",
+            "False",
+        ),
     ),
     "projection: a split loses its upper side": Fault(
         _PROJECTION_TEST,

@@ -18,7 +18,7 @@ from dsmc.smt.solving import Clock, count_resources, give_up
 from dsmc.smt.translation import check, make_solver, term
 
 #: Z3 returns after this much work, so that a budget can end a hard query. It keeps what it has learnt.
-_SLICE = 1.0
+_WORK_PER_SLICE = 1.0
 
 
 class ClauseSolver:
@@ -31,7 +31,7 @@ class ClauseSolver:
         self._solver = make_solver(z3.SimpleSolver)
         # The problems are nearly propositional, and these settings halve their time.
         self._solver.set("relevancy", 0, "arith.solver", 2)
-        self._solver.set(rlimit=int(_SLICE * RESOURCE_UNITS))
+        self._solver.set(rlimit=int(_WORK_PER_SLICE * RESOURCE_UNITS))
         self._solver.add(term(sc.both(facts)))
 
     @heeded()
@@ -56,12 +56,13 @@ class ClauseSolver:
 
         Z3 gets `switch implies premise`, so the premise has no effect unless a query turns its switch on.
         """
-        switch = self._switches[number] = z3.Bool(f"premise!{number}", self._solver.ctx)
+        switch = z3.Bool(f"premise!{number}", self._solver.ctx)
+        self._switches[number] = switch
         self._solver.add(z3.Implies(switch, term(premise)))
 
     def is_possible(self, condition: Truth) -> bool:
         """Return whether a condition can be true. Raises `GaveUp` if Z3 does not know."""
-        return self.refute(condition, ()) is None
+        return self.refute(condition, premises=()) is None
 
     @heeded()
     def refute(self, condition: Truth, premises: Collection[int]) -> frozenset[int] | None:
@@ -91,5 +92,5 @@ class ClauseSolver:
             self._spend(work)
             if answer != z3.unknown:
                 return bool(answer == z3.sat)
-            if work < _SLICE:  # Z3 stopped for another reason than the end of its slice
+            if work < _WORK_PER_SLICE:  # Z3 stopped for another reason than the end of its slice
                 give_up(solver, Clock())

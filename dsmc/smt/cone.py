@@ -30,8 +30,8 @@ def restrict_step(step: s.Block, variables: frozenset[str], list_inputs: ListInp
     needed = set(variables)
 
     def restrict_block(block: s.Block) -> s.Block:
-        kept = list(filter(None, map(restrict_statement, reversed(block))))
-        return tuple(reversed(kept))
+        last_first = [restrict_statement(statement) for statement in reversed(block)]
+        return tuple(statement for statement in reversed(last_first) if statement)
 
     def restrict_statement(statement: s.Statement) -> s.Statement | None:
         if isinstance(statement, s.For | s.While):
@@ -62,6 +62,6 @@ def restrict_step(step: s.Block, variables: frozenset[str], list_inputs: ListInp
                 return name in needed
             case s.Pick() | s.Require() | s.Leave():
                 return True
-        return any(s.blocks_of(statement))
+        return any(s.blocks_of(statement))  # a branch or loop is needed if anything is left in it
 
     return restrict_block(step)

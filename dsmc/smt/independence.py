@@ -40,7 +40,7 @@ class OutOfWorkError(Exception):
     """The allowance of work is used up. The answers so far are remembered."""
 
 
-def _check_work() -> None:
+def _raise_if_out_of_work() -> None:
     if is_out_of_work():
         raise OutOfWorkError
 
@@ -76,30 +76,31 @@ class Relations:
         self._system = system
         self._guards = guards
         self._heads = heads
-        self._steps = Steps(system, v.Fresh(), _check_work)
+        self._steps = Steps(system, v.Fresh(), _raise_if_out_of_work)
         self._mentions = Mentions()
         self._queries = Queries(_EFFORT)
-        self._count = 0
+        self._query_count = 0
 
         # All questions are about one arbitrary state. But a variable that no action assigns, and that has
         # a single initial value, has that value in every reachable state.
-        self._starts = self._steps.initial("start.")
+        self._initial_paths = self._steps.initial("start.")
         self._assigned = [s.assigned(action.body) for action in system.actions]
-        first = self._starts[0].state if len(self._starts) == 1 else {}
-        unchanged = first.keys() - frozenset().union(*self._assigned)
-        constants = {name: first[name] for name in unchanged if _is_constant(first[name])}
+        initial = self._initial_paths[0].state if len(self._initial_paths) == 1 else {}
+        unchanged = initial.keys() - frozenset().union(*self._assigned)
+        constants = {name: initial[name] for name in unchanged if _is_constant(initial[name])}
         self._state = {**self._steps.any_state("state."), **constants}
 
         # If the allowance of work runs out, the caller later starts again and repeats its questions.
         self._is_possible = functools.cache(self._solve)
         self._list_effects = functools.cache(self._execute)
         self._encode = functools.cache(lambda e: self._steps.truth(e, self._state))
-        self._can_make = functools.cache(self._ask_can_make)
+        self._can_make_true = functools.cache(self._ask_can_make_true)
         self.is_dependent = functools.cache(self._ask_is_dependent)
 
     def may_hold(self, e: x.Expr) -> Truth:
         """Return the formula which says that a condition is true or undefined in the current state."""
-        return sc.either(self._encode(e))
+        value, error = self._encode(e)
+        return sc.either((value, error))
 
     def holds(self, e: x.Expr) -> Truth:
         """Return the formula which says that a condition is defined and true in the current state."""
@@ -115,13 +116,13 @@ class Relations:
         reachable = [number for number, guard in enumerate(self._guards) if self._may_start(guard)]
         for enabler in reachable:  # the list grows meanwhile
             for number, guard in enumerate(self._guards):
-                if number not in reachable and self._can_make(enabler, self.may_hold(guard)):
+                if number not in reachable and self._can_make_true(enabler, self.may_hold(guard)):
                     reachable.append(number)
         return sorted(reachable)
 
     def list_enablers(self, formula: Truth, among: Sequence[int]) -> Iterator[int]:
         """Yield the actions that can make a false formula true."""
-        return (number for number in among if self._can_make(number, formula))
+        return (number for number in among if self._can_make_true(number, formula))
 
     def find_decision(self, number: int, prop: y.Property) -> list[Truth]:
         """Return the conditions under which a step of the action itself violates or satisfies a property.
@@ -134,25 +135,28 @@ class Relations:
             match prop:
                 case y.NoError():
                     formulas.append(effect.way.error)
-                case y.Assertion(_, wanted):
-                    fails = sc.either(where for n, where in effect.way.failed if n == wanted)
+                case y.Assertion(_, assertion):
+                    failures = effect.way.failed
+                    fails = sc.either(when for failed, when in failures if failed == assertion)
                     formulas.append(sc.both((effect.taken, fails)))
                 case y.Fires(_, names) if self._system.actions[number].name in names:
                     formulas.append(effect.taken)
                 case y.Transition(_, e):
                     value, error = self._steps.truth(e, effect.way.state, self._state)
-                    formulas.append(sc.both((effect.taken, sc.either((sc.negated(value), error)))))
+                    is_violated = sc.either((sc.negated(value), error))
+                    formulas.append(sc.both((effect.taken, is_violated)))
         return [formula for formula in formulas if self._is_possible(formula)]
 
     def always_moves(self, number: int) -> bool:
         """Return whether the action can change the state wherever its leading picks and tests succeed."""
-        head = replace(self._system.actions[number], body=self._heads[number])
-        entered = sc.either(way.taken for way in self._run(number, head))
-        moves = (
-            sc.both((effect.taken, sc.negated(self._is_same(number, effect.way.state))))
+        head_only = replace(self._system.actions[number], body=self._heads[number])
+        head_succeeds = sc.either(way.taken for way in self._run(number, head_only))
+        changes_state = sc.either(
+            sc.both((effect.taken, sc.negated(self._encode_unchanged(number, effect.way.state))))
             for effect in self._list_effects(number)
         )
-        return not self._is_possible(sc.both((entered, sc.negated(sc.either(moves)))))
+        is_stuck = sc.both((head_succeeds, sc.negated(changes_state)))
+        return not self._is_possible(is_stuck)
 
     def list_finite(self, among: Sequence[int]) -> list[int]:
         """Return those of some actions that no run takes infinitely often.
@@ -161,50 +165,56 @@ class Relations:
         only, it changes finitely often. So an action that changes such a cell in each step eventually
         stops. The argument is then repeated without those actions.
         """
-        rest = set(among)
+        unproved = set(among)
         cells: list[Scalar] = []
         for variable in self._system.variables:
             cells += _list_measures(variable.type, self._state[variable.name])
 
         while True:
-            effects = [effect for number in sorted(rest) for effect in self._list_effects(number)]
+            effects = [
+                effect for number in sorted(unproved) for effect in self._list_effects(number)
+            ]
             monotonic = {cell for cell in cells if self._is_monotonic(cell, effects)}
             finite = {
-                number for number in sorted(rest) if self._always_changes_any(number, monotonic)
+                number for number in sorted(unproved) if self._always_changes_any(number, monotonic)
             }
             if not finite:
-                return [number for number in among if number not in rest]
-            rest -= finite
+                return [number for number in among if number not in unproved]
+            unproved -= finite
 
     # ------------------------------------------------------------ queries
 
     def _solve(self, formula: Truth) -> bool:
         """Return whether a formula is satisfiable or undecided. Raises `OutOfWorkError`."""
-        if not sc.known(formula):
-            _check_work()
+        if not sc.known(formula):  # a constant costs no work
+            _raise_if_out_of_work()
             add_work(_QUERY_WORK)
-            self._count += 1
-            if self._count % _SAMPLED_QUERIES == 0:
+            self._query_count += 1
+            if self._query_count % _SAMPLED_QUERIES == 0:
                 self._queries.samples = Samples()  # this frees the terms that they remember
         return self._queries.is_possible(formula)
 
     def _may_start(self, guard: x.Expr) -> bool:
         """Return whether a guard may be true or undefined in some initial state."""
-        holds = (
-            sc.both((way.taken, sc.either(self._steps.truth(guard, way.state))))
-            for way in self._starts
-        )
-        return self._is_possible(sc.either(holds))
 
-    def _ask_can_make(self, number: int, formula: Truth) -> bool:
+        def starts_with_guard(path: Way) -> Truth:
+            is_taken = path.taken
+            value, error = self._steps.truth(guard, path.state)
+            return sc.both((is_taken, sc.either((value, error))))
+
+        return self._is_possible(sc.either(map(starts_with_guard, self._initial_paths)))
+
+    def _ask_can_make_true(self, number: int, formula: Truth) -> bool:
         """Return whether a step of the action may lead from a state where a formula is false to one with it.
 
         Only the paths that write something that the formula reads need to be considered.
         """
         reads = self._mentions.of(formula)
         writers = (effect for effect in self._list_effects(number) if effect.writes & reads)
-        made = sc.either(sc.both((effect.taken, effect.after(formula))) for effect in writers)
-        return made is not False and self._is_possible(sc.both((sc.negated(formula), made)))
+        true_after = sc.either(sc.both((effect.taken, effect.after(formula))) for effect in writers)
+        if true_after is False:
+            return False
+        return self._is_possible(sc.both((sc.negated(formula), true_after)))
 
     def _ask_is_dependent(self, number: int, other: int) -> bool:
         """Return whether, where an action is enabled, the other may disable it or not commute with it.
@@ -215,11 +225,12 @@ class Relations:
         for theirs in self._list_effects(other):
             ours = [effect for effect in self._list_effects(number) if effect.overlaps(theirs)]
             if not (ours or theirs.writes & self._mentions.of(guard)):
-                continue
+                continue  # this path touches neither our paths nor our guard
             both_enabled = sc.both((guard, theirs.taken))
             if both_enabled is False:
                 continue
-            conflicts = [sc.negated(theirs.after(guard)), *(_differ(our, theirs) for our in ours)]
+            disables = sc.negated(theirs.after(guard))
+            conflicts = [disables, *(_encode_conflict(our, theirs) for our in ours)]
             if self._is_possible(sc.both((both_enabled, sc.either(conflicts)))):
                 return True
         return False
@@ -238,9 +249,10 @@ class Relations:
             is_lower = sc.both((old, sc.negated(new))) if sc.is_truth(cell) else sc.less(new, old)
             return self._is_possible(sc.both((taken, is_lower)))
 
-        is_bounded = sc.is_truth(cell) or is_finite(cell.ends[1])
-        if is_bounded and not any(can_lower(taken, cell, new) for taken, new in writes):
+        has_upper_bound = sc.is_truth(cell) or is_finite(cell.ends[1])
+        if has_upper_bound and not any(can_lower(taken, cell, new) for taken, new in writes):
             return True
+        # A rise is a fall with the two values swapped.
         can_rise = any(can_lower(taken, new, cell) for taken, new in writes)
         return not can_rise
 
@@ -266,11 +278,12 @@ class Relations:
             changes: dict[Scalar, Scalar] = {}
             for name in sorted(self._assigned[number]):
                 cells = v.pairs(self._get_type(name), self._state[name], way.state[name])
+                # Skip the constants, and the parts that are still the very same term.
                 changes |= {old: new for old, new in cells if not sc.known(old) and old is not new}
             effects.append(Effect(way, changes, self._mentions))
         return effects
 
-    def _is_same(self, number: int, state: State) -> Truth:
+    def _encode_unchanged(self, number: int, state: State) -> Truth:
         """Return the formula which says that `state`, reached by the action, equals the state before it."""
         names = sorted(self._assigned[number])
         return sc.both(v.equal(self._get_type(n), self._state[n], state[n]) for n in names)
@@ -283,20 +296,22 @@ def _is_constant(value: v.Symbolic) -> bool:
     return all(map(sc.known, v.leaves(value)))
 
 
-def _differ(ours: Effect, theirs: Effect) -> Truth:
+def _encode_conflict(ours: Effect, theirs: Effect) -> Truth:
     """Return the condition, on the state before both, under which two steps do not commute.
 
     They commute if ours is enabled both before and after theirs, theirs is enabled after ours, and both
     orders give the same values. A state in which ours is enabled in neither order does not count.
     """
+    # `step.after(term)` is the value of a term after the step, in terms of the state before it.
     enabled_after = theirs.after(ours.taken)
     conditions = [ours.taken, enabled_after, ours.after(theirs.taken)]
     for cell in ours.changes | theirs.changes:
         if_ours_is_last = theirs.after(ours.changes.get(cell, cell))
         if_theirs_is_last = ours.after(theirs.changes.get(cell, cell))
         conditions.append(sc.same(if_ours_is_last, if_theirs_is_last))
-    agree = sc.both(conditions)
-    return sc.both((sc.either((ours.taken, enabled_after)), sc.negated(agree)))
+    commute = sc.both(conditions)
+    enabled_in_some_order = sc.either((ours.taken, enabled_after))
+    return sc.both((enabled_in_some_order, sc.negated(commute)))
 
 
 def _list_measures(of: t.Type, value: v.Symbolic) -> Iterator[Scalar]:
@@ -314,6 +329,9 @@ def _list_measures(of: t.Type, value: v.Symbolic) -> Iterator[Scalar]:
             for field, part in zip(t.field_types(of, 0), fields, strict=True):
                 yield from _list_measures(field, part)
         case _:
-            is_whole = isinstance(of, (t.Set, t.Bag, *t.SCALARS))
-            cells = v.leaves(value if is_whole else value[0])  # else only its tag or length
+            if isinstance(of, (t.Set, t.Bag, *t.SCALARS)):
+                cells = v.leaves(value)
+            else:
+                tag_or_length = value[0]
+                cells = v.leaves(tag_or_length)
             yield from (cell for cell in cells if not sc.known(cell))

@@ -49,11 +49,12 @@ class _Terms(dict[int, int]):
         """Create Z3's terms for both literals of a variable, and return the address of the one asked for."""
         context = self._context
         variable = abs(literal)
-        positive = -variable if variable in self._preferred else variable
+        # Z3 first tries to make a constant false, so that of a preferred variable stands for its negation.
+        meaning = -variable if variable in self._preferred else variable
         constant = z3.Z3_mk_const(context, z3.Z3_mk_int_symbol(context, variable), self._sort.ast)
-        self._keep(positive, constant)
-        self._keep(-positive, z3.Z3_mk_not(context, constant))
-        self.constants[variable] = z3.Z3_get_app_decl(context, constant), positive
+        self._keep(meaning, constant)
+        self._keep(-meaning, z3.Z3_mk_not(context, constant))
+        self.constants[variable] = z3.Z3_get_app_decl(context, constant), meaning
         return self[literal]
 
     def _keep(self, literal: int, term: Any) -> None:
@@ -124,9 +125,9 @@ class SatSolver:
     def get_core(self) -> list[int]:
         """Return the assumptions that the last query needed, if it was unsatisfiable."""
         core = self._solver.unsat_core()
-        literals = self._terms.literals
+        literal_at_address = self._terms.literals
         terms = (z3.Z3_ast_vector_get(self._context, core.vector, n) for n in range(len(core)))
-        return [literals[term.value] for term in terms]
+        return [literal_at_address[term.value] for term in terms]
 
     @heeded()
     def get_model(self) -> Assignment:
@@ -141,13 +142,15 @@ class Assignment(dict[int, int]):
     def __init__(self, model: z3.ModelRef, terms: _Terms, true: int) -> None:
         self._model = model
         self._terms = terms
-        self._true = true
+        self._true_address = true  # of Z3's term `true`
 
     def __missing__(self, variable: int) -> int:
         """Read a variable from Z3's model, and return its number, negated if the variable is false."""
         if variable not in self._terms.constants:  # nothing constrains it
             return -variable
-        declaration, literal = self._terms.constants[variable]
+        # Z3's constant stands for the variable or for its negation.
+        declaration, meaning = self._terms.constants[variable]
         value = z3.Z3_model_get_const_interp(self._model.ctx.ref(), self._model.model, declaration)
-        literal = self[variable] = literal if value.value == self._true else -literal
-        return literal
+        true_literal = meaning if value.value == self._true_address else -meaning
+        self[variable] = true_literal
+        return true_literal

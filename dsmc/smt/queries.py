@@ -7,7 +7,7 @@ from Z3 makes such a formula impossible, and one that it leaves open counts as p
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import Any
 
 import z3
@@ -22,7 +22,7 @@ from dsmc.smt.solving import count_resources
 from dsmc.smt.translation import check, make_solver, term
 from dsmc.smt.workspace import cache_in_workspace
 
-_range = cache_in_workspace(4096)(sc.inside)
+_encode_range = cache_in_workspace(4096)(sc.inside)
 
 
 class Queries:
@@ -36,12 +36,14 @@ class Queries:
     @contextmanager
     def assuming(self, formula: Truth) -> Iterator[None]:
         """Assert a formula, with the ranges of its integers, for the length of a block."""
-        parts = terms.inside((formula,), lambda _: False)
-        ranges = [_range(p) for p in parts if isinstance(p, terms.Name) and p.ends is not None]
-        whole = term(terms.made(terms.And, (formula, *ranges)))
+        subterms = terms.inside((formula,), is_known=lambda _: False)
+        unknowns = [subterm for subterm in subterms if isinstance(subterm, terms.Name)]
+        # Each integer must lie between its `ends`. A Boolean has none.
+        ranges = [_encode_range(unknown) for unknown in unknowns if unknown.ends is not None]
+        z3_formula = term(terms.made(terms.And, (formula, *ranges)))
         self._solver.push()
         try:
-            z3.Z3_solver_assert(self._solver.ctx.ref(), self._solver.solver, whole.ast)
+            z3.Z3_solver_assert(self._solver.ctx.ref(), self._solver.solver, z3_formula.ast)
             yield
         finally:
             self._solver.pop()
@@ -65,9 +67,11 @@ class Queries:
             return bool(formula)
         if self.samples.satisfying(formula):
             return True
-        with suppress(UndecidedError), self.assuming(formula):
-            return self.check()
-        return True
+        try:
+            with self.assuming(formula):
+                return self.check()
+        except UndecidedError:
+            return True
 
     def read_flags(self, *rows: Sequence[Truth]) -> Iterator[int]:
         """Yield the last model's values for each row of Boolean unknowns, as the bits of an integer."""

@@ -38,20 +38,21 @@ class Samples:
     """A fixed set of assignments, for terms without uninterpreted functions."""
 
     def __init__(self) -> None:
-        self._random = functools.partial(random.Random(0).getrandbits, _COUNT)  # noqa: S311
-        self._known: dict[t.Term, Any] = {}
+        self._draw_bits = functools.partial(random.Random(0).getrandbits, _COUNT)  # noqa: S311
+        self._evaluated: dict[t.Term, Any] = {}
 
     def satisfying(self, formula: Truth) -> int:
         """Return the random assignments that satisfy a formula, as an integer with one bit for each.
 
         A result other than 0 shows that the formula is satisfiable. A result of 0 proves nothing.
         """
-        if sc.known(formula):
+        if sc.known(formula):  # a constant
             return ALL if formula else 0
-        if formula not in self._known:
-            for term in t.inside((formula,), self._known.__contains__):
-                self._known[term] = self._evaluate(term)
-        return int(self._known[formula])
+        if formula not in self._evaluated:
+            # This lists the new subterms, each after its operands.
+            for term in t.inside((formula,), is_known=self._evaluated.__contains__):
+                self._evaluated[term] = self._evaluate(term)
+        return int(self._evaluated[formula])
 
     def partition(self, samples: int, formulas: Sequence[Truth]) -> dict[int, int]:
         """Group a set of samples by which of some formulas are true in them.
@@ -72,9 +73,9 @@ class Samples:
             groups = split
         return groups
 
-    def _spread(self, number: sc.Number) -> _Spread:
+    def _get_spread(self, number: sc.Number) -> _Spread:
         """Map each value of an evaluated term to the samples that give it. A constant has one value."""
-        return self._known.get(number) or {number: ALL}
+        return self._evaluated.get(number) or {number: ALL}
 
     def _evaluate(self, term: t.Term) -> int | _Spread:
         """Evaluate a term in all samples at once, given that its operands have been evaluated.
@@ -82,7 +83,7 @@ class Samples:
         A formula gives an integer with one bit for each sample in which it is true. A number gives its
         *spread*, which maps each of its values to such a bit set. An unknown gets random values.
         """
-        known = self._known
+        known = self._evaluated
         match term:
             case t.Not((inner,)):
                 return int(ALL ^ known[inner])
@@ -92,13 +93,16 @@ class Samples:
                 # A formula has the bits of `yes` where the test is true, and those of `no` elsewhere.
                 return int(known[no] ^ (known[test] & (known[yes] ^ known[no])))
             case t.Choice((test, yes, no)):
-                if_true = _restrict(self._spread(yes), known[test])
-                if_false = _restrict(self._spread(no), ALL ^ known[test])
+                if_true = _restrict(self._get_spread(yes), known[test])
+                if_false = _restrict(self._get_spread(no), ALL ^ known[test])
                 return _gather(if_true + if_false)
             case t.Equal((number, value)):
-                return self._spread(number).get(value, 0)
+                return self._get_spread(number).get(value, 0)
             case t.AtMost((number, most)):
-                return sum(mask for value, mask in self._spread(number).items() if value <= most)
+                # The bit sets of different values are disjoint, so their sum is their union.
+                return sum(
+                    mask for value, mask in self._get_spread(number).items() if value <= most
+                )
             case t.Sum((constant, factors, *others)):
                 total = {constant: ALL}
                 for factor, other in zip(factors, others, strict=True):
@@ -106,9 +110,9 @@ class Samples:
                     total = _combine(operator.add, total, scaled)
                 return total
             case t.Product(parts):
-                return _combine(operator.mul, *map(self._spread, parts))
+                return _combine(operator.mul, *map(self._get_spread, parts))
             case t.Quotient(parts):
-                return _combine(lambda a, b: a // b if b > 0 else 0, *map(self._spread, parts))
+                return _combine(lambda a, b: a // b if b > 0 else 0, *map(self._get_spread, parts))
 
         assert isinstance(term, t.Name)
         if term.ends is None:  # a Boolean unknown, which is true in the samples that draw 1
@@ -123,17 +127,17 @@ class Samples:
         almost never make a whole collection empty or full.
         """
         values = [*range(low, min(high, low + _MAX_VALUES - 1)), high]
-        noise = self._random()
+        noise = self._draw_bits()
         often = noise | noise >> _COUNT // 2  # three in four of its lower bits are set
-        lowest = often & _MOSTLY_LOW
-        highest = often & _MOSTLY_HIGH
+        forced_low = often & _MOSTLY_LOW
+        forced_high = often & _MOSTLY_HIGH
 
-        # Halve the other samples until each value has a share. Some then get two.
-        masks = [ALL ^ lowest ^ highest]
+        # Halve the other samples until each value has a share. Some values then get two.
+        masks = [ALL ^ forced_low ^ forced_high]
         while len(masks) < len(values):
-            half = self._random()
+            half = self._draw_bits()
             masks = [part for mask in masks for part in (mask & half, mask & ~half)]
-        return _gather([(low, lowest), (high, highest), *zip(cycle(values), masks)])
+        return _gather([(low, forced_low), (high, forced_high), *zip(cycle(values), masks)])
 
 
 def _restrict(spread: _Spread, samples: int) -> list[tuple[int, int]]:

@@ -14,7 +14,7 @@ import inspect
 import threading
 from collections.abc import Callable, Hashable, Iterator, MutableMapping
 from contextlib import contextmanager
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, ParamSpec, TypeVar, cast
 from weakref import WeakValueDictionary
 
 P = ParamSpec("P")
@@ -59,12 +59,12 @@ def bind_workspace(function: Callable[P, T]) -> Callable[P, T]:
 
     A nested check has its own, and terms of the two must not be mixed if it calls the callback.
     """
-    own = current.terms, current.caches
+    captured = current.terms, current.caches
 
     def call(*args: P.args, **kwargs: P.kwargs) -> T:
         outer = current.terms, current.caches
         try:
-            current.terms, current.caches = own
+            current.terms, current.caches = captured
             return function(*args, **kwargs)
         finally:
             current.terms, current.caches = outer
@@ -80,8 +80,8 @@ def cache_in_workspace(size: int | None = None) -> Callable[[Callable[P, T]], Ca
         def call(*args: P.args, **kwargs: P.kwargs) -> T:
             cached: Callable[P, T] | None = current.caches.get(function)
             if cached is None:
-                current.caches[function] = functools.lru_cache(size)(function)
-                return call(*args, **kwargs)
+                cached = cast("Callable[P, T]", functools.lru_cache(size)(function))
+                current.caches[function] = cached
             return cached(*args, **kwargs)
 
         return call

@@ -79,7 +79,11 @@ FAULTS = {
     ),
     "monitors: a sender has delivered all causes": Fault(
         f"{_NOTICED}[indirect cause]",
-        Edit(_BROADCAST, "code.append(self._inherit(self._before, causes, message))", "pass"),
+        Edit(
+            _BROADCAST,
+            "code.append(self._inherit_predecessors(self._predecessors, causes, message))",
+            "pass",
+        ),
     ),
     "monitors: the place of a message can be forgotten": Fault(
         f"{_NOTICED}[opposite orders]", Skip(_BROADCAST, "BroadcastMonitor._is_pending", "x.FALSE")

@@ -103,7 +103,7 @@ _EDITS: dict[str, Edit | Skip] = {
     ),
     "saga: no step after a failure": Edit(_SAGAS, '"step" if saga.has_failed', '"step" if False'),
     "saga: no step after the end": Edit(
-        _SAGAS, 'return Breach("step after the end", clause, culprit)', "return None"
+        _SAGAS, 'return Breach("step after the end", clause, this_event)', "return None"
     ),
     "saga: a compensation has a step": Edit(_SAGAS, "event.value not in saga.active", "False"),
     "saga: the newest step is undone first": Skip(_SAGAS, "AllOrCompensated._check_order", "None"),
@@ -138,7 +138,7 @@ _EDITS: dict[str, Edit | Skip] = {
         _LINEARIZABILITY, "operation.client) is PENDING", "operation.client) or True"
     ),
     "linearizable: an open operation acts once": Edit(
-        _LINEARIZABILITY, "operation.client not in served", "True"
+        _LINEARIZABILITY, "operation.client not in already_linearized", "True"
     ),
     "linearizable: an abandoned operation acts once": Edit(
         _LINEARIZABILITY, "config.left[:place] + config.left[place + 1 :]", "config.left"
@@ -214,7 +214,7 @@ _EDITS: dict[str, Edit | Skip] = {
     "effects: an unfinished writer may count": Edit(
         _EFFECTS, "range(len(unfinished) + 1)", "range(1)"
     ),
-    "effects: the rows decide who counts": Skip(_EFFECTS, "EffectObserver._leaves", "True"),
+    "effects: the rows decide who counts": Skip(_EFFECTS, "EffectObserver._produces_rows", "True"),
     "recovery: all writes or none": Edit(
         _RECOVERY, "if client not in candidate.counted:", "if True:"
     ),

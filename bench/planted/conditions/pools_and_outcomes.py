@@ -24,9 +24,9 @@ FAULTS = {
         _OUTCOMES, Edit(_SAGAS, "is_success and missing", "False")
     ),
     "saga outcomes: a success is final": Fault(
-        _OUTCOMES, Skip(_SAGAS, "AllOrCompensated._is_unused")
+        _OUTCOMES, Skip(_SAGAS, "AllOrCompensated._is_untaken_alternative")
     ),
     "saga outcomes: the monitor checks them": Fault(
-        _OUTCOMES, Skip("reduce.monitors.sagas", "_contradicts", "x.FALSE")
+        _OUTCOMES, Skip("reduce.monitors.sagas", "_misstates_outcome", "x.FALSE")
     ),
 }

@@ -55,7 +55,7 @@ class EffectObserver:
             return self._recorder.step(state, event)
 
         assert isinstance(event.value, frozenset)
-        logs = [log for log in _list_completions(state) if self._leaves(log, event.value)]
+        logs = [log for log in _list_completions(state) if self._produces_rows(log, event.value)]
         if not logs:
             return state  # these rows violate atomicity or durability
 
@@ -68,20 +68,23 @@ class EffectObserver:
             return UNDECIDED
         return VIOLATED
 
-    def _leaves(self, log: TransactionLog, rows: Rows) -> bool:
+    def _produces_rows(self, log: TransactionLog, rows: Rows) -> bool:
         """Return whether the committed transactions of a log leave these rows."""
         committed = [tx for tx in log.transactions if tx.status is Status.OK]
-        values = {write.write: write.value for tx in committed for write in tx.writes}
+        value_of_version = {write.write: write.value for tx in committed for write in tx.writes}
         for key, value in rows:
-            written = [values[version] for version in log.get_versions(key) if version in values]
-            if value != (written[-1] if written else self._initial_value):
+            final_value = self._initial_value
+            for version in log.get_versions(key):  # the oldest first
+                final_value = value_of_version.get(version, final_value)
+            if value != final_value:
                 return False
         return True
 
 
 def _list_completions(log: TransactionLog) -> Iterator[TransactionLog]:
     """Yield the log with each set of its unfinished writers committed."""
-    unfinished = [tx for tx in log.transactions if tx.writes and tx.status in (None, Status.INFO)]
+    without_outcome = (None, Status.INFO)  # still open, or ended without a known outcome
+    unfinished = [tx for tx in log.transactions if tx.writes and tx.status in without_outcome]
     for size in range(len(unfinished) + 1):
         for chosen in combinations(unfinished, size):
             committed = {replace(tx, status=Status.OK) for tx in chosen}

@@ -60,7 +60,7 @@ class Linearizable:
     def __init__(self, spec: Specification, *, is_strict: bool = False) -> None:
         self._spec = spec
         self._is_strict = is_strict
-        self._unused: _Configs = frozenset({Config(spec.initial, frozenset(), ())})
+        self._initial_configs: _Configs = frozenset({Config(spec.initial, frozenset(), ())})
         self.initial: ObserverState = Seen(frozenset(), frozenset())
         self.undecided_reason = ""
 
@@ -86,7 +86,7 @@ class Linearizable:
 
     def _begin(self, memory: Seen, event: HistoryEvent) -> Seen:
         """Open an operation. From now on, it may take effect at any point until its response."""
-        _reject_second(memory.begun, event)
+        _reject_second_operation(memory.begun, event)
         operation = Begun(event.client, event.object, event.method, event.value)
         begun = memory.begun | {operation}
         return self._update(memory, begun, event.object, self._get_configs(memory, event.object))
@@ -131,15 +131,18 @@ class Linearizable:
         answer = _find_answer(config, operation.client)
         if answer is not PENDING:
             return Config(config.state, config.done - {(operation.client, answer)}, config.left)
-        if self._is_strict or self._spec.functions[operation.f].observes(operation.arg, PENDING):
+        is_read = self._spec.functions[operation.f].observes(operation.arg, PENDING)
+        if self._is_strict or is_read:
             return config
+        # Sorting makes states equal that differ only in the order in which operations were abandoned.
         left = tuple(sorted((*config.left, (operation.f, operation.arg)), key=repr))
         return Config(config.state, config.done, left)
 
     # ------------------------------------------------------------ configurations
 
     def _get_configs(self, memory: Seen, object: Value) -> _Configs:
-        return dict(memory.configs).get(object, self._unused)
+        """Return the linearizations so far of one object. The state omits an object that is unused."""
+        return dict(memory.configs).get(object, self._initial_configs)
 
     def _update(
         self, memory: Seen, begun: frozenset[Begun], object: Value, configs: _Configs
@@ -148,14 +151,14 @@ class Linearizable:
 
         These `configs` are first extended by every order in which the open operations may take effect.
         """
-        others = frozenset((other, own) for other, own in memory.configs if other != object)
+        others = frozenset((other, theirs) for other, theirs in memory.configs if other != object)
         running = [operation for operation in begun if operation.object == object]
-        closed = self._close(configs, running)
-        if closed == self._unused and not running:
+        extended = self._extend_in_all_orders(configs, running)
+        if extended == self._initial_configs and not running:
             return Seen(begun, others)  # the same state as if the object had never been used
-        return Seen(begun, others | {(object, closed)})
+        return Seen(begun, others | {(object, extended)})
 
-    def _close(self, configs: _Configs, begun: list[Begun]) -> _Configs:
+    def _extend_in_all_orders(self, configs: _Configs, begun: list[Begun]) -> _Configs:
         """Return the linearizations so far, with all their extensions by open or abandoned operations."""
         reached = set(configs)
         waiting = list(configs)
@@ -173,9 +176,9 @@ class Linearizable:
         `config.left`, has no response, so any result will do.
         """
         functions = self._spec.functions
-        served = {client for client, _ in config.done}
+        already_linearized = {client for client, _ in config.done}
         for operation in begun:
-            if operation.client not in served:
+            if operation.client not in already_linearized:
                 for state, answer in functions[operation.f].outcomes(config.state, operation.arg):
                     yield Config(state, config.done | {(operation.client, answer)}, config.left)
 
@@ -184,7 +187,7 @@ class Linearizable:
                 yield Config(state, config.done, config.left[:place] + config.left[place + 1 :])
 
 
-def _reject_second(begun: frozenset[Begun], event: HistoryEvent) -> None:
+def _reject_second_operation(begun: frozenset[Begun], event: HistoryEvent) -> None:
     """Raise `MisuseError` if the client of an invocation already has an open operation."""
     for operation in begun:
         if operation.client == event.client:

@@ -74,5 +74,6 @@ class SagaOnce:
         return Breach(name, clause, saga.cite(event.method, event.value))
 
     def _find_saga(self, event: HistoryEvent) -> Saga:
+        """Return the saga of an event. Unless events name their saga, a node has one for all its threads."""
         node, number = event.client
         return Saga(node, number) if self._is_delegated else Saga(node)

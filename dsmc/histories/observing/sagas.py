@@ -137,7 +137,7 @@ class AllOrCompensated:
                 updated = self._perform(saga, event.value)
             case "compensate" | "cancel":
                 updated = replace(self._compensate(saga, event.value), has_failed=True)
-            case _:
+            case _:  # "end"
                 updated = replace(saga, has_ended=True, is_underway=False)
         return (state - {saga}) | {updated}
 
@@ -150,13 +150,13 @@ class AllOrCompensated:
         assert isinstance(state, frozenset)
         for saga in sorted(state, key=lambda saga: repr((saga.orchestrator, saga.number))):
             if saga.active and not saga.has_ended:
-                absent = (saga.orchestrator, "never compensates")
+                missing_event = (saga.orchestrator, "never compensates")
                 cited = saga.cite("step", *saga.active)
-                return Breach(_MISSING, self._describe_unfinished(saga), cited, absent)
+                return Breach(_MISSING, self._describe_unfinished(saga), cited, missing_event)
             if saga.is_underway:
                 clause = f"{saga.name} has begun, but can never end"
-                absent = (saga.orchestrator, "never ends")
-                return Breach("unfinished saga", clause, saga.cite(_BEGIN, None), absent)
+                missing_event = (saga.orchestrator, "never ends")
+                return Breach("unfinished saga", clause, saga.cite(_BEGIN, None), missing_event)
             if self._ending.must_end and not saga.has_ended:
                 cited = saga.cite("compensate", *saga.undone)
                 return Breach("unfinished saga", f"{saga.name} has failed, but never ends", cited)
@@ -169,7 +169,8 @@ class AllOrCompensated:
 
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:
         """Return the saga of an event's node, or a new one. All threads of a node work on the same saga."""
-        return _look_up(state, Saga(event.client[0]))
+        node, _thread = event.client
+        return _find_or_start(state, Saga(node))
 
     def _perform(self, saga: Saga, step: Value) -> Saga:
         return replace(saga, active=(*saga.active, step))
@@ -179,7 +180,7 @@ class AllOrCompensated:
         newest_first = list(reversed(saga.active))
         if step in newest_first:
             newest_first.remove(step)
-            if self._ending.states_outcomes:
+            if self._ending.states_outcomes:  # only then does `end` ask which steps were undone
                 saga = replace(saga, undone=saga.undone | {step})
         return replace(saga, active=tuple(reversed(newest_first)))
 
@@ -199,17 +200,17 @@ class AllOrCompensated:
         """Return a breach if a step comes too late, or a compensation has nothing to undo."""
         node = _name_orchestrator(saga)
         step = _name_steps(event.value)
-        culprit = saga.cite(event.method, event.value)
+        this_event = saga.cite(event.method, event.value)
         match event.method:
             case "step" if saga.has_failed and not self._ending.states_outcomes:
                 clause = f"{node} performed {step} after it had begun to compensate"
-                return Breach(_DURING_COMPENSATION, clause, culprit)
+                return Breach(_DURING_COMPENSATION, clause, this_event)
             case "step" if saga.has_ended:
                 clause = f"{node} performed {step} after it had ended the saga"
-                return Breach("step after the end", clause, culprit)
+                return Breach("step after the end", clause, this_event)
             case "compensate" if event.value not in saga.active:
                 clause = f"{node} compensated {step}, which was not in effect"
-                return Breach("spurious compensation", clause, culprit)
+                return Breach("spurious compensation", clause, this_event)
             case _:
                 return None
 
@@ -225,28 +226,29 @@ class AllOrCompensated:
         """Return a breach if a saga ends half done, or is undone after its success."""
         node = _name_orchestrator(saga)
         step = _name_steps(event.value)
-        culprit = saga.cite(event.method, event.value)
-        active = saga.cite("step", *saga.active)
+        this_event = saga.cite(event.method, event.value)
+        step_events = saga.cite("step", *saga.active)
+        # A saga that has ended with steps in effect has succeeded, so any `cancel` contradicts that.
         is_undone = bool(saga.active) if event.method == "cancel" else event.value in saga.active
         match event.method:
             case "end" if event.value not in _NO_ARGUMENTS:
                 return self._check_stated_end(saga, event.value)
-            case "cancel" if self._is_unused(saga, event.value):
+            case "cancel" if self._is_untaken_alternative(saga, event.value):
                 return None
             case "compensate" | "cancel" if saga.has_ended and is_undone:
                 clause = f"{node} compensated {step} after its saga had ended in success"
-                return Breach(_AFTER_SUCCESS, clause, (*saga.cite("end", None), *culprit))
+                return Breach(_AFTER_SUCCESS, clause, (*saga.cite("end", None), *this_event))
             case "end" if saga.active and saga.has_failed:
                 clause = (
                     f"{node} ended a failed saga without compensating {_name_steps(*saga.active)}"
                 )
-                return Breach(_MISSING, clause, (*active, *culprit))
+                return Breach(_MISSING, clause, (*step_events, *this_event))
             case "end" if saga.active and (missing := self._list_missing(saga)):
                 clause = (
                     f"{node} ended its saga without {_name_steps(*missing)}, but with"
                     f" {_name_steps(*saga.active)} still in effect"
                 )
-                return Breach(_MISSING, clause, (*active, *culprit))
+                return Breach(_MISSING, clause, (*step_events, *this_event))
             case _:
                 return None
 
@@ -264,7 +266,7 @@ class AllOrCompensated:
         assert isinstance(needed, frozenset)
         return _check_stated_outcome(saga, needed, is_success=bool(is_success))
 
-    def _is_unused(self, saga: Saga, step: Value) -> bool:
+    def _is_untaken_alternative(self, saga: Saga, step: Value) -> bool:
         """Return whether a step is an alternative that was not taken, and so can still be cancelled."""
         return self._ending.states_outcomes and step not in saga.active
 
@@ -288,6 +290,7 @@ class AllOrCompensated:
         return ""
 
     def _list_missing(self, saga: Saga) -> list[Value]:
+        """Return the steps that success requires, and that are not in effect."""
         return [step for step in self._required if step not in saga.active]
 
     def _describe_disorder(self, saga: Saga, step: Value) -> str:
@@ -318,20 +321,24 @@ class SagaEffects(AllOrCompensated):
         self._is_ordered = is_ordered
 
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:
-        return _look_up(state, Saga(*event.client))
+        """Return the saga that an event names in place of a client, or a new one."""
+        orchestrator, number = event.client
+        return _find_or_start(state, Saga(orchestrator, number))
 
     def _perform(self, saga: Saga, step: Value) -> Saga:
+        """Put a step into effect. A repeated request does not list it twice."""
         return saga if step in saga.active else super()._perform(saga, step)
 
     def _compensate(self, saga: Saga, step: Value, /) -> Saga:
         """Undo a step. If the compensation has overtaken its step, note that the step must not follow."""
         if step not in saga.active:
-            return replace(saga, cancelled=saga.cancelled | ({step} - saga.undone))
+            overtaken = {step} - saga.undone  # a repeated compensation overtakes nothing
+            return replace(saga, cancelled=saga.cancelled | overtaken)
         others = tuple(other for other in saga.active if other != step)
         return replace(saga, active=others, undone=saga.undone | {step})
 
     def _check_effects(self, saga: Saga, event: HistoryEvent) -> Breach | None:
-        return _check_effect(saga, event.value) if event.method == "step" else None
+        return _check_step_is_timely(saga, event.value) if event.method == "step" else None
 
     def _check_order(self, saga: Saga, event: HistoryEvent) -> Breach | None:
         return super()._check_order(saga, event) if self._is_ordered else None
@@ -342,7 +349,7 @@ class SagaEffects(AllOrCompensated):
             return self._check_stated_end(saga, event.value)
         if event.method == "end":
             return self._check_end(saga)
-        if self._is_unused(saga, event.value):
+        if self._is_untaken_alternative(saga, event.value):
             return None
         if event.method in _UNDOING and saga.has_ended and saga.active:
             step = event.value
@@ -392,7 +399,7 @@ def _check_stated_outcome(
     return None
 
 
-def _check_effect(saga: Saga, step: Value) -> Breach | None:
+def _check_step_is_timely(saga: Saga, step: Value) -> Breach | None:
     """Return a breach if a step takes effect twice, or after its compensation or its saga's end."""
     earlier = saga.cite("compensate", step)
     if step in saga.active:
@@ -414,7 +421,7 @@ def _check_effect(saga: Saga, step: Value) -> Breach | None:
     return Breach(name, clause, (*earlier, *saga.cite("step", step)))
 
 
-def _look_up(state: ObserverState, new: Saga) -> Saga:
+def _find_or_start(state: ObserverState, new: Saga) -> Saga:
     """Return the saga with the orchestrator and number of `new`, or else `new`."""
     assert isinstance(state, frozenset)
     sagas: frozenset[Saga] = state

@@ -65,8 +65,8 @@ _CHECKS = {
 def list_destination_types(observer: Observer) -> set[t.Type]:
     """Return the types of the nodes that a `send` names as destinations."""
     node_types: set[t.Type] = set()
-    for occasion in observer.occasions:
-        match occasion.kind, occasion.method, occasion.types:
+    for event_type in observer.occasions:
+        match event_type.kind, event_type.method, event_type.types:
             case "does", "send", (_node, _thread, _message, destinations):
                 node_types.update(t.parts(destinations))
     return node_types
@@ -86,7 +86,8 @@ class BroadcastMonitor(Monitor):
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
         """Return the one set of checks for the guarantee."""
-        checks = {*_CHECKS[observer.promise.guarantee], *observer.promise.words}
+        options = observer.promise.words  # such as `PER_KEY`; each is a check too
+        checks = {*_CHECKS[observer.promise.guarantee], *options}
         if checks & {"causal", "total"} and list_destination_types(observer):
             # These checks assume that a message is delivered only at its destinations.
             checks.add("sent")
@@ -104,7 +105,7 @@ class BroadcastMonitor(Monitor):
         self._sent_by = self.declare("sent_by", messages, per_node)
         self._delivered = self.declare("delivered", messages, per_node)
         #: The predecessors of each message, which have to be delivered before it.
-        self._before = self.declare("before", messages, per_message)
+        self._predecessors = self.declare("before", messages, per_message)
         self._crashed = self.declare("crashed", t.BOOL, per_node)
         #: The messages that were sent only to other nodes.
         self._excluded = self.declare("excluded", messages, per_node)
@@ -132,9 +133,10 @@ class BroadcastMonitor(Monitor):
         """
         code = record(node)
         for pool in self.observer.history.pools:
-            if self.node_type == pool:
+            if self.node_type == pool:  # every node is a worker
                 return (self.for_each(x.whole(pool), record),)
             if isinstance(self.node_type, t.NodeId):
+                # The node may be of several roles, so the generated code has to test for a worker.
                 workers = x.Lit(number_nodes([pool]), t.Set(self.node_type))
                 code = (s.If(has(workers, node), (self.for_each(workers, record),), code),)
         return code
@@ -155,13 +157,13 @@ class BroadcastMonitor(Monitor):
         # FIFO order: the message follows the sender's earlier ones. Causal order: also its deliveries.
         if "order" in self.checks:
             sent_earlier = self._restrict_to_key(read(self._sent_by, node), message)
-            code.append(assign(self._before, sent_earlier, message))
+            code.append(assign(self._predecessors, sent_earlier, message))
         if "causal" in self.checks:
             causes = self._restrict_to_key(read(self._delivered, node), message)
-            code.append(add(self._before, causes, message))
+            code.append(add(self._predecessors, causes, message))
             if self._has_destinations:
                 # The sender has not delivered the indirect causes that were sent only to other nodes.
-                code.append(self._inherit(self._before, causes, message))
+                code.append(self._inherit_predecessors(self._predecessors, causes, message))
 
         if self.checks & {"order", "validity"}:
             code.append(add(self._sent_by, singleton(message), node))
@@ -199,7 +201,9 @@ class BroadcastMonitor(Monitor):
             return messages
         return minus(messages, read(self._excluded, node))
 
-    def _inherit(self, relation: Variable, parents: x.Expr, message: x.Expr) -> s.Statement:
+    def _inherit_predecessors(
+        self, relation: Variable, parents: x.Expr, message: x.Expr
+    ) -> s.Statement:
         """`for parent in parents { relation[message] += relation[parent] }`"""
         return self.for_each(
             parents, lambda parent: (add(relation, read(relation, parent), message),)
@@ -236,7 +240,7 @@ class BroadcastMonitor(Monitor):
 
     def _skips_predecessor(self, node: x.Expr, message: x.Expr) -> x.Expr:
         """Return the condition that the node has yet to deliver a predecessor of the message."""
-        required = self._restrict_to_node(read(self._before, message), node)
+        required = self._restrict_to_node(read(self._predecessors, message), node)
         return x.negation(is_subset(required, read(self._delivered, node)))
 
     def _check_global_order(self, node: x.Expr, message: x.Expr) -> s.Block:
@@ -255,7 +259,7 @@ class BroadcastMonitor(Monitor):
 
         return (
             add(self._ancestors, parents, message),
-            self._inherit(self._ancestors, parents, message),
+            self._inherit_predecessors(self._ancestors, parents, message),
             self.alarm_if(has(ancestors, message)),
             self.for_each(x.whole(message.type), keep_transitive),
         )
@@ -269,7 +273,7 @@ class BroadcastMonitor(Monitor):
         delivered = self._restrict_to_key(read(self._delivered, node), message)
 
         def is_successor(other: x.Expr) -> x.Expr:
-            return has(read(self._before, other), message)
+            return has(read(self._predecessors, other), message)
 
         if "prefix" in self.checks:
             violation = disj(
@@ -279,7 +283,7 @@ class BroadcastMonitor(Monitor):
             violation = self.exists(delivered, is_successor)
 
         def drop_from_predecessors(other: x.Expr) -> s.Block:
-            return (remove(self._before, singleton(message), other),)
+            return (remove(self._predecessors, singleton(message), other),)
 
         # A message that all receivers have delivered cannot come too late any more. So only pending
         # messages are kept as predecessors, which merges states.
@@ -287,7 +291,7 @@ class BroadcastMonitor(Monitor):
         forget_message = self.for_each(x.whole(message.type), drop_from_predecessors)
         return (
             self.alarm_if(violation),
-            add(self._before, predecessors, message),
+            add(self._predecessors, predecessors, message),
             unless(self._is_pending(message), forget_message),
         )
 
@@ -364,6 +368,7 @@ class BroadcastMonitor(Monitor):
 
 
 def _get_message_type(history: History) -> t.Type:
+    """Return the type of a broadcast's messages, which is that of the one argument of `send`."""
     send = history.methods[0]
     (message_type,) = send.asks
     return message_type

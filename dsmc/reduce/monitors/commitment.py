@@ -46,26 +46,30 @@ class CommitMonitor(Monitor):
         """Accept a history of votes and decisions, if the guarantee consists of known conditions."""
         if observer.history.object != "commit":
             return False
-        parts = list_parts(Subject.COMMIT, observer.promise.guarantee, observer.promise.words)
-        return all(part.variant in _CONDITIONS for part in parts)
+        promise = observer.promise
+        conditions = list_parts(Subject.COMMIT, promise.guarantee, promise.words)
+        names = [condition.variant for condition in conditions]  # such as "ac1"
+        return all(name in _CONDITIONS for name in names)
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
-        """Return the parts of the guarantee, first without and then with the tracking of faults.
+        """Return the sets of checks to try: the conditions AC1 to AC5, then those with network faults too.
 
         A fault such as a lost message only excuses an abort. Ignoring it risks a false alarm, but lets
         other reductions remove the fault's steps.
         """
-        promise = observer.promise
-        # The spec may select parts, such as `ac1`. Otherwise it asks for all of them.
-        if promise.words:
-            parts = frozenset(promise.words)
+        # `atomic_commit(h, ac1, ac2)` selects two conditions, and `atomic_commit(h)` all of its own.
+        selected_names = observer.promise.words
+        if selected_names:
+            conditions = frozenset(selected_names)
         else:
-            declared = list_parts(Subject.COMMIT, promise.guarantee, promise.words)
-            parts = frozenset(part.variant for part in declared)
+            all_conditions = list_parts(Subject.COMMIT, observer.promise.guarantee)
+            conditions = frozenset(condition.variant for condition in all_conditions)  # "ac1", ...
 
-        has_faults = any(occasion.kind == FAULT for occasion in observer.occasions)
-        return [parts, parts | {FAULT}] if has_faults else [parts]
+        event_kinds = {event_type.kind for event_type in observer.occasions}
+        if FAULT in event_kinds:
+            return [conditions, conditions | {FAULT}]
+        return [conditions]
 
     def declare_state(self) -> None:
         """Declare the variables of all checks."""
@@ -82,7 +86,7 @@ class CommitMonitor(Monitor):
 
     def translate(self, event: Event) -> s.Block:
         """Return the code that records a vote, a decision, a crash or a recovery."""
-        if not event.method:
+        if not event.method:  # a crash or a recovery is no call of the history
             return self._crash_or_recover(event)
 
         if event.method == "vote":

@@ -91,6 +91,7 @@ class DependencyMonitor(Monitor):
         self._capacity = _get_capacity(self.checks)
         self._has_real_time = _REAL_TIME in self.checks
 
+        # A *slot* is the node of one transaction in the graph: a client, and a number if it has several.
         slot_parts = self.clients
         if self._capacity > 1:
             slot_parts += (t.Int(0, self._capacity - 1),)
@@ -105,7 +106,7 @@ class DependencyMonitor(Monitor):
         declare = partial(self.declare, early=self.is_sequential and not self._has_real_time)
         self._open = declare("open", t.BOOL, self.clients)
         #: The number of slots that a client's ended transactions occupy. An open one has the next.
-        self._used = declare("used", t.Int(0, self._capacity), self.clients)
+        self._used_slots = declare("used", t.Int(0, self._capacity), self.clients)
         #: Whether a transaction has found no free slot.
         self._is_full = declare("full", t.BOOL)
         self._committed = declare("committed", t.Set(slot))
@@ -117,9 +118,9 @@ class DependencyMonitor(Monitor):
         #: The writers of the versions of a key that it has read.
         self._sources = declare("sources", t.Set(slot), (slot, key))
         #: The writers of the versions of a key that precede its own.
-        self._older = declare("older", t.Set(slot), (slot, key))
+        self._older_writers = declare("older", t.Set(slot), (slot, key))
         #: The transactions that had committed when it began. Empty without real-time order.
-        self._past = declare("past", t.Set(slot), (slot,))
+        self._committed_at_begin = declare("past", t.Set(slot), (slot,))
 
     # ------------------------------------------------------------ events
 
@@ -152,6 +153,7 @@ class DependencyMonitor(Monitor):
         if event.method in ("commit", "abort"):
             code.append(clear(self._open, *client))
         elif event.method == "unknown":
+            # The client gives up, which leaves the transaction without an outcome, as a crash does.
             code += self._crash(client)
         return tuple(code)
 
@@ -165,8 +167,9 @@ class DependencyMonitor(Monitor):
             self.reject_if(read(self._open, *client)),
             when(x.negation(self._has_slot(client)), assign(self._is_full, x.TRUE)),
         ]
+        # This takes a local name even if it is unused. Released checkpoints depend on those names.
         record_past = self._run_in_slot(
-            client, lambda slot: (assign(self._past, read(self._committed), slot),)
+            client, lambda slot: (assign(self._committed_at_begin, read(self._committed), slot),)
         )
         if self._has_real_time:
             code.append(record_past)
@@ -175,7 +178,7 @@ class DependencyMonitor(Monitor):
 
     def _has_slot(self, client: Client) -> x.Expr:
         """Return the condition that a client's ended transactions leave a slot for an open one."""
-        return apply(Op.LT, read(self._used, *client), x.number(self._capacity))
+        return apply(Op.LT, read(self._used_slots, *client), x.number(self._capacity))
 
     def _run_in_slot(self, client: Client, body: Callable[[x.Expr], s.Block]) -> s.Statement:
         """Return code that runs `body` for the *slot* of a client's open transaction, its node in the graph.
@@ -185,7 +188,7 @@ class DependencyMonitor(Monitor):
         """
         parts = client
         if self._capacity > 1:
-            number = x.Convert(read(self._used, *client), t.Int(0, self._capacity - 1))
+            number = x.Convert(read(self._used_slots, *client), t.Int(0, self._capacity - 1))
             parts += (number,)
         value = x.Make(self._slot_type, parts) if len(parts) > 1 else parts[0]
 
@@ -194,9 +197,9 @@ class DependencyMonitor(Monitor):
 
     def _keep_slot(self, client: Client) -> s.Statement:
         """Return `used[client] += 1`, which keeps the client's transaction in the graph for good."""
-        used = read(self._used, *client)
+        used = read(self._used_slots, *client)
         incremented = apply(Op.ADD, used, x.number(1), type=t.Int(1, self._capacity + 1))
-        return assign(self._used, x.Convert(incremented, used.type), *client)
+        return assign(self._used_slots, x.Convert(incremented, used.type), *client)
 
     def _free_slot(self, slot: x.Expr) -> s.Block:
         """Return code that removes a transaction from the graph."""
@@ -205,10 +208,10 @@ class DependencyMonitor(Monitor):
             remove(self._doomed, singleton(slot)),
             clear(self._initial_reads, slot),
             clear(self._sources, slot),
-            clear(self._older, slot),
+            clear(self._older_writers, slot),
         ]
         if self._has_real_time:
-            code.append(clear(self._past, slot))
+            code.append(clear(self._committed_at_begin, slot))
         return tuple(code)
 
     def _crash(self, client: Client) -> s.Block:
@@ -262,12 +265,14 @@ class DependencyMonitor(Monitor):
         """
         is_initial = x.equal(some(value), self._initial_value)
         is_repeated = is_nonempty(self._select_writers(key, some(value)))
-        earlier = self.select(self._slots, lambda other: is_some(read(self._writes, other, key)))
+        earlier_writers = self.select(
+            self._slots, lambda other: is_some(read(self._writes, other, key))
+        )
         return (
             # A second write of the key replaces the transaction's first.
             *self._withdraw(writer, key),
             self.alarm_if(disj(is_initial, is_repeated)),
-            assign(self._older, earlier, writer, key),
+            assign(self._older_writers, earlier_writers, writer, key),
             assign(self._writes, some(value), writer, key),
         )
 
@@ -283,7 +288,7 @@ class DependencyMonitor(Monitor):
             return (
                 when(has_read_it, add(self._doomed, singleton(other))),
                 remove(self._sources, singleton(writer), other, key),
-                remove(self._older, singleton(writer), other, key),
+                remove(self._older_writers, singleton(writer), other, key),
             )
 
         has_version = is_some(read(self._writes, writer, key))
@@ -307,7 +312,7 @@ class DependencyMonitor(Monitor):
         committed = read(self._committed)
         # Follow "has read from" backwards from the committed ones. A chain needs no slot twice.
         longest_chain = self._slot_count - 1
-        is_violated = self._iterate(committed, self._add_sources, longest_chain, has_violation)
+        is_violated = self._unroll(committed, self._add_sources, longest_chain, has_violation)
         has_lost_track = disj(read(self.alarm), read(self._is_full))
         return disj(has_lost_track, conj(is_nonempty(committed), is_violated))
 
@@ -332,7 +337,7 @@ class DependencyMonitor(Monitor):
                 remaining, lambda slot: self._has_predecessor(slot, remaining, counted)
             )
 
-        return self._iterate(counted, drop_roots, self._slot_count, is_nonempty)
+        return self._unroll(counted, drop_roots, self._slot_count, is_nonempty)
 
     def _has_predecessor(self, slot: x.Expr, remaining: x.Expr, counted: x.Expr) -> x.Expr:
         """Return the condition that an edge leads from a `remaining` transaction to `slot`.
@@ -347,13 +352,13 @@ class DependencyMonitor(Monitor):
             return self.exists(remaining, lambda earlier: self._depends_on(later, earlier))
 
         if _ATOMIC in self.checks:
-            # They are no edges, but a fractured read counts as a cycle by itself.
+            # Anti-dependencies are no edges, but a fractured read counts as a cycle by itself.
             direct = has_dependency(slot)
             fractured = self.exists(counted, lambda writer: self._is_fractured(slot, writer))
             return disj(direct, fractured)
 
         if _SERIAL in self.checks:
-            # Each of them is an edge.
+            # Each anti-dependency is an edge.
             direct = has_dependency(slot)
             missed = self.exists(remaining, lambda reader: self._misses(reader, slot))
             return disj(direct, missed)
@@ -364,7 +369,7 @@ class DependencyMonitor(Monitor):
         )
         return disj(has_dependency(slot), through_reader)
 
-    def _iterate(
+    def _unroll(
         self,
         start: x.Expr,
         step: Callable[[x.Expr], x.Expr],
@@ -378,7 +383,7 @@ class DependencyMonitor(Monitor):
         current = self.make_local(self._slots.type)
         if times == 0:
             return x.Let(current.name, start, test(current), t.BOOL)
-        rest = self._iterate(step(current), step, times - 1, test)
+        rest = self._unroll(step(current), step, times - 1, test)
         return x.Let(current.name, start, rest, t.BOOL)
 
     def _reads_from(self, reader: x.Expr, writer: x.Expr) -> x.Expr:
@@ -388,11 +393,13 @@ class DependencyMonitor(Monitor):
     def _depends_on(self, later: x.Expr, earlier: x.Expr) -> x.Expr:
         """Return the condition that a dependency orders one transaction after another."""
         overwrites = self.exists(
-            self._keys, lambda key: has(read(self._older, later, key), earlier)
+            self._keys, lambda key: has(read(self._older_writers, later, key), earlier)
         )
         reads = self._reads_from(later, earlier)
         follows_in_session = self._is_in_session_order(earlier, later)
-        follows_in_time = has(read(self._past, later), earlier) if self._has_real_time else x.FALSE
+        follows_in_time = (
+            has(read(self._committed_at_begin, later), earlier) if self._has_real_time else x.FALSE
+        )
         return disj(reads, overwrites, follows_in_session, follows_in_time)
 
     def _is_in_session_order(self, first: x.Expr, second: x.Expr) -> x.Expr:
@@ -416,7 +423,7 @@ class DependencyMonitor(Monitor):
             read_initial = has(read(self._initial_reads, reader), key)
             overwrote_initial = conj(read_initial, is_some(read(self._writes, writer, key)))
             sources = read(self._sources, reader, key)
-            overwritten_sources = intersect(sources, read(self._older, writer, key))
+            overwritten_sources = intersect(sources, read(self._older_writers, writer, key))
             return disj(overwrote_initial, is_nonempty(overwritten_sources))
 
         return conj(differs(reader, writer), self.exists(self._keys, misses_at))

@@ -147,8 +147,10 @@ class Monitor(abc.ABC):
     @property
     def members(self) -> x.Lit:
         """The set of nodes that have to deliver or decide."""
-        names = self.observer.members
-        nodes = [node for node in t.values(self.node_type) if show(self.node_type, node) in names]
+        member_names = self.observer.members
+        nodes = [
+            node for node in t.values(self.node_type) if show(self.node_type, node) in member_names
+        ]
         return x.Lit(frozenset(nodes), t.Set(self.node_type))
 
     def declare(
@@ -193,18 +195,18 @@ class Monitor(abc.ABC):
 
     def exists(self, domain: x.Expr, test: Callable[[x.Expr], x.Expr]) -> x.Expr:
         """`exists element in domain: test(element)`"""
-        element = self._name_element(domain)
+        element = self._make_element_local(domain)
         return exists(element, domain, test(element))
 
     def select(self, domain: x.Expr, test: Callable[[x.Expr], x.Expr]) -> x.Expr:
         """Return the set of the elements of a domain that pass a test."""
-        element = self._name_element(domain)
+        element = self._make_element_local(domain)
         binder = x.Binder(element.name, element.type, domain, test(element))
         return x.Fold(x.Quantifier.SET, (binder,), element, domain.type)
 
     def for_each(self, domain: x.Expr, body: Callable[[x.Expr], s.Block]) -> s.Statement:
         """`for element in domain { body(element) }`"""
-        element = self._name_element(domain)
+        element = self._make_element_local(domain)
         return s.For(element.name, element.type, domain, body(element))
 
     def any_client(self, test: Callable[[Client], x.Expr], prefix: Client = ()) -> x.Expr:
@@ -224,7 +226,8 @@ class Monitor(abc.ABC):
         next_keys = x.whole(self.clients[len(prefix)])
         return (self.for_each(next_keys, lambda key: self.for_clients(body, (*prefix, key))),)
 
-    def _name_element(self, domain: x.Expr) -> x.Local:
+    def _make_element_local(self, domain: x.Expr) -> x.Local:
+        """Return a new local name that can range over the elements of a set."""
         (element_type,) = t.parts(domain.type)
         return self.make_local(element_type)
 
@@ -232,7 +235,8 @@ class Monitor(abc.ABC):
 def is_small(*types: t.Type, limit: int = MAX_VALUES) -> bool:
     """Return whether the types have at most `limit` combinations of values."""
     combinations = t.Tuple(types)
-    return t.fixed(combinations) and (t.size(combinations) or 0) <= limit
+    is_finite = t.fixed(combinations)
+    return is_finite and (t.size(combinations) or 0) <= limit
 
 
 def get_initial_value(history: History) -> x.Lit:
@@ -264,7 +268,7 @@ def is_some(option: x.Expr) -> x.Expr:
 def unwrap(option: x.Expr) -> x.Expr:
     """Return the value in an option. For `none`, evaluating it is a range error."""
     (value_type,) = t.parts(option.type)
-    return x.Field(option, _SOME, 0, value_type)
+    return x.Field(option, case=_SOME, index=0, type=value_type)
 
 
 def differs(left: x.Expr, right: x.Expr) -> x.Expr:

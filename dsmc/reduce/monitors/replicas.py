@@ -49,7 +49,7 @@ class ReplicaMonitor(Monitor):
             return False
         update_type, value_type = _get_types(observer.history)
         if not t.fixed(value_type):
-            return False
+            return False  # an unbounded value fits into no variable
         ignores_updates = observer.promise.guarantee == "convergent"
         return ignores_updates or is_small(update_type, limit=t.MAX_DENSE)
 
@@ -70,7 +70,7 @@ class ReplicaMonitor(Monitor):
             #: Whether any replica has applied an update. It is kept only while some replica is silent.
             self._updated = self.declare("updated", t.BOOL)
             self.init.append(assign(self._silent, self.members))
-        elif self.checks:
+        elif self.checks:  # strong convergence
             self._applied = self.declare("applied", t.Set(update_type), per_node)
             self._sampled_updates = self.declare("sampled_updates", t.Set(update_type))
             self._sampled_value = self.declare("sampled_value", t.Option(self._value_type))
@@ -99,7 +99,7 @@ class ReplicaMonitor(Monitor):
         Only a replica with exactly the sampled updates can, and none gets back to those after applying
         another.
         """
-        can_forget = any(occasion.method == "forget" for occasion in self.observer.occasions)
+        can_forget = any(event_type.method == "forget" for event_type in self.observer.occasions)
         if can_forget:
             return ()  # a replica may start again and reach the sampled updates
 
@@ -174,5 +174,7 @@ class ReplicaMonitor(Monitor):
 
 def _get_types(history: History) -> tuple[t.Type, t.Type]:
     """Return the types of updates and of values."""
-    arguments = {method.name: method.asks for method in history.methods}
-    return arguments["apply"][0], arguments["show"][0]
+    argument_types = {method.name: method.asks for method in history.methods}
+    update_type = argument_types["apply"][0]
+    value_type = argument_types["show"][0]
+    return update_type, value_type

@@ -94,15 +94,15 @@ def add_monitors(
     next monitor, and in the end back to its observer.
     """
     properties_of = _list_replaceable_observers(system)
-    of_outcomes = _monitor_outcomes(system, properties_of, wanted, false_alarms)
+    with_outcome_monitors = _monitor_outcomes(system, properties_of, wanted, false_alarms)
     monitors: dict[str, Monitor] = {}
     shared: dict[tuple[str, Checks], Monitor] = {}
-    alarms = set(of_outcomes.alarms)
-    removable = set(of_outcomes.removable)
+    alarms = set(with_outcome_monitors.alarms)
+    removable = set(with_outcome_monitors.removable)
 
     for observer, properties in properties_of.items():
         if list_outcome_monitors(system, observer):
-            continue
+            continue  # `_monitor_outcomes` has dealt with it
         is_wanted = not properties.isdisjoint(wanted)
         classes = _list_supporting_classes(observer)
         clients = _find_client_types(system, observer)
@@ -133,9 +133,9 @@ def add_monitors(
         key = (observer.history.name, attempt.checks)
         monitors[observer.variable] = shared.setdefault(key, monitor)
 
-    if not monitors and of_outcomes.system is system:
+    if not monitors and with_outcome_monitors.system is system:
         return None
-    rewritten = _Rewriter(monitors).rewrite(of_outcomes.system)
+    rewritten = _Rewriter(monitors).rewrite(with_outcome_monitors.system)
     return Monitored(rewritten, frozenset(alarms), frozenset(removable))
 
 
@@ -157,13 +157,14 @@ def _monitor_outcomes(
         if not monitors:
             continue
         removable |= properties.intersection(wanted)
-        tried = sum(number in properties for number in false_alarms)
+        failures = sum(number in properties for number in false_alarms)
         if properties.isdisjoint(wanted):
             system = install_monitor(system, observer, (UNCHECKED,))
-        elif tried >= len(monitors):
+        elif failures >= len(monitors):
             _report_false_alarm(observer, ", as when several equal requests take effect late")
         elif properties <= set(wanted):
-            system = install_monitor(system, observer, monitors[tried])
+            # Its properties share one alarm, so all or none are monitored.
+            system = install_monitor(system, observer, monitors[failures])
             alarms |= properties
 
     return Monitored(system, frozenset(alarms), frozenset(removable))
@@ -230,6 +231,7 @@ def _choose_attempt(
 
 
 def _report_false_alarm(observer: Observer, example: str) -> None:
+    """Tell the user that a guarantee keeps its observer. `example` completes the sentence with a cause."""
     reason = f"a run that satisfies `{observer.promise.guarantee}` raised the alarm"
     decline("monitors", reason + example, observer.history.span, Remedy.NONE)
 
@@ -277,7 +279,8 @@ def _is_client_event(event: x.Observe, observer: Observer) -> bool:
     """Return whether a client records the event for this observer, as opposed to a fault or recovery."""
     if event.observer != observer.variable:
         return False
-    return observer.occasions[event.event].kind not in NODE_EVENTS
+    event_type = observer.occasions[event.event]
+    return event_type.kind not in NODE_EVENTS
 
 
 def _find_client_types(system: y.System, observer: Observer) -> tuple[t.Type, ...]:
@@ -344,7 +347,8 @@ def _is_own_event(event: x.Observe, action: y.Action, role: t.Role, counters: se
     _state, node, thread, *_ = event.args
     # In a receipt, `self` stands for a field of the message.
     acting_node = dict(action.names).get(SELF, me(role))
-    if narrow(node) not in (simplify(me(role)), narrow(acting_node)):
+    is_own_node = narrow(node) in (simplify(me(role)), narrow(acting_node))
+    if not is_own_node:
         return False
 
     # The guard tests `counter[node][thread]`, or `counter[node]` if the process has one thread.
@@ -446,8 +450,8 @@ def _translate_event(monitor: Monitor, event: x.Observe) -> s.Block:
 
     The client and the arguments are first bound to local names, and the monitor then translates the event.
     """
-    occasion = monitor.observer.occasions[event.event]
-    if occasion.kind == FAULT:
+    event_type = monitor.observer.occasions[event.event]
+    if event_type.kind == FAULT:
         return monitor.translate_fault()
 
     _state, node, thread, *args = event.args
@@ -467,10 +471,12 @@ def _translate_event(monitor: Monitor, event: x.Observe) -> s.Block:
 
     client = [bind(node, monitor.node_type)]
     has_threads = len(monitor.clients) > 1
-    if has_threads and occasion.kind not in NODE_EVENTS:
+    if has_threads and event_type.kind not in NODE_EVENTS:  # a crash affects all threads
         client.append(bind(thread, monitor.clients[1]))
-    _node_type, _thread_type, *arg_types = occasion.types
+    _node_type, _thread_type, *arg_types = event_type.types
     arguments = [bind(arg, type_) for arg, type_ in zip(args, arg_types, strict=True)]
 
-    code = monitor.translate(Event(occasion.kind, occasion.method, tuple(client), tuple(arguments)))
+    code = monitor.translate(
+        Event(event_type.kind, event_type.method, tuple(client), tuple(arguments))
+    )
     return (*bindings, *code)

@@ -54,7 +54,9 @@ class _Ending:
     def end(self, *saga: x.Expr) -> s.Block:
         """Return the code for an `end`."""
         code = (assign(self._ended, x.TRUE, *saga),)
-        return (*code, assign(self._underway, x.FALSE, *saga)) if self._underway else code
+        if self._underway:  # the variable exists only if the spec records `begin`
+            return (*code, assign(self._underway, x.FALSE, *saga))
+        return code
 
     def is_unfinished(self, is_half_done: x.Expr, *saga: x.Expr) -> x.Expr:
         """Return the condition that a run must not stop here: a saga is half done, or has yet to end."""
@@ -67,7 +69,7 @@ class SagaMonitor(Monitor):
     @staticmethod
     def supports(observer: Observer) -> bool:
         """Accept a saga whose events are not recorded by other nodes."""
-        return _is_whole_saga(observer) and not observer.history.delegated
+        return _checks_all_saga_clauses(observer) and not observer.history.delegated
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
@@ -88,19 +90,20 @@ class SagaMonitor(Monitor):
         The steps in effect are kept as a set of numbers, without their order. So the alarm also rings
         unless they are taken in ascending order, which makes the largest the latest.
         """
-        if not self.checks or not event.method:
+        is_crash_or_recovery = not event.method
+        if not self.checks or is_crash_or_recovery:
             return ()
         node = event.node
         if event.method == BEGIN_SAGA:
             return self._ending.begin(node)
-        if event.method == "end" and event.args:
+        if event.method == "end" and event.args:  # it states success or failure
             in_effect = read(self._in_effect, node)
-            is_wrong = _contradicts(self, event, in_effect, read(self._compensating, node))
+            is_wrong = _misstates_outcome(self, event, in_effect, read(self._compensating, node))
             return self.alarm_if(is_wrong), *self._ending.end(node)
         if event.method == "end":
             return self._end(node)
 
-        number = _number_step(*event.args)
+        number = _encode_step_number(*event.args)
         in_effect = read(self._in_effect, node)
         this_step = self.make_local(_STEP_SET)
         this_and_later = self.make_local(_STEP_SET)
@@ -109,7 +112,7 @@ class SagaMonitor(Monitor):
             return apply(Op.GE, step, number)
 
         code = [
-            s.Let(this_step.name, _select_step(self, number)),
+            s.Let(this_step.name, _make_step_set(self, number)),
             s.Let(this_and_later.name, self.select(in_effect, is_not_earlier)),
             self.alarm_if(is_empty(this_step)),  # its number is out of range
         ]
@@ -144,6 +147,7 @@ class SagaMonitor(Monitor):
         def is_open(node: x.Expr) -> x.Expr:
             has_no_effect = is_empty(read(self._in_effect, node))
             if MUST_END in self.observer.promise.words:
+                # With this option, even a saga that has compensated everything has to record its end.
                 has_no_effect = conj(has_no_effect, x.negation(read(self._compensating, node)))
             is_half_done = x.negation(disj(has_no_effect, read(self._ended, node)))
             return self._ending.is_unfinished(is_half_done, node)
@@ -160,11 +164,11 @@ class SagaEffectMonitor(Monitor):
     @staticmethod
     def supports(observer: Observer) -> bool:
         """Accept a saga whose events are recorded on its behalf, as in `h[saga].step(n)`."""
-        return _is_whole_saga(observer) and observer.history.delegated
+        return _checks_all_saga_clauses(observer) and observer.history.delegated
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
-        """Return the guarantee with its words, of which `any_order` relaxes the check."""
+        """Return the one set of checks: the guarantee's name, and its options such as `any_order`."""
         return [frozenset({observer.promise.guarantee, *observer.promise.words})]
 
     @staticmethod
@@ -190,17 +194,19 @@ class SagaEffectMonitor(Monitor):
         saga = event.client
         if event.method == BEGIN_SAGA:
             return self._ending.begin(*saga)
-        if event.method == "end" and event.args:
+        if event.method == "end" and event.args:  # it states success or failure
             has_compensated = is_nonempty(read(self._compensated, *saga))
-            is_wrong = _contradicts(self, event, read(self._in_effect, *saga), has_compensated)
+            is_wrong = _misstates_outcome(
+                self, event, read(self._in_effect, *saga), has_compensated
+            )
             return self.alarm_if(is_wrong), *self._ending.end(*saga)
         if event.method == "end":
             return self.alarm_if(self._is_partial(saga)), *self._ending.end(*saga)
 
-        number = _number_step(*event.args)
+        number = _encode_step_number(*event.args)
         this_step = self.make_local(_STEP_SET)
         code = [
-            s.Let(this_step.name, _select_step(self, number)),
+            s.Let(this_step.name, _make_step_set(self, number)),
             self.alarm_if(is_empty(this_step)),  # its number is out of range
         ]
 
@@ -239,6 +245,7 @@ class SagaEffectMonitor(Monitor):
             has_ended = read(self._ended, *saga)
             none_compensated = is_empty(read(self._compensated, *saga))
             if MUST_END in self.observer.promise.words:
+                # With this option, even a saga that has compensated everything has to record its end.
                 has_no_effect = conj(has_no_effect, disj(has_ended, none_compensated))
             has_succeeded = conj(has_ended, none_compensated)
             is_half_done = x.negation(disj(has_no_effect, has_succeeded))
@@ -267,6 +274,7 @@ class SagaOnceMonitor(Monitor):
 
     def declare_state(self) -> None:
         """Declare the variables, with an entry for each saga."""
+        # Unless an event names its saga, all threads of a node work on the same one.
         sagas = self.clients if self.observer.history.delegated else (self.node_type,)
         self._performed = self.declare("performed", _STEP_SET, sagas)
         self._in_effect = self.declare("done", _STEP_SET, sagas)
@@ -276,12 +284,13 @@ class SagaOnceMonitor(Monitor):
 
         A `cancel` undoes a step too, but is allowed if the step is not in effect.
         """
-        if not self.checks or event.method in ("", "end", BEGIN_SAGA):
+        is_crash_or_recovery = not event.method
+        if not self.checks or is_crash_or_recovery or event.method in ("end", BEGIN_SAGA):
             return ()
         saga = event.client if self.observer.history.delegated else (event.node,)
         this_step = self.make_local(_STEP_SET)
         code = [
-            s.Let(this_step.name, _select_step(self, _number_step(*event.args))),
+            s.Let(this_step.name, _make_step_set(self, _encode_step_number(*event.args))),
             self.alarm_if(is_empty(this_step)),  # its number is out of range
         ]
 
@@ -297,7 +306,7 @@ class SagaOnceMonitor(Monitor):
         return tuple(code)
 
 
-def _contradicts(
+def _misstates_outcome(
     monitor: Monitor, end: Event, in_effect: x.Expr, has_compensated: x.Expr
 ) -> x.Expr:
     """Return the condition that the outcome in `end(is_success)` or `end(is_success, needed)` may be wrong.
@@ -307,17 +316,17 @@ def _contradicts(
     """
 
     def is_missing(step: x.Expr) -> x.Expr:
-        number = _number_step(step)
+        number = _encode_step_number(step)
         return x.negation(monitor.exists(in_effect, lambda other: x.equal(other, number)))
 
-    is_success, *needed = end.args
+    is_success, *needed = end.args  # `needed` is empty, or has one set of steps
     lacks_step = disj(has_compensated, *(monitor.exists(steps, is_missing) for steps in needed))
     if not needed and isinstance(monitor.observer.promise, SagaWithSteps):
         lacks_step = disj(lacks_step, x.negation(_has_all_steps(monitor.observer, in_effect)))
     return x.Cond(is_success, lacks_step, is_nonempty(in_effect), t.BOOL)
 
 
-def _is_whole_saga(observer: Observer) -> bool:
+def _checks_all_saga_clauses(observer: Observer) -> bool:
     """Return whether the observer checks all clauses of a saga's guarantee.
 
     A clause is checked alone only if another is violated, which would ring the monitor's alarm.
@@ -326,7 +335,7 @@ def _is_whole_saga(observer: Observer) -> bool:
     return observer.promise.guarantee == "all_or_compensated" and has_all_clauses
 
 
-def _number_step(step: x.Expr) -> x.Expr:
+def _encode_step_number(step: x.Expr) -> x.Expr:
     """Return the position of a named step in its enum. A numbered step is returned as it is."""
     if not isinstance(step.type, t.Enum):
         return step
@@ -340,7 +349,7 @@ def _number_step(step: x.Expr) -> x.Expr:
     return number
 
 
-def _select_step(monitor: Monitor, number: x.Expr) -> x.Expr:
+def _make_step_set(monitor: Monitor, number: x.Expr) -> x.Expr:
     """Return the set `{number}`. For a number outside `_STEPS` it is empty, and no range error."""
     return monitor.select(x.whole(_STEPS), lambda step: x.equal(step, number))
 
@@ -350,5 +359,6 @@ def _has_all_steps(observer: Observer, in_effect: x.Expr) -> x.Expr:
     tests = []
     for number in list_required_steps(observer.history, observer.promise):
         is_tracked = _STEPS.low <= number <= _STEPS.high
+        # A step that the set cannot hold counts as missing, which is at worst a false alarm.
         tests.append(has(in_effect, x.Lit(number, _STEPS)) if is_tracked else x.FALSE)
     return conj(*tests)

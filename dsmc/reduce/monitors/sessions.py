@@ -68,10 +68,11 @@ class SessionMonitor(Monitor):
     @staticmethod
     def supports(observer: Observer) -> bool:
         """Accept a register or a store with few pairs of a key and a value."""
+        # The spec may add options to a guarantee, and the monitor cannot follow these two.
         if RECOVERED in observer.promise.words:
-            return False  # here a crash ends a session
+            return False  # in the monitor, a crash always ends a session
         if REAL_TIME in observer.promise.words:
-            return False  # here only sessions order the writes
+            return False  # in the monitor, only sessions order the writes
         history = observer.history
         return history.object in ("register", "kv") and is_small(_get_write_type(history))
 
@@ -86,9 +87,9 @@ class SessionMonitor(Monitor):
         if not own:
             return []
 
-        of_group = [_choose_checks(other) for other in group]
+        checks_of_each = [_choose_checks(other) for other in group]
         # Sequential consistency implies the others, and so needs none of their checks.
-        shared = _SEQUENTIAL if _SEQUENTIAL in of_group else own.union(*of_group)
+        shared = _SEQUENTIAL if _SEQUENTIAL in checks_of_each else own.union(*checks_of_each)
         if "causal" in shared:
             shared -= {"writers"}  # the causal past includes the writer's earlier writes
         return [own] if shared == own else [shared, own]
@@ -99,8 +100,8 @@ class SessionMonitor(Monitor):
         self._write_type = _get_write_type(self.observer.history)
         self._key_type, _ = self._write_type.items
         self._may_refuse_writes = any(
-            occasion.kind == "refused" and occasion.method in _WRITE_METHODS
-            for occasion in self.observer.occasions
+            event_type.kind == "refused" and event_type.method in _WRITE_METHODS
+            for event_type in self.observer.occasions
         )
         writes = t.Set(self._write_type)
         per_write = (self._write_type,)
@@ -116,7 +117,7 @@ class SessionMonitor(Monitor):
         #: The writes that came before each write, as its session saw it.
         self._past = self.declare("past", writes, per_write)
         #: The predecessors of each write in the common order, transitively closed.
-        self._earlier = self.declare("earlier", writes, per_write)
+        self._predecessors = self.declare("earlier", writes, per_write)
         #: The writes in progress that were read. It is too late to refuse them.
         self._exposed = self.declare("exposed", writes)
         #: The past of each session's next write: its causal past, or only its own writes.
@@ -216,7 +217,7 @@ class SessionMonitor(Monitor):
             code.append(assign(self._past, read(self._next_past, *client), write))
         if "order" in self.checks:
             predecessors = self._add_predecessors(read(self._known, *client))
-            code.append(assign(self._earlier, predecessors, write))
+            code.append(assign(self._predecessors, predecessors, write))
         return tuple(code)
 
     def _end_write(self, client: Client, write: x.Expr, outcome: str) -> s.Block:
@@ -230,7 +231,7 @@ class SessionMonitor(Monitor):
             code.append(self.alarm_if(has(read(self._exposed), write)))
             code.append(remove(self._written, singleton(write)))
             code.append(clear(self._past, write))
-            code.append(clear(self._earlier, write))
+            code.append(clear(self._predecessors, write))
         if self._may_refuse_writes:
             code.append(remove(self._exposed, singleton(write)))
         if outcome == "end":
@@ -244,7 +245,7 @@ class SessionMonitor(Monitor):
         one rings the alarm. Each part is generated only if the chosen checks need it.
         """
         if self.checks == _SEQUENTIAL:
-            return self._advance(client, write)
+            return self._set_last_seen(client, write)
 
         code = []
         if "writes" in self.checks or {"reads", "causal"} <= self.checks:
@@ -313,7 +314,7 @@ class SessionMonitor(Monitor):
         that it knows become *stale*, so that going back to one rings the alarm.
         """
         if self.checks == _SEQUENTIAL:
-            return self._advance(client, write)
+            return self._set_last_seen(client, write)
 
         code = []
         if "causal" in self.checks:
@@ -329,7 +330,7 @@ class SessionMonitor(Monitor):
 
     def _precedes_any(self, write: x.Expr, writes: x.Expr) -> x.Expr:
         """Return the condition that a write comes before one of some others in the common order."""
-        return self.exists(writes, lambda other: has(read(self._earlier, other), write))
+        return self.exists(writes, lambda other: has(read(self._predecessors, other), write))
 
     def _add_predecessors(self, writes: x.Expr) -> x.Expr:
         """Return the set of some writes and their predecessors in the common order."""
@@ -346,7 +347,7 @@ class SessionMonitor(Monitor):
         before = self.make_local(known.type)
         after = self.make_local(known.type)
         written = read(self._written)
-        successors = self.select(written, lambda other: has(read(self._earlier, other), write))
+        successors = self.select(written, lambda other: has(read(self._predecessors, other), write))
         others = minus(known, singleton(write))
 
         # To keep the order transitive, each write in `before` comes to precede each in `after`.
@@ -354,10 +355,10 @@ class SessionMonitor(Monitor):
             s.Let(before.name, self._add_predecessors(others)),
             s.Let(after.name, union(successors, singleton(write))),
             self.alarm_if(has(before, write)),
-            self.for_each(after, lambda later: (add(self._earlier, before, later),)),
+            self.for_each(after, lambda later: (add(self._predecessors, before, later),)),
         )
 
-    def _advance(self, client: Client, write: x.Expr) -> s.Block:
+    def _set_last_seen(self, client: Client, write: x.Expr) -> s.Block:
         """Return code that makes a write the last one that a session saw, under sequential consistency.
 
         The writes that every session has passed are forgotten. Reading one still rings the alarm, since
@@ -368,8 +369,10 @@ class SessionMonitor(Monitor):
         written = read(self._written)
         return (
             assign(self._known, singleton(write), *client),
-            s.Let(passed.name, self.select(read(self._earlier, write), self._is_passed_by_all)),
-            self.for_each(written, lambda other: (remove(self._earlier, passed, other),)),
+            s.Let(
+                passed.name, self.select(read(self._predecessors, write), self._is_passed_by_all)
+            ),
+            self.for_each(written, lambda other: (remove(self._predecessors, passed, other),)),
             remove(self._written, passed),
         )
 
@@ -385,9 +388,10 @@ class SessionMonitor(Monitor):
 def _get_write_type(history: History) -> t.Tuple:
     """Return the type `(key, value)` that identifies a write."""
     write_method = history.methods[0]
+    argument_types = write_method.asks
     if history.object == "kv":
-        return t.Tuple(write_method.asks)
-    return t.Tuple((_REGISTER_KEY.type, *write_method.asks))
+        return t.Tuple(argument_types)
+    return t.Tuple((_REGISTER_KEY.type, *argument_types))  # a register's write names no key
 
 
 def _choose_checks(observer: Observer) -> Checks:

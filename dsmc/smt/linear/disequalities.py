@@ -56,7 +56,8 @@ def drop_avoidable(constraints: Collection[Constraint]) -> Collection[Constraint
     free = set()
     for unknown in degrees.keys() - tied:
         low, high, excluded = intervals.get(((unknown, 1),), UNBOUNDED)
-        if low + len(excluded) + degrees[unknown] <= high:
+        most_ruled_out = len(excluded) + degrees[unknown]
+        if low + most_ruled_out <= high:
             free.add(unknown)
     return [
         constraint

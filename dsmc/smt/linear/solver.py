@@ -71,8 +71,9 @@ class LinearSolver:
         #: The answer to an open query is None.
         self._answers: dict[frozenset[Constraint], bool | None] = {}
         #: The solver that has answered the last query.
-        self._answering = self._solver
-        self._hurried_work = 0.0
+        self._last_solver = self._solver
+        #: The limit of a nonlinear query within `hurry`. It is 0 outside.
+        self._hurried_limit = 0.0
         #: Whether some query so far has multiplied unknowns, or divided by one.
         self._is_nonlinear = False
         #: The number of queries that reached Z3.
@@ -89,8 +90,9 @@ class LinearSolver:
             try:
                 self._answers[key] = self.has_solution(sorted(key))
             except OpenQueryError:
-                if self._is_nonlinear and not self._hurried_work:
-                    self._answers[key] = None  # a full attempt is too costly to repeat
+                had_both_attempts = self._is_nonlinear and not self._hurried_limit
+                if had_both_attempts:
+                    self._answers[key] = None  # they are too costly to repeat
                 raise
         if (answer := self._answers[key]) is None:
             raise OpenQueryError
@@ -102,12 +104,12 @@ class LinearSolver:
 
         That suits a caller which can do without the answer.
         """
-        outer = self._hurried_work
-        self._hurried_work = work
+        outer = self._hurried_limit
+        self._hurried_limit = work
         try:
             yield
         finally:
-            self._hurried_work = outer
+            self._hurried_limit = outer
 
     def has_solution(self, facts: Sequence[Constraint | Exclusion]) -> bool:
         """Return whether some integers satisfy all the facts. The answer is not cached."""
@@ -135,8 +137,8 @@ class LinearSolver:
         values: list[int] = []
         with self._assume(select_connected(constraints, of.form)):
             while len(values) < most and self._check():
-                values.append(self._read(of, self._answering.model()))
-                self._add([_compare(of, DIFFERENT, values[-1])])
+                values.append(self._evaluate(of, self._last_solver.model()))
+                self._assert_facts([_compare(of, DIFFERENT, values[-1])])
         return sorted(values)
 
     def minimise(
@@ -156,6 +158,7 @@ class LinearSolver:
 
         # Z3 is slow to see that products of equal unknowns are equal, so the equations are solved first.
         exclusions = [fact for fact in facts if isinstance(fact, Exclusion)]
+        # The exclusions are not rewritten, so their unknowns must stay.
         kept = {unknown for exclusion in exclusions for unknown in exclusion.list_used()}
         solved = solve_equations(constraints, kept)
         simplified = dict.fromkeys(
@@ -175,41 +178,42 @@ class LinearSolver:
         with self._assume(facts):
             if not self._check():
                 return None
-            model = self._answering.model()
+            model = self._last_solver.model()
             for target in dict.fromkeys(targets[:count]):
-                model = self._minimise(target, model) if target.form else model
-            return [self._read(target, model) for target in targets]
+                if target.form:  # otherwise it is a constant
+                    model = self._fix_nearest_to_zero(target, model)
+            return [self._evaluate(target, model) for target in targets]
 
-    def _minimise(self, target: Linear, model: Any) -> Any:
+    def _fix_nearest_to_zero(self, target: Linear, model: Any) -> Any:
         """Fix an expression at its possible value nearest to zero, and return a solution with that value.
 
         `model` is a solution of the assumed facts. The search bisects on the absolute value, and prefers
         the positive sign. If Z3 leaves a query open, the best value so far is taken.
         """
 
-        def find(*facts: Constraint | bool) -> Any:
+        def find_solution(*facts: Constraint | bool) -> Any:
             with self._assume(facts):
-                return self._answering.model() if self._check() else None
+                return self._last_solver.model() if self._check() else None
 
-        best = self._read(target, model)
+        best = self._evaluate(target, model)
         low = 0  # no solution is nearer to zero than this
         middle = abs(best) - 1  # the first value is often the only one
         with suppress(OpenQueryError), self.hurry(_FIRST_WORK):  # a larger value will do
             while low < abs(best):
-                solution = find(
+                solution = find_solution(
                     _compare(target, AT_MOST, middle), _compare(target, AT_LEAST, -middle)
                 )
                 if solution is None:
                     low = middle + 1
                 else:
                     model = solution
-                    best = self._read(target, solution)
+                    best = self._evaluate(target, solution)
                 # Most answers are small, so the bound grows from zero before it bisects.
                 middle = min((low + abs(best)) // 2, 256 * low)
-            if best < 0 and (solution := find(_compare(target, EQUAL, -best))) is not None:
+            if best < 0 and (solution := find_solution(_compare(target, EQUAL, -best))) is not None:
                 model = solution
                 best = -best
-        self._add([_compare(target, EQUAL, best)])
+        self._assert_facts([_compare(target, EQUAL, best)])
         return model
 
     # ------------------------------------------------------------ Z3
@@ -220,12 +224,12 @@ class LinearSolver:
         with heeded():
             z3.Z3_solver_push(self._ref, self._solver.solver)
             try:
-                self._add(facts)
+                self._assert_facts(facts)
                 yield
             finally:
                 z3.Z3_solver_pop(self._ref, self._solver.solver, 1)
 
-    def _add(self, facts: Iterable[Constraint | Exclusion | bool]) -> None:
+    def _assert_facts(self, facts: Iterable[Constraint | Exclusion | bool]) -> None:
         for fact in facts:
             add_work(_WORK_PER_FORMULA)
             z3.Z3_solver_assert(self._ref, self._solver.solver, self._translate(fact).ast)
@@ -237,38 +241,48 @@ class LinearSolver:
         is short, and a new solver gets a second one.
         """
         self.queries += 1
-        first_work = (self._hurried_work or _FIRST_WORK) if self._is_nonlinear else QUERY_WORK
-        answer = self._attempt(self._solver, first_work)
-        if answer is None and self._is_nonlinear and not self._hurried_work:
-            second = make_solver(z3.SimpleSolver)
-            second.add(self._solver.assertions())
-            answer = self._attempt(second, QUERY_WORK)
+        is_hurried = bool(self._hurried_limit)  # the caller can do without the answer
+        if not self._is_nonlinear:
+            first_limit = QUERY_WORK
+        elif is_hurried:
+            first_limit = self._hurried_limit
+        else:
+            first_limit = _FIRST_WORK
+
+        answer = self._attempt(self._solver, first_limit)
+        if answer is None and self._is_nonlinear and not is_hurried:
+            fresh_solver = make_solver(z3.SimpleSolver)
+            fresh_solver.add(self._solver.assertions())
+            answer = self._attempt(fresh_solver, QUERY_WORK)
         if answer is None:
             raise OpenQueryError
         return answer
 
-    def _attempt(self, solver: Any, work: float) -> bool | None:
-        """Run a solver with a limit on its work, and charge what Z3 has counted.
+    def _attempt(self, solver: Any, work_limit: float) -> bool | None:
+        """Run Z3 once. Return whether the solver's facts have a solution, or None if Z3 gave up.
 
-        Return whether its facts have a solution, or None if it reached the limit.
+        The cost goes to the check's budget, which counts *work* instead of time so that runs are repeatable.
+        It is a fixed overhead plus what Z3 has counted, or plus the whole limit if Z3 gave up.
         """
-        poll()
+        poll()  # stop here if the check was interrupted
         add_work(_WORK_PER_QUERY)
-        self._answering = solver
-        before = count_resources(solver)
+        self._last_solver = solver  # callers read the model from it
+        resources_before = count_resources(solver)
+        # Linear queries always have the limit `QUERY_WORK`, which the constructor has set.
         if self._is_nonlinear:
-            solver.set(rlimit=int(work * RESOURCE_UNITS))
+            solver.set(rlimit=int(work_limit * RESOURCE_UNITS))
             add_work(_WORK_WITH_PRODUCTS)
         with Interrupts(solver.interrupt):
             answer = z3.Z3_solver_check(self._ref, solver.solver)
+
         if answer == z3.Z3_L_UNDEF:
-            poll()
-            add_work(work)
+            poll()  # Z3 may have stopped because of an interrupt, and not at its limit
+            add_work(work_limit)
             return None
-        add_work((count_resources(solver) - before) / RESOURCE_UNITS)
+        add_work((count_resources(solver) - resources_before) / RESOURCE_UNITS)
         return bool(answer == z3.Z3_L_TRUE)
 
-    def _read(self, value: Linear, model: Any) -> int:
+    def _evaluate(self, value: Linear, model: Any) -> int:
         """Return the value of an expression in a solution."""
         if not value.form:
             return value.offset
@@ -328,12 +342,12 @@ class LinearSolver:
         """Return Z3's term for a weighted sum. Its parts are cached too, since sums share them."""
         if (term := self._sums.get(form)) is None:
             (unknown, weight), *others = form
-            if others:
+            if others:  # several summands: the first plus the rest
                 term = self._make_sum(form[:1]) + self._make_sum(form[1:])
             elif weight != 1:
                 term = weight * self._make_sum(name_unknown(unknown).form)
             elif has_product(form):
-                self._is_nonlinear = True
+                self._is_nonlinear = True  # later queries then get other limits
                 factors = (self._make_sum(name_unknown(u).form) for u in list_factors(unknown))
                 term = functools.reduce(operator.mul, factors)
             else:
@@ -343,4 +357,5 @@ class LinearSolver:
 
 
 def _compare(value: Linear, relation: Relation, bound: int) -> Constraint | bool:
+    """Return the constraint `value <relation> bound`, or its outcome if that is fixed."""
     return constrain(Linear(value.form, value.offset - bound), relation)
