@@ -8,6 +8,7 @@ from dsmc.cli.lsp.document import Document
 from dsmc.cli.lsp.suggestions import complete
 from dsmc.cli.lsp.users import Index
 from tests.support.common import ROOT
+from tests.support.manual import read_page
 
 STANDARD = {
     name: path.name
@@ -38,11 +39,12 @@ def offer(folder, text):
 def test_a_standard_component_offers_what_the_manual_describes(tmp_path, name):
     text = f'import "std/{STANDARD[name]}"\nuse c: {name}<bool, bool>\ninvariant i {{ c.'
     offered = offer(tmp_path, text)
-    manual = (ROOT / "docs/components.md").read_text(encoding="utf-8")
-    (section,) = (part for part in manual.split("\n## ") if f"| `{name}<" in part)
+    manual = read_page("components") + read_page("reference/members")
+    section = "\n".join(part for part in manual.split("\n## ") if f"| `{name}<" in part)
     assert offered <= set(re.findall(r"\w+", " ".join(re.findall(r"`([^`\n]+)`", section))))
-    if table := section.partition(f"\n| `{name}<")[2].partition("\n\n")[0]:
-        cells = " ".join(row.split("|")[1] for row in table.splitlines()[1:])
+    if tables := section.split(f"\n| `{name}<")[1:]:
+        rows = (row for table in tables for row in table.partition("\n\n")[0].splitlines()[1:])
+        cells = " ".join(row.split("|")[1] for row in rows)
         listed = re.findall(r"(?:\w\.|`(?=[A-Z]{2}))(\w+)", cells)
     else:  # it has one row, which may say that it is the same as the one above
         rows = (row for row in section.splitlines() if row.startswith(f"| `std/{STANDARD[name]}"))
