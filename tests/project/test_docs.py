@@ -26,7 +26,7 @@ def test_every_fault_is_described() -> None:
 
 
 def test_every_public_name_is_described() -> None:
-    text = read_page("integration") + read_page("logs") + read_page("drive")
+    text = "".join(map(read_page, ("integration", "reference/python", "logs", "drive")))
     assert [name for name in dsmc.__all__ if not re.search(rf"\b{name}\b", text)] == []
 
 
@@ -62,7 +62,7 @@ def test_the_page_of_the_command_line_locates_every_command() -> None:
 
 def test_python_examples(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(ROOT)
-    text = "\n".join(find_blocks("integration", "pycon"))
+    text = "\n".join(find_blocks("integration", "pycon") + find_blocks("reference/python", "pycon"))
     examples = doctest.DocTestParser().get_doctest(text, {}, "integration.md", None, 0)
     result = doctest.DocTestRunner(verbose=False).run(examples)
     assert result.attempted > 0
