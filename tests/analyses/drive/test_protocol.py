@@ -75,7 +75,7 @@ def drive_values(drive, rows, check=""):
 
 
 def test_values_travel_both_ways_as_the_manual_shows(drive):
-    table = read_page("drive").partition("| Type in the spec")[2].partition("\n\n")[0]
+    table = read_page("reference/drive").partition("| Type in the spec")[2].partition("\n\n")[0]
     assert re.findall(r"(?m)\| `([^`]*)` \|$", table) == [row[2] for row in VALUES]
     result = drive_values(drive, VALUES, "assert r.get('variables', state) == state, r")
     assert result.exit_code == 0, result.output

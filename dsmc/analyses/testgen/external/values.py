@@ -1,4 +1,4 @@
-"""The values of a spec as the JSON of docs/drive.md.
+"""The values of a spec as the JSON of docs/reference/drive.md.
 
 `encode` and `normalise` return one canonical form, so two values are equal exactly if their JSON is.
 """
