@@ -223,3 +223,33 @@ UNUSED static u64 in_flight(const box *b, const shape *type)
 		total += in_flight(BOX(b->item[i]), inner);
 	return total;
 }
+
+/* ---- Hashing. Symmetry, backlogs and random walks each mix words in their own way, and share this traversal. */
+
+/* Extends a hash by an element or a field: a box of `box_type`, or `width` plain bits if that is NULL. */
+typedef u64 item_hasher(u64 hash, const u64 *item, u32 width, const shape *box_type);
+
+/* Return the case of a variant, or the length of an array. Together with its items, this determines a box. */
+UNUSED static inline u64 case_or_length(const box *b, const shape *type)
+{
+	return type->cases ? b->item[0] : b->count;
+}
+
+/* Extend a hash by each field of a variant, or each element of an array. Inlining makes `add_item` a direct
+ * call. */
+UNUSED static INLINED u64 hash_items(u64 hash, const box *b, const shape *type, item_hasher *add_item)
+{
+	if (type->cases) {
+		u64 tag = b->item[0];
+		for (u32 i = 0; i < type->counts[tag]; i++) {
+			const part *field = &type->parts[tag][i];
+			hash = add_item(hash, b->item + field->at, field->bits, field->of);
+		}
+		return hash;
+	}
+
+	u32 words = words_of(type->bits);
+	for (u32 i = 0; i < b->count; i++)
+		hash = add_item(hash, b->item + i * words, type->bits, type->of);
+	return hash;
+}

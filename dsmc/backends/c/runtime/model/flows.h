@@ -32,19 +32,8 @@ UNUSED static u64 flow_hash(u64 hash, const u64 *value, u32 width, const shape *
 	}
 
 	const box *b = BOX(value[0]);
-	if (!box_type->cases) { /* an array */
-		for (u32 i = 0; i < b->count; i++)
-			hash = flow_hash(hash, b->item + i * words_of(box_type->bits), box_type->bits, box_type->of);
-		return flow_hash_word(hash, b->count);
-	}
-
-	/* A variant has the number of its case, and then the fields of that case. */
-	u64 variant = b->item[0];
-	for (u32 i = 0; i < box_type->counts[variant]; i++) {
-		const part *field = box_type->parts[variant] + i;
-		hash = flow_hash(hash, b->item + field->at, field->bits, field->of);
-	}
-	return flow_hash_word(hash, variant);
+	hash = hash_items(hash, b, box_type, flow_hash);
+	return flow_hash_word(hash, case_or_length(b, box_type));
 }
 
 /* Return the number of the backlog of a message with some hash. */

@@ -34,30 +34,16 @@ UNUSED static u64 words_seen(const u64 *words, u32 count)
 
 UNUSED static u64 box_seen(const box *b, const shape *type);
 
-/* Return the hash of an element or a field: a box of `box_type`, or `width` plain bits if that is NULL. */
-UNUSED static u64 hash_item(const u64 *item, u32 width, const shape *box_type)
+/* Extend a hash by an element or a field: a box of `box_type`, or `width` plain bits if that is NULL. */
+UNUSED static u64 stir_item(u64 hash, const u64 *item, u32 width, const shape *box_type)
 {
-	return box_type ? box_seen(BOX(item[0]), box_type) : words_seen(item, words_of(width));
+	return stir(hash, box_type ? box_seen(BOX(item[0]), box_type) : words_seen(item, words_of(width)));
 }
 
 /* Return the hash of a box that contains no symmetric name. */
 UNUSED static u64 box_seen(const box *b, const shape *type)
 {
-	if (type->cases) { /* a variant */
-		u64 tag = b->item[0];
-		u64 hash = tag;
-		for (u32 i = 0; i < type->counts[tag]; i++) {
-			const part *field = &type->parts[tag][i];
-			hash = stir(hash, hash_item(b->item + field->at, field->bits, field->of));
-		}
-		return hash;
-	}
-
-	u32 words = words_of(type->bits);
-	u64 hash = b->count;
-	for (u32 i = 0; i < b->count; i++)
-		hash = stir(hash, hash_item(b->item + i * words, type->bits, type->of));
-	return hash;
+	return hash_items(case_or_length(b, type), b, type, stir_item);
 }
 
 /* Sort the names of each type by their signatures, and return the number of pairs with equal signatures.

@@ -80,22 +80,8 @@ static u64 hash_value(u64 hash, const u64 *value, u32 width, const shape *layout
 /* Add a box to a hash: the case and the fields of a variant, or the length and the elements of an array. */
 static u64 hash_box(u64 hash, const box *b, const shape *layout)
 {
-	if (layout->cases) {
-		u64 variant = b->item[0];
-		hash = hash_word(hash, variant);
-		for (u32 i = 0; i < layout->counts[variant]; i++) {
-			const part *field = &layout->parts[variant][i];
-			hash = hash_value(hash, b->item + field->at, field->bits, field->of);
-		}
-		return hash;
-	}
-
-	hash = hash_word(hash, b->count);
-	for (u32 i = 0; i < b->count; i++) {
-		const u64 *element = b->item + i * words_of(layout->bits);
-		hash = hash_value(hash, element, layout->bits, layout->of);
-	}
-	return hash;
+	hash = hash_word(hash, case_or_length(b, layout));
+	return hash_items(hash, b, layout, hash_value);
 }
 
 /* Return the hash of a state. It is never 0, which marks an empty slot of a `hash_set`. */
