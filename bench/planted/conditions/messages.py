@@ -117,7 +117,7 @@ FAULTS = {
     ),
     "quorums: a test lasts until the firing": Fault(
         f"{_PROTOCOL}::test_quorum_transitions_are_replayed[partition]",
-        Skip("reduce.protocol.quorums", "Quorum._lasts"),
+        Skip("reduce.protocol.quorums", "Quorum._still_holds_at_firing"),
     ),
     "quorums: their steps can be replaced": Fault(
         f"{_ALTERED}[watch_collectors]",

@@ -41,7 +41,7 @@ FAULTS = {
     ),
     "movers: no thread changes a steady variable": Fault(
         f"{_NEAR_MISS}movers[write of a sibling]",
-        Skip(_PRIVACY, "Privacy._find_steady_variables", "self._changing"),
+        Skip(_PRIVACY, "Privacy._find_changed_only_by_crashes", "self._changing"),
     ),
     "movers: only a crash stops the other threads": Fault(
         f"{_NEAR_MISS}movers[part of a sibling]", Edit(_PRIVACY, "stops_all_threads and ", "")
@@ -86,7 +86,7 @@ FAULTS = {
     ),
     "movers: no property names a step": Fault(
         f"{_NEAR_MISS}a_step_that_a_property_names_stays_a_step",
-        Skip(_PRIVACY, "Privacy._is_ordinary"),
+        Skip(_PRIVACY, "Privacy._is_plain_step"),
     ),
     "movers: no event notices a move": Fault(
         f"{_NEAR_MISS}a_whole_operation_in_one_step_keeps_events_in_place_if_rest_is_checked",

@@ -59,7 +59,7 @@ class Commuter:
         others must commute with them, and must show no violation that the search would miss. Return False
         if the test is inconclusive.
         """
-        split = self._split
+        split = self._split  # the system whose actions are split into finer transitions
         initial = split.draw_initial(self._random)
         prefix = self._walk(initial, split.all_actions, _MOST_STEPS_BEFORE)
         self._check_keys(prefix)
@@ -68,10 +68,10 @@ class Commuter:
         # Select the stubborn set as the search would, from the truth of the conditions in this state.
         split.effort.spend(len(self._sets.conditions))
         enabled, stubborn = self._sets.select(self._machine.evaluate_conditions(state))
-        by_actions = self._source.expand(self._source.all_actions, state)
-        if split.error in by_actions.decided:
+        unsplit_steps = self._source.expand(self._source.all_actions, state)
+        if split.error in unsplit_steps.decided:
             return False  # a range error cuts an action short, so its steps are incomplete
-        self._check_split(state, enabled, by_actions)
+        self._check_split(state, enabled, unsplit_steps)
 
         outside = [number for number in split.all_actions if not stubborn & (1 << number)]
         skipped = self._walk(state, outside, _MOST_STEPS_OUTSIDE)
@@ -113,10 +113,13 @@ class Commuter:
             raise MismatchError("the enabled transitions differ from the steps of the actions")
 
     def _check_commutes(self, member: int, skipped: Walk) -> None:
-        """Fail if a member of the stubborn set cannot be moved from after a skipped run to before it."""
+        """Fail if a transition in the stubborn set does not commute with a run that the search skips.
+
+        Every state that `skipped` and then `member` reach must also be reached by taking `member` first.
+        """
         ends_if_last = self._split.take(member, skipped.last).states
         if not ends_if_last:
-            return
+            return  # it is disabled there
 
         # A transition may have several successors, so follow all states that the other order can reach.
         ends_if_first = {skipped.first}
@@ -137,15 +140,15 @@ class Commuter:
         the bit mask `stubborn`, or one that it only postpones.
         """
         split = self._split
-        decided_now = split.expand(list_bits(stubborn), skipped.first).decided
-        decided_now |= split.decide_state(skipped.first, self._claims)
+        found_by_search = split.expand(list_bits(stubborn), skipped.first).decided
+        found_by_search |= split.decide_state(skipped.first, self._claims)
 
-        decided_by_run = split.decide_state(skipped.last, self._claims)
-        decided_by_run |= split.expand(split.all_actions, skipped.last).decided
+        found_by_run = split.decide_state(skipped.last, self._claims)
+        found_by_run |= split.expand(split.all_actions, skipped.last).decided
 
-        missed = decided_by_run.intersection(self._claims) - decided_now
+        missed = found_by_run.intersection(self._claims) - found_by_search
         for name in sorted(missed):
-            if not self._is_postponed(name, enabled & stubborn, skipped.last):
+            if not self._is_postponed(name, taken=enabled & stubborn, deciding=skipped.last):
                 raise MismatchError(f"a run outside a stubborn set decides `{name}`")
 
     def _is_postponed(self, name: str, taken: int, deciding: State) -> bool:
@@ -160,6 +163,7 @@ class Commuter:
         successors = set(self._split.expand(list_bits(keys), deciding).states)
         if not successors:
             return False
+        # The violation must still be there after each key.
         return all(self._split.decide_state(state, [name]) for state in successors)
 
     def _collect_stable_keys(self, name: str | None = None) -> int:
@@ -168,6 +172,7 @@ class Commuter:
         These *keys* are collected for one property, or by default for all.
         """
         keys = 0
+        # A target is the set of states that violate a property, or witness it.
         for target in self._sets.targets:
             if target.is_stable and name in (None, target.name):
                 keys |= target.keys

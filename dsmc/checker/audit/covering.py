@@ -37,7 +37,7 @@ class Coverer:
     ) -> None:
         self._source = source
         self._target = target
-        self._facts = facts
+        self._saturated_channels = facts
         self._random = random
         self._claims = stage.list_claims()
         self._target_variables = {variable.name for variable in target.system.variables}
@@ -54,10 +54,10 @@ class Coverer:
             return False  # the target may have a range error or too many initial states
 
         # Some runs begin with random values, to reach situations that short real runs do not.
-        share = self._random.choice(SHARES)
+        random_share = self._random.choice(SHARES)
         may_scramble = self._random.randrange(2) == 1
-        if may_scramble and share > 0:
-            state = self._source.scramble(state, share, self._random)
+        if may_scramble and random_share > 0:
+            state = self._source.scramble(state, random_share, self._random)
             cover = self._build_least_cover(state, defaults=cover)
         return self._follow_run(state, cover)
 
@@ -72,8 +72,8 @@ class Coverer:
         source = self._source
         target = self._target
         for _ in range(self._random.randint(1, _MOST_STEPS)):
-            if self._random.random() < _LOSS_CHANCE:
-                state = self._lose_facts(state)
+            if self._random.random() < _LOSS_CHANCE:  # the cover must also stand for fewer messages
+                state = self._empty_saturated_channels(state)
             decided = source.decide_state(state, self._claims)
             if not source.is_within(state):
                 break
@@ -82,7 +82,7 @@ class Coverer:
             if target.error in from_cover.decided:
                 return False  # the range error may hide the step that the run needs
             decided |= source.expand(source.all_actions, state).decided
-            # What the steps of the cover do not decide, the cover itself must.
+            # A violation that no step from the cover shows must show in the cover itself.
             self._check_verdicts(cover, decided - from_cover.decided)
 
             step = source.walk(state, source.all_actions, length=1, random=self._random)
@@ -92,10 +92,10 @@ class Coverer:
             cover = self._follow_step(step, [cover, *from_cover.states])
         return True
 
-    def _lose_facts(self, state: State) -> State:
+    def _empty_saturated_channels(self, state: State) -> State:
         """Return a state of the original system without the messages that saturation keeps forever."""
         machine = self._source.machine
-        empty_channels = dict.fromkeys(self._facts, ())
+        empty_channels = dict.fromkeys(self._saturated_channels, ())
         return machine.encode(machine.decode(state) | empty_channels)
 
     def _check_verdicts(self, cover: State, decided_by_source: set[str]) -> None:
@@ -124,30 +124,30 @@ class Coverer:
     def _find_cover(self, state: State, candidates: Iterable[State]) -> State | None:
         """Return the first saturated candidate that has a real state's messages and allows its values."""
         real = self._source.machine.decode(state)
-        records = self._convert_records(real)
+        value_sets = self._build_value_sets(real)
         for candidate in candidates:
             self._source.effort.spend(1)
-            if self._covers(self._target.machine.decode(candidate), real, records):
+            if self._covers(self._target.machine.decode(candidate), real, value_sets):
                 return candidate
         return None
 
     def _covers(
-        self, saturated: Mapping[str, Any], real: Mapping[str, Any], records: Mapping[str, Any]
+        self, saturated: Mapping[str, Any], real: Mapping[str, Any], value_sets: Mapping[str, Any]
     ) -> bool:
         """Return whether a saturated state stands for a real one. Both map variables to values.
 
         It must have every message that is really in flight, allow the real value wherever it keeps a set
-        of possible values, and agree on the other variables. `records` is `_convert_records(real)`.
+        of possible values, and agree on the other variables. `value_sets` has those real values, as sets.
         """
         for name, value in real.items():
             if name not in saturated:
                 continue
-            if name in self._facts:
+            if name in self._saturated_channels:
                 if not set(value).issubset(saturated[name]):
                     return False
             elif value != saturated[name]:
                 return False
-        return all(_is_included(value, saturated[name]) for name, value in records.items())
+        return all(_is_included(value, saturated[name]) for name, value in value_sets.items())
 
     def _build_least_cover(self, state: State, defaults: State) -> State:
         """Return the saturated state that has exactly the messages and values of a real state, and no others.
@@ -156,26 +156,26 @@ class Coverer:
         `defaults`.
         """
         real = self._source.machine.decode(state)
-        cover = self._target.machine.decode(defaults) | self._convert_records(real)
+        cover = self._target.machine.decode(defaults) | self._build_value_sets(real)
         for name in self._target_variables.intersection(real):
-            if name in self._facts:
+            if name in self._saturated_channels:
                 cover[name] = tuple(dict.fromkeys(real[name]))  # one copy of each message
             else:
                 cover[name] = real[name]
         return self._target.machine.encode(cover)
 
-    def _convert_records(self, real: Mapping[str, Any]) -> dict[str, Any]:
+    def _build_value_sets(self, real: Mapping[str, Any]) -> dict[str, Any]:
         """Convert the variables of a real state that saturation replaces by sets of possible values.
 
         For example, a variable with the value 2 gives {2}, under the name of its set. Others are left out.
         """
-        records = {}
+        value_sets = {}
         for name, value in real.items():
             set_name = name_values(name)
             if set_name in self._target_variables:
                 set_type = self._target.system.variable(set_name).type
-                records[set_name] = _make_singletons(set_type, value)
-        return records
+                value_sets[set_name] = _make_singletons(set_type, value)
+        return value_sets
 
 
 def _make_singletons(set_type: t.Type, value: Any) -> Any:

@@ -35,15 +35,17 @@ def has_every_tick(machine: PythonMachine) -> bool:
         for _ in range(_STEPS_PER_RUN):
             if machine.is_within and not machine.is_within(state):
                 break
-            if ticks.take(state, ticks.key) != leaps.take(state, 1):
+            after_tick = ticks.take(state, ticks.key)
+            after_shortest_leap = leaps.take(state, 1)
+            if after_tick != after_shortest_leap:
                 return False
 
             # Single ticks would rarely reach the end of a long wait, so a run may also leap there.
             longest = leaps.measure(state)
             successors = list(sample_successors(machine, state))
-            successors += [
-                leaps.take(state, count) for count in (longest - 1, longest) if count > 0
-            ]
+            for length in (longest - 1, longest):
+                if length > 0:
+                    successors.append(leaps.take(state, length))
             if not successors:
                 break
             state = random.choice(successors)

@@ -41,7 +41,8 @@ def scale_extra_effort(system: System, switches: Collection[str]) -> int:
 
     Such a check has already taken a while, so a longer audit is not noticed. `switches` names its reductions.
     """
-    steps = max(0, _STEPS_AFTER_RESTART - _COMPILING_COST * len(system.actions))
+    compiling = _COMPILING_COST * len(system.actions)  # the tests must first compile each action
+    steps = max(0, _STEPS_AFTER_RESTART - compiling)
     if "rounds" in switches:
         steps += _STEPS_AFTER_ROUNDS
     return steps

@@ -66,7 +66,8 @@ class EndingFollower(Follower):
         initial = self.starts.origin
         if self._evaluate_conditions(state) == self._evaluate_conditions(initial):
             return state
-        self.take_run(state)  # the rejected state still serves to look for a cycle
+        # The rejected state is still good for one test: this raises `MismatchError` if its run has a cycle.
+        self.take_run(state)
         return initial
 
     def take_run(self, state: State) -> Walk:

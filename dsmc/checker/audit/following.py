@@ -56,9 +56,10 @@ class Follower:
         """
         run = self.take_run(self.draw_start())
         if not self.source.is_within(run.first):
-            return False
-        decided = self.decide(run.states)
-        self.starts.remember(run, newly_decided=decided - self.decide([run.first]))
+            return False  # no search would expand this state
+        decided = self.decide(run.states)  # the properties that the run violates or witnesses
+        decided_at_start = self.decide([run.first])
+        self.starts.remember(run, newly_decided=decided - decided_at_start)
 
         # A further step may decide a property too, for example by failing an assertion.
         taken = list(run.actions)
@@ -78,7 +79,8 @@ class Follower:
 
     def take_run(self, state: State) -> Walk:
         """Return a random run of the unreduced system from a state, of a random length."""
-        shortest, longest = _BUSY_LENGTHS if self.starts.is_busy else _OTHER_LENGTHS
+        begins_with_messages = self.starts.is_busy
+        shortest, longest = _BUSY_LENGTHS if begins_with_messages else _OTHER_LENGTHS
         length = self.random.randint(shortest, longest)
         run = self.source.walk(state, self.source.all_actions, length, self.random)
 
@@ -113,7 +115,8 @@ class Follower:
         if search.run(starts, search.likely_actions) or search.run(starts, self.target.all_actions):
             return True
 
-        may_lack_starts = len(self.target.initial) >= LOOK  # no more than that are listed
+        # The list of initial states is cut off at `LOOK` states, so the right one may be missing.
+        may_lack_starts = len(self.target.initial) >= LOOK
         if search.is_incomplete or may_lack_starts:
             return False
         goal = (
@@ -149,11 +152,11 @@ class _Search:
         self.is_incomplete = _may_miss_rejection(stage, taken)
 
         #: For each cell of the target, the last position at which the run had each code.
-        self._positions: list[dict[Any, int]] = [{}] * len(self._target.cells.all)
+        self._last_positions: list[dict[Any, int]] = [{}] * len(self._target.cells.all)
         #: The cells of the target that must end as in the run, with their codes.
         self._last_codes: dict[int, Any] = {}
         #: The cells of the target that need no code that they did not have in the run.
-        self._confined: list[int] = []
+        self._confined_cells: list[int] = []
         self._index_run(follower, states, taken)
 
     def _index_run(
@@ -161,9 +164,9 @@ class _Search:
     ) -> None:
         """Record the values that an unreduced run visits, to guide the search of the reduced system.
 
-        The search prefers the states whose values occur late in the run (`_positions`), must reach its
-        last values (`_last_codes`), and skips states with a value that the run never had (`_confined`). A
-        *cell* is a variable or a map entry, and a *code* is its stored value.
+        The search prefers the states whose values occur late in the run (`_last_positions`), must reach its
+        last values (`_last_codes`), and skips states with a value that the run never had (`_confined_cells`).
+        A *cell* is a variable or a map entry, and a *code* is its stored value.
         """
         source = follower.source
         target_cells = follower.starts.target_cells
@@ -171,20 +174,19 @@ class _Search:
         histories = list(zip(*rows, strict=True))  # for each cell, its codes along the run
         for cell, target_cell in target_cells.items():
             # Later positions overwrite earlier ones: the history (5, 7, 5) gives {5: 2, 7: 1}.
-            self._positions[target_cell] = dict(zip(histories[cell], itertools.count()))
+            self._last_positions[target_cell] = dict(zip(histories[cell], itertools.count()))
         source.effort.spend(len(target_cells))
 
-        # A disturbed variable may end with any value. A reordered one must end as in the run, but may pass
-        # through other values on the way.
-        disturbed = self._stage.list_disturbed(taken)
-        reordered = self._stage.list_reordered()
+        # Reductions that omit crashes, or sort steps by round, need not preserve all values.
+        may_end_differently = self._stage.list_disturbed(taken)
+        may_differ_on_the_way = self._stage.list_reordered()
         for cell in follower.starts.exact_cells:
             variable = source.cells.all[cell].variable
-            if variable in disturbed:
+            if variable in may_end_differently:
                 continue
             self._last_codes[target_cells[cell]] = histories[cell][-1]
-            if variable not in reordered:
-                self._confined.append(target_cells[cell])
+            if variable not in may_differ_on_the_way:
+                self._confined_cells.append(target_cells[cell])
 
     @property
     def _is_done(self) -> bool:
@@ -229,14 +231,17 @@ class _Search:
     def _record_step(self, action: int, decided: frozenset[str]) -> None:
         """Note the properties that a step of the reduced system has violated or witnessed."""
         self._record_decided(decided)
-        if action in self.likely_actions and decided & self._stage.step_failures:
-            self.is_incomplete = True  # the step that failed may be one that the run needs
+        fails_halfway = decided & self._stage.step_failures  # by an assertion or a range error
+        if fails_halfway and action in self.likely_actions:
+            # The failure may hide a successor that the followed run needs, so a failed search shows nothing.
+            self.is_incomplete = True
 
     def _record_decided(self, decided: set[str] | frozenset[str]) -> None:
         """Note that the reduced system has violated or witnessed these properties, so they are no goals."""
         self.undecided -= decided
-        if not decided.isdisjoint(self._stage.alarms):
-            # A real search would end here without a proof, so the target has nothing more to preserve.
+        ends_real_search = not decided.isdisjoint(self._stage.alarms)
+        if ends_real_search:
+            # That search would give no proof, so the reduced system has nothing more to preserve.
             self.undecided.clear()
             self._needs_last_values = False
 
@@ -247,7 +252,7 @@ class _Search:
         values, is beyond the state constraint, or is too deep.
         """
         codes = self._target.read(state)
-        is_on_run = all(codes[cell] in self._positions[cell] for cell in self._confined)
+        is_on_run = all(codes[cell] in self._last_positions[cell] for cell in self._confined_cells)
         if not is_on_run:
             return None
 
@@ -282,7 +287,7 @@ class _Search:
         Each value scores the last position at which the run had it in the same place.
         """
         # This sums `positions.get(code, 0)` over the cells. It is hot, so it avoids a loop in Python.
-        return sum(map(dict.get, self._positions, codes, itertools.repeat(0)))
+        return sum(map(dict.get, self._last_positions, codes, itertools.repeat(0)))
 
 
 def _list_likely_actions(stage: Stage, taken: Sequence[y.Action]) -> list[int]:

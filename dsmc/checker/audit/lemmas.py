@@ -48,9 +48,9 @@ def audit_invariant(
     steps = scale_effort(original.system)
     reduced = build_caching_machine(invariant.machine)
     with enter_workspace(invariant.selections):
-        failure = _test_on_runs(reduced, invariant, seed) or _test_encoding(
-            reduced, invariant, steps
-        )
+        failure = _test_on_runs(reduced, invariant, seed)
+        if not failure:
+            failure = _test_encoding(reduced, invariant, steps)
     return (
         failure
         or audit_reductions(invariant.prepared.parts, steps).failure
@@ -60,7 +60,9 @@ def audit_invariant(
 
 def _test_on_runs(reduced: PythonMachine, invariant: Invariant, seed: int) -> str:
     """Return how random runs of the reduced system contradict an invariant, or ""."""
-    sampler = Sampler(Stepper(reduced, abs(seed) + _SEED), invariant.vocabulary)
+    # The lemmas were learnt from the runs of `seed`, so these runs must differ.
+    new_seed = abs(seed) + _SEED
+    sampler = Sampler(Stepper(reduced, new_seed), invariant.vocabulary)
     try:
         sampler.explore(_STEPS)
     except OutgrownError:
@@ -70,7 +72,8 @@ def _test_on_runs(reduced: PythonMachine, invariant: Invariant, seed: int) -> st
     if not _satisfy_lemmas(sampler.samples, invariant):
         return "a random run violates a lemma"
     # This judges only some of the sampled states. `_test_encoding` judges all that its own runs visit.
-    if not invariant.implied.isdisjoint(sampler.list_decided(spares_slow=False)):
+    violated_or_witnessed = sampler.list_decided(spares_slow=False)
+    if not invariant.implied.isdisjoint(violated_or_witnessed):
         return "a random run decides a proved property"
     if not _are_renamed_correctly(invariant, sampler.samples):
         return "a renamed lemma does not describe the renamed states"
@@ -82,8 +85,8 @@ def _satisfy_lemmas(samples: Samples, invariant: Invariant) -> bool:
 
     A lemma is stored as the cube of states that it excludes, and its orbit lists its renamings.
     """
-    cubes = chain.from_iterable(invariant.orbits)
-    return not any(samples.select(cube) for cube in cubes)
+    excluded_cubes = chain.from_iterable(invariant.orbits)
+    return not any(samples.select(cube) for cube in excluded_cubes)
 
 
 def _are_renamed_correctly(invariant: Invariant, samples: Samples) -> bool:
@@ -104,7 +107,9 @@ def _are_renamed_correctly(invariant: Invariant, samples: Samples) -> bool:
             inverse_truths = vocabulary.read_state(inverse_state)
             for atom in vocabulary.atoms:
                 renamed_atom = renaming.literals[atom]
-                if (truths >> renamed_atom) & 1 != (inverse_truths >> atom) & 1:
+                renamed_atom_holds = (truths >> renamed_atom) & 1
+                atom_holds_in_inverse = (inverse_truths >> atom) & 1
+                if renamed_atom_holds != atom_holds_in_inverse:
                     return False
     return True
 

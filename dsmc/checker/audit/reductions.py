@@ -75,10 +75,12 @@ def audit_reductions(parts: Sequence[Reduced], steps: int, seed: int = 0) -> Tes
     for stage, hints in stages:
         # The steppers share one counter, so a stage gets its budget on top of what is already spent.
         effort.limit = effort.spent + steps * _count_shares(stage) // all_shares
+        # `EnoughError` ends the stage when its budget is spent. `OverrunError` skips one too costly test,
+        # or the whole stage if even preparing it is too costly.
         with blame(*stage.switches), suppress(EnoughError, OverrunError):
-            effort.begin_test()  # the preparation has the same limit
+            effort.begin_test()
             test = _make_test(stage, hints, steppers, Random(seed))  # noqa: S311
-            while True:  # until the effort raises `EnoughError`
+            while True:
                 effort.spend(_TEST_COST)
                 effort.begin_test()
                 try:
@@ -106,6 +108,7 @@ def _list_distinct_stages(parts: Sequence[Reduced]) -> list[tuple[Stage, Hints]]
     distinct = {}
     for part in parts:
         for stage in list_stages(part):
+            # A shared stage consists of the same objects, so they need not be compared by value.
             identity = (*map(id, stage.records), id(stage.target))
             distinct[identity] = (stage, part.hints)
     return list(distinct.values())
@@ -113,7 +116,8 @@ def _list_distinct_stages(parts: Sequence[Reduced]) -> list[tuple[Stage, Hints]]
 
 def _count_shares(stage: Stage) -> int:
     """Return the weight of a stage when the effort is divided."""
-    return _PROTOCOL_SHARES if stage.rewriting else 1
+    has_protocol_reductions = stage.rewriting is not None
+    return _PROTOCOL_SHARES if has_protocol_reductions else 1
 
 
 class _Steppers:
@@ -126,6 +130,7 @@ class _Steppers:
     def get(self, system: System) -> Stepper:
         """Return the stepper of a system, creating it on first use."""
         if id(system) not in self._by_id:
+            # It may reuse the compiled actions of the earlier ones.
             self._by_id[id(system)] = Stepper(system, self._effort, earlier=self._by_id.values())
         return self._by_id[id(system)]
 

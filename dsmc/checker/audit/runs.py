@@ -54,7 +54,7 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort, se
     """
     walker = _Walker(machine, claims, effort, seed)
     if walker.initial:
-        with suppress(EnoughError):
+        with suppress(EnoughError):  # this ends the loop once the effort is spent
             for number in itertools.count():
                 walker.take_run(number)
     return walker.build_sample()
@@ -106,11 +106,11 @@ class _Walker:
         """Store the steps from the last state of a path, and evaluate the properties on them."""
         state = path[-1]
         steps = self._machine.list_raw_steps(state)
-        self._lookout.look(path)
+        self._lookout.look(path)  # it keeps each run that violates or witnesses a property
 
         cost = len(steps) + len(self._machine.system.actions) // _ACTIONS_PER_STEP
         if not self._visited:
-            cost = 0  # or a first step with many choices would end the audit
+            cost = 0  # the first state is free, or one with many steps could end the audit at once
         self._visited[state] = [list(group) for _, group in itertools.groupby(steps, _get_action)]
         self._effort.spend(cost)
 
@@ -118,6 +118,7 @@ class _Walker:
         """Return the state after a chosen step. If it is a tick, several may pass, to get past long waits."""
         after_leaps: list[State] = []
         if chosen.action in self._leaps:
+            # The compiled function appends its results to these two lists.
             ignored_failures: list[int] = []
             self._leaps[chosen.action](state, after_leaps, ignored_failures)
         return random.choice(after_leaps) if after_leaps else chosen.target

@@ -62,7 +62,7 @@ class _Steering:
             case _:
                 if self._trial.test(condition, self._at) is wanted:
                     return
-                with suppress(RangeError):
+                with suppress(RangeError):  # after one, fall back to random values
                     if self._steer_by_form(condition, wanted):
                         return
                 self._redraw(condition, wanted)
@@ -128,7 +128,7 @@ class _Steering:
         new_members = [member for member in old_members if member != value]
         if is_member:
             new_members.insert(0, value)  # in front, so that a full collection loses another
-        capacity = getattr(collection.type, "bound", None)
+        capacity = getattr(collection.type, "bound", None)  # None if there is no limit
         return self._write(collection, make(collection.type, new_members[:capacity]))
 
     def _redraw(self, condition: x.Expr, wanted: bool) -> None:
@@ -149,7 +149,7 @@ class _Steering:
         Places that use a `hidden` name are left out. A name is hidden if an enclosing expression binds it, so
         that it has no single value, or while its own definition is being searched.
         """
-        self._trial.work += 1
+        self._trial.work += 1  # this search counts against the trial's budget too
         if isinstance(expr, x.Fold | x.Let):
             hidden = hidden.union(x.bound_in(expr))
 
@@ -182,7 +182,7 @@ class _Steering:
                 trial.start[name] = root_value
                 if name in at.written:  # the step assigns to it before the obstacle
                     at.written[name] = trial.update(place, value, at).value
-                    self._write_source(name, place.type, value)
+                    self._write_assigned_from(name, place.type, value)
             case x.Local(name) if name not in at.names:  # a free name of the claim
                 trial.free[root] = root_value
             case x.Local(name) if name not in trial.definitions:  # a choice, such as a `pick`
@@ -192,11 +192,10 @@ class _Steering:
                 return False
         return True
 
-    def _write_source(self, variable: str, value_type: t.Type, value: t.Value) -> None:
+    def _write_assigned_from(self, variable: str, value_type: t.Type, value: t.Value) -> None:
         """If the step has run `variable := place`, set that place, so that the next run assigns `value`.
 
-        Example: in `n := m; require n == 5`, changing `n` at the start is useless. It is `m` that must be
-        5.
+        In `n := m; require n == 5`, for example, changing `n` at the start is useless: `m` must be 5.
         """
         source, at = self._trial.assigned[variable]
         if source.type == value_type and _is_place(source):

@@ -57,7 +57,7 @@ def _draw_choices(
     choices: list[Param | s.Pick] = [*picks, *params]
     drawn = []
     for choice in choices:
-        if not t.fixed(choice.type):
+        if not t.fixed(choice.type):  # its values have no fixed size, as with an unbounded sequence
             continue
         size = t.size(choice.type)
         if not size or size > count:
@@ -79,11 +79,16 @@ def thin_out(system: System, count: IterationCounter) -> PythonMachine:
     if not is_thinned(list_wide_choices(system)):
         return PythonMachine(system, count=count)
     # Without `tries_all`, the engine would tighten each range by the guard, which differs in the two systems.
-    return PythonMachine(replace(system, tries_all=True), lambda _step, _state: _list_values, count)
+    untightened = replace(system, tries_all=True)
+    # The same values are offered in every step and state.
+    return PythonMachine(untightened, lambda _step, _state: _list_values, count)
 
 
 def _list_values(_name: str, type_: t.Type, *bounds: int) -> Iterable[Register]:
-    """Return the values that a thinned machine tries for a wide choice. This is a `ValueLister`."""
+    """Return a few fixed values for a choice that has too many: within its `bounds`, if it is a range.
+
+    The engine calls this as a `ValueLister`, which also gets the name of the choice.
+    """
     return _sample_range(*bounds) if bounds else _sample_type(type_)
 
 

@@ -76,15 +76,16 @@ def find_abandoned(
     for echo in echoes:
         store_names = echo.store.names if echo.store else set()
         # The number is abandoned once every kind of reply that repeats it is dead.
-        tests = [
+        all_dead_tests = [
             _build_all_dead_test(reply, dead.get(reply.route, x.FALSE), echo.number.type)
             for reply in echo.replies
         ]
-        abandoned = Abandoned(echo, conj(*tests), frozenset(store_names | network.reads(*tests)))
+        variables = frozenset(store_names | network.reads(*all_dead_tests))
+        abandoned = Abandoned(echo, conj(*all_dead_tests), variables)
 
         handlers = network.deliveries(echo.replies[0].route)
         span = handlers[0].action.origin.span if handlers else NOWHERE
-        if x.FALSE in tests:
+        if x.FALSE in all_dead_tests:
             echo.decline("is not known to make a reply dead", span, Remedy.FRESH_NUMBER)
         elif not _is_store_free(echo, variables_in_use):
             echo.decline("is stored in a variable that another reduction uses", span, Remedy.NONE)
@@ -134,9 +135,10 @@ def _is_store_free(echo: Echo, variables_in_use: set[str]) -> bool:
 
 
 def _stays_abandoned(network: Network, prover: Prover, abandoned: Abandoned) -> bool:
-    """Return whether no step makes a client await a number that it has abandoned.
+    """Return whether a request number whose replies a client ignores is ignored after every step too.
 
-    The condition of a dead reply may have been proved stable only under assumptions (see `decisions`).
+    This needs a proof of its own. The one that the replies are dead may have made assumptions about the
+    messages in flight (see `decisions`).
     """
     return is_stable(network, prover, abandoned.condition)
 
@@ -144,7 +146,8 @@ def _stays_abandoned(network: Network, prover: Prover, abandoned: Abandoned) -> 
 def _dies_alike(prover: Prover, abandoned: Abandoned, is_request_dead: x.Expr) -> bool:
     """Return whether a request that is dead with one abandoned number is dead with any other.
 
-    Dead requests are discarded. If that depended on the number, renumbering could discard a live request.
+    A number is *abandoned* once its client awaits no reply to it. A request is *dead*, and is discarded,
+    if it can have no effect. If that depended on the number, renumbering could discard a live request.
     """
     client = abandoned.echo.request.sender_local
     number = abandoned.echo.number
@@ -209,9 +212,9 @@ def _may_abandon(abandoned: Abandoned, body: s.Block) -> bool:
 
     It must if it sends a request, or writes a variable that stores a number or says which are awaited.
     """
-    requests = {abandoned.echo.request.channel.name}
+    request_channel = abandoned.echo.request.channel.name
     for assignment in list_assignments(body):
-        if isinstance(classify_write(assignment, requests), Send):
+        if isinstance(classify_write(assignment, {request_channel}), Send):
             return True
     return not abandoned.variables.isdisjoint(s.assigned(body))
 
@@ -256,20 +259,20 @@ def _renumber_store(abandoned: Abandoned, store: Store) -> s.Statement:
     """
     # The store may be a nested map. Make one loop variable for each level of keys.
     keys: list[x.Local] = []
-    level = store.numbers.type
-    while isinstance(level, t.Map):
-        keys.append(x.Local(own(f"abandoned.key{len(keys)}"), level.key))
-        level = level.value
+    map_type = store.numbers.type
+    while isinstance(map_type, t.Map):
+        keys.append(x.Local(own(f"abandoned.key{len(keys)}"), map_type.key))
+        map_type = map_type.value
     entry = s.Place(store.numbers, tuple(map(s.Key, keys)))
 
-    role = abandoned.echo.request.sender
+    client_role = abandoned.echo.request.sender
     # The senders are stored unless the client is the only node of its role.
-    client = s.Place(store.senders, entry.path).value if store.senders else x.Lit(0, role)
+    client = s.Place(store.senders, entry.path).value if store.senders else x.Lit(0, client_role)
 
     has_client: x.Expr = x.TRUE
     if isinstance(client.type, t.Option):
         has_client = x.IsCase(client, SOME)
-        client = x.Field(client, SOME, 0, role)
+        client = x.Field(client, SOME, 0, client_role)
 
     renumber = s.Assign(entry, _build_representative(abandoned, client, entry.value))
     return loop_over(keys, s.If(has_client, (renumber,)))

@@ -24,9 +24,9 @@ def _may_hold_up_others(network: Network, route: Route) -> bool:
     """
     queue_handlers: list[Step] = []
     for other in network.list_sharing_queue(route):
-        queue_handlers += _list_work(network, other)
+        queue_handlers += _list_handlers(network, other)
 
-    for step in _list_work(network, route):
+    for step in _list_handlers(network, route):
         conditions = set(x.conjuncts(step.guard)) - {x.TRUE}
         is_weakest = all(
             conditions.issubset(x.conjuncts(other_handler.guard))
@@ -37,7 +37,7 @@ def _may_hold_up_others(network: Network, route: Route) -> bool:
     return True
 
 
-def _list_work(network: Network, route: Route) -> list[Step]:
+def _list_handlers(network: Network, route: Route) -> list[Step]:
     """Return the steps that receive a kind of message, apart from faults, which resolve no deadlock."""
     return [step for step in network.deliveries(route) if step.action.origin.kind.is_work]
 

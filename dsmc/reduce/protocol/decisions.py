@@ -81,7 +81,8 @@ class Decisions:
             return False
         if name in self.network.reads(assignment.value):
             return False  # it updates the old value, as in `count += 1`
-        return route.sender.size == 1 or FROM in unbound(assignment.place.value)
+        is_indexed_by_sender = FROM in unbound(assignment.place.value)
+        return route.sender.size == 1 or is_indexed_by_sender
 
     def find_invariant(self, route: Route) -> x.Expr:
         """Return a proved condition that every message of some kind satisfies while it is in flight.
@@ -135,8 +136,9 @@ class Decisions:
         final_tests = {name: self._list_final_tests(place) for name, place in places.items()}
 
         for name, place in places.items():
-            # The proof is for every value of this free name.
-            has_value = x.equal(place, x.Local(own("decided"), place.type))
+            # This name is free, so a proof covers all its values.
+            any_value = x.Local(own("decided"), place.type)
+            has_value = x.equal(place, any_value)
             for is_made in self._guess_when_decided(name, place, final_tests):
                 # If "decided, and equal to v" stays true for every v, the value can never change.
                 if self._is_stable(conj(is_made, has_value)):
@@ -173,13 +175,15 @@ class Decisions:
     ) -> list[x.Expr]:
         """Return conditions that may mean that a variable has its final value, in the order to try.
 
-        `final_tests` has the result of `_list_final_tests` for each variable of the sender.
+        `place` is one node's entry of the variable `name`. `final_tests` has, for each variable of that node,
+        the tests `variable == value` that stay true once they hold.
         """
         guesses = []
 
         # It has left its default, as in `log != none`.
         is_set = x.negation(x.equal(place, default(place.type)))
-        if not isinstance(place.type, t.Enum) and (t.size(place.type) or 0) > 2:
+        has_several_other_values = (t.size(place.type) or 0) > 2
+        if has_several_other_values and not isinstance(place.type, t.Enum):
             guesses.append(is_set)
 
         # It has reached one of several outcomes, as in `phase in {committed, aborted}`.
@@ -200,8 +204,9 @@ class Decisions:
         """Return whether a step may send a new message on a route."""
         if step.action.name in self.network.transport:
             return False  # at most it copies a message that already satisfies the invariant
-        # Flagging changes the body only if it contains such a send.
-        return self._flag_sends(step.body, route, witness={}) != step.body
+        # This rewrites each send on the route and nothing else, so the body changes only if it has one.
+        rewritten = self._flag_sends(step.body, route, witness={})
+        return rewritten != step.body
 
     def _relate_to_message(
         self, route: Route, senders: Sequence[Step], decision: _Decision
@@ -223,8 +228,8 @@ class Decisions:
 
         # The value may be a field, as in `Decide(v)`, or follow from the kind, as in `Commit`.
         outcomes = _list_value_tests(decision.place)
-        copies = [_build_copy_test(decision.place, field) for field in fields]
-        relation = find_proved([*filter(None, copies), *outcomes])
+        equals_field = [_build_copy_test(decision.place, field) for field in fields]
+        relation = find_proved([*filter(None, equals_field), *outcomes])
         if relation is not None:
             return conj(decision.is_made, relation)
 
@@ -256,15 +261,18 @@ class Decisions:
         is_false_of_witness = x.negation(x.substitute(claim, witness))
         require_failure = s.Require(conj(read(_SENT), is_false_of_witness))
 
+        # The head of a step chooses its parameters and tests its guard. The initialisation has none.
         heads_and_bodies: list[tuple[s.Block, s.Block]] = [((), self.network.system.init)]
         heads_and_bodies += [(step.head, step.body) for step in senders]
 
         def list_counterexamples() -> Iterator[s.Block]:
             for head, body in heads_and_bodies:
                 flagged = self._flag_sends(body, route, witness)
-                if flagged != body:
+                sends_on_route = flagged != body
+                if sends_on_route:
                     yield (*pick_witness, clear_flag, *head, *followed_by(flagged, require_failure))
 
+        # The postcondition `false` holds only of code that never reaches its end.
         return self._flagging_prover.proves_after(x.TRUE, list_counterexamples(), x.FALSE)
 
     def _flag_sends(self, block: s.Block, route: Route, witness: Mapping[str, x.Expr]) -> s.Block:
@@ -284,20 +292,22 @@ class Decisions:
         return replace_sends(self.network, block, set_flag)
 
 
-def _is_simple(of: t.Type) -> bool:
+def _is_simple(type_: t.Type) -> bool:
     """Return whether a type has no collections, and a comparison with its default keeps symmetry."""
-    if any(isinstance(part, t.Set | t.Map | t.Seq | t.Bag) for part in t.inside(of)):
+    if any(isinstance(part, t.Set | t.Map | t.Seq | t.Bag) for part in t.inside(type_)):
         return False
     # Renaming nodes must leave the default as it is. That holds of `none`, but not of the first node.
-    return all(is_fixed(of, t.default(of), symmetric_type) for symmetric_type in names_in(of))
+    symmetric_types = names_in(type_)
+    return all(is_fixed(type_, t.default(type_), symmetric) for symmetric in symmetric_types)
 
 
 def _list_value_tests(expression: x.Expr) -> list[x.Expr]:
     """Return `expression == value` for each value, if there are few and none names a node or symbol."""
-    of = expression.type
-    if names_in(of) or (t.size(of) or math.inf) > _MAX_VALUES:
+    type_ = expression.type
+    has_symmetric_values = bool(names_in(type_))  # a test for one of these would break the symmetry
+    if has_symmetric_values or (t.size(type_) or math.inf) > _MAX_VALUES:
         return []
-    return [x.equal(expression, x.Lit(value, of)) for value in t.values(of)]
+    return [x.equal(expression, x.Lit(value, type_)) for value in t.values(type_)]
 
 
 def _build_copy_test(place: x.Expr, field: x.Expr) -> x.Expr | None:

@@ -62,7 +62,8 @@ class Detours:
 
         for point, steps in process.points.items():
             for step in steps:
-                if step.consumes and not step.params and not step.crashes:
+                is_plain_receipt = step.consumes and not step.params and not step.crashes
+                if is_plain_receipt:
                     begins_detour = self._find_return_condition(step, assigned={}, path=(point,))
                     self.ignored[step] = implies(step.guard, begins_detour)
 
@@ -87,7 +88,8 @@ class Detours:
         rest_returns: x.Expr
         if target == path[0]:
             # Back at the `receive`. This was a detour if nothing will read the values that it wrote.
-            changed = assigned.keys() - {process.position}
+            program_counter = process.position
+            changed = assigned.keys() - {program_counter}
             has_effect = any(_is_live(process, target, place) for place in changed)
             rest_returns = x.FALSE if has_effect else x.TRUE
         else:
@@ -158,7 +160,8 @@ def _is_live(process: Process, start: int, place: x.Expr) -> bool:
     reached = [start]  # grows by the points at which the place may still have that value
     for point in reached:
         for step in process.points.get(point, ()):
-            if variables & network.reads(*evaluated(step.block)):
+            read_by_step = network.reads(*evaluated(step.block))
+            if variables & read_by_step:
                 return True
             if not _always_overwrites(step, place):
                 successors = set(process.list_successors(point, step))

@@ -45,12 +45,12 @@ def find_discardable(system: y.System, reset: Collection[str]) -> Iterator[y.Pri
     Only the channels that the general analysis of dead messages leaves alone are considered. `reset`
     names the variables that earlier reductions reset.
     """
-    unrouted = find_renumbered_channels(system).union(system.watched)
+    unanalysed_channels = find_renumbered_channels(system).union(system.watched)
     checks_liveness = any(isinstance(prop, y.Temporal) for prop in system.properties)
     for calls in system.private_calls:
-        if calls.replies not in unrouted or not _is_intact(system, calls, reset):
+        if calls.replies not in unanalysed_channels or not _is_intact(system, calls, reset):
             continue
-        dropping = _list_dropping(system, calls)
+        dropping = _list_dropping_actions(system, calls)
         if _is_dropping_noticed(system, calls, dropping):
             continue
         if checks_liveness and _shares_fairness(system, dropping):
@@ -71,7 +71,7 @@ def _is_intact(system: y.System, calls: y.PrivateCalls, reset: Collection[str]) 
     return exact.issuperset((calls.replies, *calls.pending))
 
 
-def _list_dropping(system: y.System, calls: y.PrivateCalls) -> list[y.Action]:
+def _list_dropping_actions(system: y.System, calls: y.PrivateCalls) -> list[y.Action]:
     """Return the actions of the handler that drops late replies. Callers use a `receive` instead."""
     kind = system.variable(calls.replies).subject
     receipts = (action for action in system.actions if action.origin.receives == kind)
@@ -94,6 +94,7 @@ def _shares_fairness(system: y.System, dropping: Sequence[y.Action]) -> bool:
     A run could then satisfy it by dropping replies forever, and starve that action. Discarding the
     replies would hide this run.
     """
+    # `owed` names the constraint that an action shares with others. By default it has one of its own.
     constraints = {action.owed or action.name for action in dropping}
     others = (action for action in system.actions if action not in dropping)
     return any(action.owed in constraints for action in others)
@@ -116,8 +117,9 @@ def discard_late_replies(system: y.System, instances: Sequence[y.PrivateCalls]) 
     actions = []
     for action in system.actions:
         written = s.assigned(action.body)
-        needed = [sweeps[calls] for calls in instances if written & {calls.replies, *calls.pending}]
-        actions.append(replace(action, body=followed_by(action.body, *needed)))
+        affected = [calls for calls in instances if written & {calls.replies, *calls.pending}]
+        body = followed_by(action.body, *(sweeps[calls] for calls in affected))
+        actions.append(replace(action, body=body))
 
     stuttering = build_stuttering(system, Prover(system))
     actions += [action for action in stuttering if action not in actions]
@@ -133,7 +135,7 @@ def _build_late_test(system: y.System, calls: y.PrivateCalls, reply: x.Local) ->
     assert isinstance(number.type, t.Int)
 
     has_number = apply(Op.GT, number, x.number(0))
-    awaited = []
+    awaited = []  # one test for each role that makes such calls
     for pending in map(system.variable, calls.pending):
         assert pending.owner is not None
         numbers = read(pending, narrowed(client, pending.owner))

@@ -69,7 +69,8 @@ def deliver_at_once(
 
     Return the new action, and the names of the handlers that were inlined.
     """
-    if not deliveries or action.name in network.transport or _may_leave_constraint(network, action):
+    only_moves_messages = action.name in network.transport  # it is a fault, such as duplication
+    if not deliveries or only_moves_messages or _may_leave_constraint(network, action):
         return action, set()
 
     inlined: set[str] = set()
@@ -118,11 +119,11 @@ def _is_isolated(network: Network, handler: Step) -> bool:
     other_steps = [step for step in network.steps if step is not handler]
     used = handler.writes | network.reads(*evaluated(handler.body))
     if used.intersection(network.system.channels):
-        return False
+        return False  # it sends a message, or looks at those in flight
     if any(used & step.writes for step in other_steps):
         return False
 
-    evaluated_elsewhere = [network.system.within]
+    evaluated_elsewhere = [network.system.within]  # the condition of `explore while`
     for step in other_steps:
         evaluated_elsewhere += evaluated(step.block)
     return handler.writes.isdisjoint(network.reads(*evaluated_elsewhere))
@@ -135,7 +136,7 @@ def _keeps_decided(network: Network, prover: Prover, handler: Step, prop: y.Prop
     violation in one of those must still show afterwards.
     """
     if handler.writes.isdisjoint(network.reads(*of_property(prop))):
-        return True
+        return True  # the property reads nothing that the handler writes
     match prop:
         case y.Invariant(_, condition) | y.Quiescent(_, condition) | y.NoDeadlock(_, condition):
             return prover.proves_stable(x.negation(condition), [handler.block])

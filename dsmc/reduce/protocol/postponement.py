@@ -93,10 +93,10 @@ def _may_absorb_duplicate(network: Network, quorum: Quorum, route: Route) -> boo
     if route.channel.name not in network.merging:
         return False
     if network.checks_rest:
-        return True
+        return True  # whether a vote is left in flight can decide `quiescent` or `no deadlock`
     # If a vote can be received without being consumed, one copy is as good as two.
-    steps = (collector.step for collector in quorum.collectors)
-    return all(step.consumes for step in steps if step.route == route)
+    receipts = (collector.step for collector in quorum.collectors)
+    return all(step.consumes for step in receipts if step.route == route)
 
 
 def list_queued(quorum: Quorum) -> set[int]:
@@ -112,8 +112,10 @@ def _can_wait_in_queues(network: Network, quorum: Quorum) -> bool:
     messages, to a quorum handler that depends on the last vote, and to any other handler of the same
     messages.
     """
-    if network.transport or not fires_late(network, quorum):
-        return False
+    if network.transport:
+        return False  # a fault loses, copies or reorders messages
+    if not fires_late(network, quorum):
+        return False  # the handler has to run in the step that receives the last vote
     kinds = list_queued(quorum)
     routes = (route for route in network.routes if route.case in kinds)
     return not any(_list_rivals(network, quorum, route) for route in routes)
@@ -133,6 +135,7 @@ def keeps_messages(network: Network, quorum: Quorum) -> bool:
     """
     if quorum.partners or list_queued(quorum):
         return True
+    # The handler of a `counted` message never runs in the step that receives a vote.
     is_counted = list_late_firings(quorum) == list(quorum.firings)
     return is_counted and network.checks_rest
 
@@ -143,16 +146,15 @@ def keeps_messages(network: Network, quorum: Quorum) -> bool:
 def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
     """Return whether running a quorum's handler (a *firing*) keeps it from running again on the same votes.
 
-    The reduced system leaves these votes in flight, so repetitions would be spurious runs. That is sound
-    but useless, so this is a heuristic. If repetitions could fill a large variable, they must be
-    prevented for good. Otherwise they end soon, and it is enough that an immediate one is unlikely to
-    have an effect.
+    The reduced system leaves these votes in flight, so it could repeat the handler. Such spurious runs are
+    sound but waste time, so this is only a heuristic. If they could run through the values of a large
+    variable, they must be impossible for good. Otherwise it is enough that an immediate one is unlikely.
     """
     # The handler is idle if it is disabled or would change nothing, whatever the votes.
     is_idle = _build_idle_condition(network, quorum)
-    budgeted = _list_budgeted_steps(network)  # these can cause only a few more firings
+    rare_faults = _list_budgeted_steps(network)  # these can cause only a few more firings
     repeats_end_soon = not _has_large_updates(network)
-    writers = [step for step in network.writers(is_idle) if step not in budgeted]
+    writers = [step for step in network.writers(is_idle) if step not in rare_faults]
     # Where repetitions must be prevented for good, an idle handler has to stay idle.
     idle_suffices = repeats_end_soon or prover.proves_after(is_idle, blocks(writers), is_idle)
 
@@ -163,8 +165,8 @@ def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
             condition for step, condition in quorum.inert_conditions() if step.route == route
         ]
         goal = any_of((conj(*unusable), is_idle))
-        hidden = {quorum.variable.name}
-        return strengthen_until_stable(network, prover, route, goal, hidden, ignored=budgeted)
+        hidden = {quorum.variable.name}  # the result may not read the collected votes
+        return strengthen_until_stable(network, prover, route, goal, hidden, ignored=rare_faults)
 
     def prevents_repetition(firing: Step) -> bool:
         """Return whether, after this run of the handler, the same votes cannot give it an effect again."""
@@ -172,10 +174,10 @@ def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
         if repeats_end_soon and updates_own_guard:
             return True
         # After the firing, each vote must be unusable or find the handler idle: now, or else for good.
-        holds_of_votes = functools.partial(holds_after_firing, prover, quorum, firing)
-        if idle_suffices and holds_of_votes(lambda _, is_usable: implies(is_usable, is_idle)):
+        holds_of_each_vote = functools.partial(holds_after_firing, prover, quorum, firing)
+        if idle_suffices and holds_of_each_vote(lambda _route, usable: implies(usable, is_idle)):
             return True
-        return holds_of_votes(lambda route, _: find_spent_condition(route))
+        return holds_of_each_vote(lambda route, _usable: find_spent_condition(route))
 
     return all(prevents_repetition(step) for step in list_late_firings(quorum) if not step.crashes)
 
@@ -198,7 +200,8 @@ def _list_budgeted_steps(network: Network) -> list[Step]:
     """
     budgets = set(y.Purpose.BUDGET.select(network.system.variables))
     faults = [step for step in network.steps if budgets & step.writes]
-    if any(step.crashes and step not in faults for step in network.steps):
+    has_unlimited_crashes = any(step.crashes and step not in faults for step in network.steps)
+    if has_unlimited_crashes:
         return faults
 
     recoveries = [step for step in network.steps if step.action.origin.kind is y.Kind.RECOVERY]
@@ -220,7 +223,8 @@ def _build_idle_condition(network: Network, quorum: Quorum) -> x.Expr:
         body = drop_unused_votes(quorum, firing.body)
         body = tuple(statement for statement in body if statement != clear_votes)
         if quorum.is_read_by(*evaluated(body)):
-            return x.negation(quorum.ready)  # the effect depends on the votes
+            # The effect depends on the votes, so only a false guard (`ready`) rules it out.
+            return x.negation(quorum.ready)
         handler = replace(firing, guard=quorum.ready, body=body)
         conditions.append(inert_condition(network, handler))
     return conj(*conditions)
@@ -295,8 +299,9 @@ def _fires_when_complete(quorum: Quorum) -> bool:
     """
     if guard_reads_votes(quorum) or _may_reject_votes(quorum):
         return False
-    # Enough entries either enable a firing that needs no further vote, or never pile up.
-    return bool(list_late_firings(quorum)) or quorum.fires_at_threshold
+    # Either the handler can run without a further vote, or it always runs as the last needed one arrives.
+    runs_on_stored_votes = bool(list_late_firings(quorum))
+    return runs_on_stored_votes or quorum.fires_at_threshold
 
 
 def _is_reserved(
@@ -319,14 +324,15 @@ def _is_reserved(
 
     # While the entry is held, it counts, and no other handler accepts the vote.
     entry = quorum.entry(collector.sender)
-    is_held = conj(quorum.lasting[collector], x.equal(entry, collector.entry))
+    is_acceptable = quorum.lasting[collector]
+    is_held = conj(is_acceptable, x.equal(entry, collector.entry))
     if not prover.proves(implies(is_held, quorum.counts(collector.sender))):
         return False
     rival_accepts = _build_rival_test(network, quorum, route)
     if not prover.proves(implies(is_held, x.negation(rival_accepts))):
         return False
 
-    # It stays held until the vote is dead, or a firing consumes the vote together with the entry.
+    # It stays held until the vote is dead, or the quorum's handler consumes the vote together with the entry.
     consuming = _list_consuming_firings(quorum)
     consuming_actions = {step.action.name for step in consuming}
     others = [
@@ -344,11 +350,10 @@ def _build_rival_test(network: Network, quorum: Quorum, route: Route) -> x.Expr:
     collections = list_collections(network.system)
     guards = []
     for rival in _list_rivals(network, quorum, route):
-        # Tests on collections are left out, since those may be empty in the reduced system.
+        # Tests of collected votes are left out, since the reduced system may have collected none.
         tests = x.conjuncts(rival.guard)
-        guards.append(
-            conj(*(test for test in tests if collections.isdisjoint(network.reads(test))))
-        )
+        other_tests = [test for test in tests if collections.isdisjoint(network.reads(test))]
+        guards.append(conj(*other_tests))
     return any_of(guards)
 
 
@@ -358,7 +363,7 @@ def _list_consuming_firings(quorum: Quorum) -> list[Step]:
     A `receive` of a quorum on equal values also drops the votes for the other values. In the reduced
     system, those would stay in flight.
     """
-    if not quorum.keys:
+    if not quorum.keys:  # its votes need not agree on a value
         return list(quorum.firings)
     all_entries = read(quorum.variable, quorum.node)
     clear_all = assign(quorum.variable, default(all_entries.type), quorum.node)
@@ -379,10 +384,12 @@ def _stays_counted(
     that copy could complete a quorum where the original is stuck, and hide a deadlock. `is_dead` is the
     condition under which the copy is discarded.
     """
-    # A vote is useless if it is dead, the handler is idle, or a test that a firing needs is false.
-    needed = x.conjuncts(conj(quorum.ready, quorum.lasting[collector]))
+    # A vote is useless if it is dead, the handler would change nothing, or a test fails that the handler
+    # makes of its node (`ready`) or of the vote (`lasting`).
+    needed_tests = x.conjuncts(conj(quorum.ready, quorum.lasting[collector]))
+    is_idle = _build_idle_condition(network, quorum)
     # Each reason is tried together with `is_dead`, and `FALSE` tries `is_dead` alone.
-    other_reasons = (x.FALSE, _build_idle_condition(network, quorum), *map(x.negation, needed))
+    other_reasons = (x.FALSE, is_idle, *map(x.negation, needed_tests))
     useless_now = [any_of((is_dead, reason)) for reason in other_reasons]
     useless_forever = [reason for reason in useless_now if is_stable(network, prover, reason)]
     counts_or_is_useless = any_of((quorum.counts(collector.sender), *useless_forever))
@@ -408,7 +415,11 @@ def guard_reads_votes(quorum: Quorum) -> bool:
     """Return whether the guard of a quorum's handler tests more than the number of distinct voters."""
     for firing in quorum.firings:
         for test in x.conjuncts(firing.guard):
-            if quorum.is_read_by(test) and not (quorum.newcomer(test) or quorum.threshold(test)):
+            if not quorum.is_read_by(test):
+                continue
+            # The number is tested by "the sender is new" and by "there are enough votes".
+            only_counts = quorum.newcomer(test) or quorum.threshold(test)
+            if not only_counts:
                 return True
     return False
 
@@ -421,9 +432,11 @@ def list_late_firings(quorum: Quorum) -> list[Step]:
 def fires_late(network: Network, quorum: Quorum) -> bool:
     """Return whether the steps that receive a quorum's last vote and run its handler are redundant.
 
-    They are if the same can be done in two steps: collect that vote, and run the handler afterwards.
+    They are if the same can be done in two steps: collect that vote, and run the handler afterwards. They
+    are always kept if `quiescent` or `no deadlock` is checked.
     """
-    if network.checks_rest or not list_late_firings(quorum):
+    runs_on_stored_votes = bool(list_late_firings(quorum))
+    if network.checks_rest or not runs_on_stored_votes:
         return False
     return not any(_uses_last_vote(quorum, firing) for firing in quorum.firings)
 

@@ -64,7 +64,8 @@ def find_punctual_processes(
     instant = Instant(network, ticks[0])
     for counter in counters:
         process = _PunctualProcess(instant, counter, operations, taken)
-        if process.local or process.right:
+        has_movers = process.local or process.right  # steps that can be taken early, or delayed
+        if has_movers:
             yield process
 
 
@@ -85,7 +86,8 @@ def _report_timing_faults(system: y.System, roles: Collection[str]) -> None:
     """Tell the user about the faults that let time pass between the steps of these roles."""
     for action in system.actions:
         origin = action.origin
-        if not origin.variants and origin.role in roles and origin.fault in (DRIFT, PAUSE, SLOW):
+        is_timing_fault = origin.fault in (DRIFT, PAUSE, SLOW) and not origin.variants
+        if is_timing_fault and origin.role in roles:
             reason = f"with `{origin.fault}`, few steps of {origin.role} can be merged"
             decline("local_steps", reason, origin.span, Remedy.OWN_MODEL)
 
@@ -102,6 +104,8 @@ class _PunctualProcess(Process):
     def __init__(
         self, instant: Instant, counter: y.Variable, operations: Operations, taken: Collection[str]
     ) -> None:
+        """Analyse the process with this program `counter` in `instant`, the system without its tick."""
+        # These come before the base constructor, which uses them to classify the steps.
         self._instant = instant
         self._scratch = frozenset(y.Purpose.SCRATCH.select(instant.network.system.variables))
         #: The channels that another thread may renumber or fill while this one is at a control point.
@@ -120,7 +124,7 @@ class _PunctualProcess(Process):
         guards = (x.conjuncts(step.guard) for step in self.own_steps)
         self._can_pause = all(self._is_running in guard for guard in guards)
 
-        own_calls = []
+        own_calls = []  # the kinds of remote call that no other thread of the node makes
         for call in self._list_remote_calls():
             if self._is_only_caller(call):
                 own_calls.append(call)
@@ -130,6 +134,7 @@ class _PunctualProcess(Process):
 
         urgent = {point: self._list_urgent_steps(point) for point in self.points}
         self._add_unconditional_movers(urgent)
+        # So far `right` has only the steps that can be delayed in every state. Only they may lead a merge.
         self.leading = set(self.right)
         if own_calls:
             self._add_quiet_movers(urgent, own_calls)
@@ -141,11 +146,11 @@ class _PunctualProcess(Process):
         """
         for point, steps in self.points.items():
             if any(step.action.name in self._instant.renumbered for step in steps):
-                continue  # the analysed body lacks the renumbering, so it is right only if quiet
+                continue  # it renumbers a call's messages, and so does depend on those in flight
             if urgent[point]:
-                self._open_point(point, urgent[point], x.TRUE)
+                self._allow_continuing_at(point, urgent[point], condition=x.TRUE)
             else:
-                # Time may pass before these steps, so they can only begin a transaction.
+                # Time may pass before these steps, so they can only be the first of some merged steps.
                 self.right |= self._find_right_movers(steps)
 
     def _add_quiet_movers(
@@ -164,9 +169,9 @@ class _PunctualProcess(Process):
         is_quiet = conj(*map(self._build_quiet_test, calls))
         for point, steps in urgent.items():
             if steps:
-                self._open_point(point, steps, is_quiet)
+                self._allow_continuing_at(point, steps, is_quiet)
 
-    def _open_point(self, point: int, steps: list[Step], condition: x.Expr) -> None:
+    def _allow_continuing_at(self, point: int, steps: list[Step], condition: x.Expr) -> None:
         """Let a merged action continue with the steps of a control point, in states where a condition holds.
 
         They go into `open`, and also into `local` if they can be taken early (they move left), and
@@ -175,7 +180,8 @@ class _PunctualProcess(Process):
         """
         guarded = [replace(step, guard=conj(step.guard, condition)) for step in steps]
         self.open.setdefault(point, guarded)
-        if is_forced(steps) and all(map(self._moves_left, steps)):
+        has_no_choice = is_forced(steps)
+        if has_no_choice and all(map(self._moves_left, steps)):
             self.local.setdefault(point, guarded)
 
         names = {step.action.name for step in self.points[point]}
@@ -203,9 +209,10 @@ class _PunctualProcess(Process):
     def _must_stay_apart(self, step: Step) -> bool:
         """Return whether a step has to run as an action of its own."""
         is_named_by_property = step.action.name in self.network.fired
-        if is_named_by_property or not self._is_available(step) or self._is_contested(step):
+        is_moved_by_other_reduction = not self._is_available(step)
+        if is_named_by_property or is_moved_by_other_reduction or self._uses_shared_call(step):
             return True
-        return any(map(s.marks_fault, s.walk(step.body)))
+        return any(map(s.marks_fault, s.walk(step.body)))  # a fault can occur within it
 
     # ------------------------------------------------------------ pauses and crashes
 
@@ -235,7 +242,8 @@ class _PunctualProcess(Process):
 
         If the receiver crashes for good meanwhile, the message is gone whether it was received or not.
         """
-        if not self._is_unordered(route) or route.channel.name in self._contested_channels:
+        is_used_by_other_threads = route.channel.name in self._contested_channels
+        if not self._is_unordered(route) or is_used_by_other_threads:
             return False
         if not self._is_every_crash_final():
             return False
@@ -268,7 +276,7 @@ class _PunctualProcess(Process):
 
     def _report_contested_calls(self) -> None:
         """Tell the user about the remote calls of this process whose steps cannot be merged."""
-        for step in filter(self._is_contested, self.own_steps):
+        for step in filter(self._uses_shared_call, self.own_steps):
             for call in self._instant.renumbered.get(step.action.name, ()):
                 # Without routes, the cause is a fault, a property or a cap, and not another thread.
                 has_routes = self._list_routes(call.requests) and self._list_routes(call.replies)
@@ -276,7 +284,7 @@ class _PunctualProcess(Process):
                 reason = "other steps may use the messages of this call"
                 decline("local_steps", reason, step.action.origin.span, remedy)
 
-    def _is_contested(self, step: Step) -> bool:
+    def _uses_shared_call(self, step: Step) -> bool:
         """Return whether a step writes a channel of a remote call that other threads use too."""
         return not self._contested_channels.isdisjoint(step.writes)
 
@@ -292,7 +300,8 @@ class _PunctualProcess(Process):
         replies = self._list_routes(call.replies)
         if not requests or not replies or self.has_several_threads:
             return False
-        return Calls(self.network, self.points, self.list_successors).causes(requests, replies)
+        calls_of_process = Calls(self.network, self.points, self.list_successors)
+        return calls_of_process.causes(requests, replies)
 
     def _build_quiet_test(self, call: CallChannels) -> x.Expr:
         """Return the condition that no request from the node and no reply to it is in flight."""

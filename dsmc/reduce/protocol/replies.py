@@ -59,14 +59,15 @@ class Calls:
         The send can then be merged with the server's step.
         """
         network = self._network
-        requests = self.find_requests(point) or set()
+        awaited_requests = self.find_requests(point) or set()
         # Another kind of message in the same queue could be ahead of the request.
-        if not requests.issuperset((request, *network.list_sharing_queue(request))):
+        if not awaited_requests.issuperset((request, *network.list_sharing_queue(request))):
             return False
 
-        # A request that is never in flight cannot be lost, which would hide the resulting deadlock.
+        # A merged request is never in flight, so it cannot be lost. That would hide the resulting deadlock.
         may_be_lost = any(request.channel in network.list_disturbed(step) for step in network.steps)
-        return not (network.checks_rest and may_be_lost)
+        may_hide_deadlock = network.checks_rest and may_be_lost
+        return not may_hide_deadlock
 
     def find_requests(self, point: int) -> set[Route] | None:
         """Return the kinds of request whose reply the process awaits at a point, if it does nothing else.
@@ -113,7 +114,7 @@ class Calls:
         server_steps = list_original_senders(replies)
         handlers = {step.action.name for step in network.steps if step.route in requests}
         if handlers & self._own_actions:
-            return False
+            return False  # the process serves such requests itself
         if not all(self._is_own_request(step, requests) for step in client_steps):
             return False
         return all(
@@ -138,7 +139,7 @@ class Calls:
         def is_send(statement: s.Statement) -> bool:
             return isinstance(statement, s.Assign) and bool(self._list_sent((statement,), routes))
 
-        # Jumps only skip sends. Following them would change the systems of released checkpoints.
+        # Ignoring jumps can only raise the count. An exact one would change what older checkpoints expect.
         without_jumps = filter_block(block, lambda statement: not isinstance(statement, s.Leave))
         return count_on_longest_path(without_jumps, is_send, limit=_MANY)
 
@@ -149,7 +150,8 @@ class Calls:
     def _answers_once(self, step: Step, replies: Collection[Route]) -> bool:
         """Return whether a step of a server consumes a request, and sends its sender at most one reply."""
         request = step.route
-        if request is None or not step.consumes or step.action.name in self._own_actions:
+        is_step_of_client = step.action.name in self._own_actions
+        if request is None or not step.consumes or is_step_of_client:
             return False
         if any(reply.receiver != request.sender for reply in replies):
             return False
@@ -182,8 +184,9 @@ class Calls:
         """Return whether a step may copy a request or a reply, or cause a deadlock by dropping a reply."""
         if step.action.origin.fault == "duplicate":
             return any(route.channel.name in step.writes for route in (*replies, *requests))
-        disturbed = self._network.list_disturbed(step)
-        return self._network.checks_rest and any(route.channel in disturbed for route in replies)
+        disturbed = self._network.list_disturbed(step)  # written other than by a send or a receipt
+        may_drop_reply = any(route.channel in disturbed for route in replies)
+        return self._network.checks_rest and may_drop_reply
 
     def _has_one_outstanding(
         self, waiting_point: int, replies: Collection[Route], requests: Collection[Route]
@@ -193,21 +196,22 @@ class Calls:
         Sending a request adds one, and receiving a reply removes one. A forward data-flow analysis bounds
         that number, by 0, 1 or `_MANY`, at each control point.
         """
-        bounds = dict.fromkeys(self._points, 0)
-        pending = list(bounds)
-        while pending:
-            point = pending.pop()
+        most_in_flight = dict.fromkeys(self._points, 0)
+        worklist = list(most_in_flight)
+        while worklist:
+            point = worklist.pop()
             for step in self._points[point]:
-                outstanding = bounds[point]
-                if outstanding == 1 and step.consumes and step.route in replies:
+                outstanding = most_in_flight[point]
+                receives_reply = step.consumes and step.route in replies
+                if receives_reply and outstanding == 1:
                     outstanding = 0  # whereas one less than many may still be many
                 outstanding = min(_MANY, outstanding + self._count_sends(step.body, requests))
 
                 for target in self._successors(point, step):
-                    if target in bounds and bounds[target] < outstanding:
-                        bounds[target] = outstanding
-                        pending.append(target)
-        return bounds[waiting_point] < _MANY
+                    if target in most_in_flight and most_in_flight[target] < outstanding:
+                        most_in_flight[target] = outstanding
+                        worklist.append(target)
+        return most_in_flight[waiting_point] < _MANY
 
 
 def _denotes(node: x.Expr, name: str, block: s.Block) -> bool:
@@ -217,7 +221,8 @@ def _denotes(node: x.Expr, name: str, block: s.Block) -> bool:
     """
     match node:
         case x.Lit():
-            return t.size(narrow(node).type) == 1
+            role = narrow(node).type
+            return t.size(role) == 1
         case x.Convert(inner):
             return _denotes(inner, name, block)
         case x.Local(local_name):
@@ -226,6 +231,7 @@ def _denotes(node: x.Expr, name: str, block: s.Block) -> bool:
                 return local_name == name
             # Scopes are not tracked, so every statement that binds the local must make it an alias.
             for binder in binders:
+                # `let a = a` is rejected too, since the recursion would not end.
                 if not isinstance(binder, s.Let) or binder.value == node:
                     return False
                 if not _denotes(binder.value, name, block):

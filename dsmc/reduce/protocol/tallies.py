@@ -57,8 +57,10 @@ if TYPE_CHECKING:
 
 #: With fewer senders, the lock tends to add more states than it saves.
 _MIN_SENDERS = 3
-_SHARED = "the tally, or a variable that decides what is recorded, is not private to one node"
-_DECLARED = (y.Storage.VOLATILE, y.Storage.STABLE, y.Storage.BUFFERED)
+_NOT_PRIVATE_REASON = (
+    "the tally, or a variable that decides what is recorded, is not private to one node"
+)
+_DECLARED_STORAGE = (y.Storage.VOLATILE, y.Storage.STABLE, y.Storage.BUFFERED)
 
 
 class _NoTallyError(Exception):
@@ -84,7 +86,7 @@ def find_tallies(network: Network, prover: Prover, taken: Collection[Step]) -> l
 
     tallies: list[Tally] = []
     for role, variables in candidates:
-        with suppress(_NoTallyError):
+        with suppress(_NoTallyError):  # a candidate that fails a check is skipped
             tally = Tally(network, prover, role, variables)
 
             # Tallies with a common step become one, so that they share a lock.
@@ -129,7 +131,7 @@ def _list_candidates(network: Network) -> Iterator[tuple[t.Role, frozenset[str]]
         route = step.route
         if route is None or step.crashes or _count_other_senders(route) < _MIN_SENDERS:
             continue
-        stores = tuple(_list_silent_stores(network, inline_aliases(step.body), route.receiver))
+        stores = tuple(_list_unobserved_stores(network, inline_aliases(step.body), route.receiver))
         if any(_accumulates(network, store) for store in stores):
             yield route.receiver, s.assigned(stores)
 
@@ -141,7 +143,7 @@ def _count_other_senders(route: Route) -> int:
     return route.sender.size
 
 
-def _list_silent_stores(network: Network, block: s.Block, role: t.Role) -> Iterator[s.Assign]:
+def _list_unobserved_stores(network: Network, block: s.Block, role: t.Role) -> Iterator[s.Assign]:
     """Yield the assignments in those branches of a handler that only update unobserved variables.
 
     In `votes += v; if votes.len == 2 { won := true; send Won }`, that is only `votes += v`.
@@ -155,13 +157,14 @@ def _list_silent_stores(network: Network, block: s.Block, role: t.Role) -> Itera
     yield from stores
     for statement in block:
         for inner in s.blocks_of(statement):
-            yield from _list_silent_stores(network, inner, role)
+            yield from _list_unobserved_stores(network, inner, role)
 
 
 def _may_be_tally(network: Network, name: str, role: t.Role) -> bool:
     """Return whether the spec declares a variable in the role, and no property reads it."""
     variable = network.system.variable(name)
-    return variable.owner == role and variable.storage in _DECLARED and name not in network.observed
+    is_declared_in_role = variable.owner == role and variable.storage in _DECLARED_STORAGE
+    return is_declared_in_role and name not in network.observed
 
 
 def _accumulates(network: Network, store: s.Assign) -> bool:
@@ -216,7 +219,7 @@ class Tally:
         #: The conjuncts of the recorders' guards that do not read the tally, as an ordered set.
         self._enabling_tests: dict[x.Expr, None] = {}
         for step in self.recorders:
-            self._add_recorder(step)
+            self._add_recorder(step)  # this fills the two attributes above
 
         readers = [step for step in network.steps if self._is_reader(step)]
         if not (self.recorders and readers):
@@ -232,9 +235,11 @@ class Tally:
     def _may_record(self, step: Step) -> bool:
         """Return whether a step is a receipt that writes the tally, and may have no other effect."""
         is_forged = step.action.origin.fault == BYZANTINE and has_mark(step.body, "receive")
-        if not (step.route or is_forged):
+        receives_message = step.route or is_forged
+        if not receives_message:
             return False
-        if step.crashes or step.action.name in self._network.fired:
+        is_named_by_property = step.action.name in self._network.fired
+        if step.crashes or is_named_by_property:
             return False
         if step.writes.isdisjoint(self.variables):
             return False
@@ -256,13 +261,14 @@ class Tally:
                 deciding.append(test)
             else:
                 self._enabling_tests[test] = None
-        # A branch that has other effects is never postponed, so what it reads from there on is left out.
+        # So do its parameters and its body. A branch that has another effect is never delayed, so the body
+        # is cut off at each such effect.
         recording_code = self._release_before_effects(step.body, truncate=True)
         deciding += evaluated((*picks(step.params), *recording_code))
 
         changing = set(chain.from_iterable(other.writes for other in network.steps))
         inputs = network.reads(*deciding) & changing
-        _require(self._reads_only_own(inputs, *deciding), step, _SHARED)
+        _require(self._reads_only_own(inputs, *deciding), step, _NOT_PRIVATE_REASON)
         self._inputs |= inputs
 
         program_counters = set(y.Purpose.COUNTER.select(network.system.variables))
@@ -306,10 +312,12 @@ class Tally:
         if not (conflicting_writes or reads_tally or self._takes_same_messages(step)):
             return False
 
-        _require(self._is_local(step, self.variables | conflicting_writes), step, _SHARED)
+        is_private = self._uses_only_own_node(step, self.variables | conflicting_writes)
+        _require(is_private, step, _NOT_PRIVATE_REASON)
         # Receipts that only record keep their order among themselves, so all can be postponed together.
         if step in self.recorders:
             return self._may_do_more(step)
+        # A step that blindly overwrites the whole tally erases the earlier receipts, so it needs none.
         return reads_tally or not self._resets(step)
 
     def _find_disabling_writes(self, step: Step) -> set[str]:
@@ -322,7 +330,7 @@ class Tally:
         for test in self._enabling_tests:
             written = step.writes & self._network.reads(test)
             if written and not self._prover.proves_after(test, [step.block], test):
-                _require(self._reads_only_own(written, test), step, _SHARED)
+                _require(self._reads_only_own(written, test), step, _NOT_PRIVATE_REASON)
                 disabling |= written
         return disabling
 
@@ -337,21 +345,24 @@ class Tally:
 
         `votes += v; if votes.len == 2 { send Won }` does. The earlier receipts must then come before it.
         """
-        has_effects = self._release_before_effects(recorder.body) != recorder.body
-        return has_effects or not self._errors.are_impossible_in(recorder.block, [])
+        # This inserts a statement before each other effect, so the body changes only if it has one.
+        has_other_effects = self._release_before_effects(recorder.body) != recorder.body
+        return has_other_effects or not self._errors.are_impossible_in(recorder.block, known=[])
 
     def _resets(self, step: Step) -> bool:
         """Return whether a step always overwrites the whole tally of its node, as a restart does.
 
         The receipts before it then need not happen at all.
         """
+        # For each variable, the test that it has the value that the step assigns.
         has_reset_value = {}
         for store in list_assignments(step.body):
             name = store.place.base.name
             is_whole_value = len(store.place.path) == 1  # the only key is the node
             if name in self.variables and is_whole_value:
                 reads_state = bool(self._network.reads(store.value))
-                if unbound(store.value) <= {SELF} and not reads_state:
+                is_constant_for_node = unbound(store.value) <= {SELF} and not reads_state
+                if is_constant_for_node:
                     has_reset_value[name] = x.equal(store.place.value, store.value)
         if has_reset_value.keys() != self.variables:
             return False
@@ -363,15 +374,15 @@ class Tally:
     def _is_read_by(self, *expressions: x.Expr) -> bool:
         return not self.variables.isdisjoint(self._network.reads(*expressions))
 
-    def _is_local(self, step: Step, written: Collection[str]) -> bool:
+    def _uses_only_own_node(self, step: Step, written: Collection[str]) -> bool:
         """Return whether a step reads the tally, and assigns the `written` variables, only at its own node.
 
         It then commutes with the receipts of all other nodes, so only its own node's must come before it.
         """
         if me(self._role) not in step.locals:
-            return False
+            return False  # no node of the tally's role takes this step
 
-        # The test of the lock, which is added to the action's guard, must be able to name the node.
+        # The action's guard will get a test of which node holds the tally's lock, so it must name its node.
         bound_names = {param.name for param in step.action.params}.union(dict(step.action.names))
         is_only_node = isinstance(self._node, x.Lit)
         if not (SELF in bound_names or is_only_node):
@@ -405,8 +416,8 @@ class Tally:
         range error. For `when leading and votes.len >= 2`, it is `leading`.
         """
         errors = self._errors
-        if not errors.are_impossible_in(picks(reader.params), []):
-            return x.TRUE
+        if not errors.are_impossible_in(picks(reader.params), known=[]):
+            return x.TRUE  # choosing the parameters may fail before the guard is tested
 
         # Stop at the first test that may be undefined: its error occurs even if a later test is false.
         safe_tests: list[x.Expr] = []
@@ -418,9 +429,10 @@ class Tally:
         changed_by_receipts = {*self.variables, *self._network.system.channels}
         kept = []
         for test in safe_tests:
+            names_only_node = unbound(test) <= {SELF}  # a receipt lacks the reader's parameters
             is_unaffected = changed_by_receipts.isdisjoint(self._network.reads(test))
             # A test that is left out may have protected this one, so it must be defined by itself.
-            if unbound(test) <= {SELF} and is_unaffected and errors.is_defined(test):
+            if names_only_node and is_unaffected and errors.is_defined(test):
                 kept.append(test)
         return conj(*kept)
 

@@ -35,6 +35,7 @@ def drop_unread_collections(network: Network) -> tuple[Network, list[str]]:
     if not collections:
         return network, []
 
+    # A variable is needed if a property reads it, or the parameters or the guard of an action do.
     in_heads = chain.from_iterable(map(head_of, system.actions))
     needed = network.observed | network.reads(*in_heads)
     dropped = []
@@ -59,7 +60,7 @@ def _are_stores_safe(network: Network, name: str) -> bool:
     """Return whether no store to the variable can have a range error, in any state."""
     errors = RangeErrors(network, Prover(network.system))
     stores = chain.from_iterable(_list_stores(step.body, name) for step in network.steps)
-    return all(errors.are_impossible_in((store,), []) for store in stores)
+    return all(errors.are_impossible_in((store,), known=[]) for store in stores)
 
 
 def _is_store(statement: s.Statement, name: str) -> bool:

@@ -38,7 +38,7 @@ def attribute_receipts(network: Network) -> Network:
             return False
         return any(network.reads(param.domain, param.where) & unrouted for param in step.params)
 
-    _decline_inspected(network)
+    _report_inspecting_guards(network)
     steps = [
         expose_receiver(system, step) if is_unrouted_receipt(step) else step
         for step in network.steps
@@ -49,8 +49,8 @@ def attribute_receipts(network: Network) -> Network:
 def expose_receiver(system: y.System, step: Step) -> Step:
     """Restate a receipt from a channel without routes as a step of the node `self`.
 
-    The guard then tests `counter[self]` instead of `counter[message.receiver]`, which shows its control
-    point. The message stays a parameter, so the step is neither a mover nor a later part of a transaction.
+    Its guard then tests `pc[self]` instead of `pc[message.receiver]`, which shows where in its process the
+    step belongs. The message stays a parameter, so the step is never moved or appended to another.
     """
     action = step.action
     role = next(role for role in system.roles if role.name == action.origin.role)
@@ -64,10 +64,11 @@ def expose_receiver(system: y.System, step: Step) -> Step:
     message, *other_params = [param for param in action.params if param.name != SELF]
     lets = (s.Let(name, value) for name, value in action.names if name != SELF)
     body = (*lets, *action.body)
-    return Step(step.action, (node,), (*other_params, message), action.guard, body)
+    params = (*other_params, message)
+    return Step(step.action, locals=(node,), params=params, guard=action.guard, body=body)
 
 
-def _decline_inspected(network: Network) -> None:
+def _report_inspecting_guards(network: Network) -> None:
     """Tell the user which guards limit the reduction by reading a bag of messages.
 
     Queues are left out, because the guard of every delivery from a queue reads its channel.
@@ -76,6 +77,7 @@ def _decline_inspected(network: Network) -> None:
     bags = {name for name in system.channels if isinstance(system.variable(name).type, t.Bag)}
     for action in system.actions:
         origin = action.origin
-        if origin.role and origin.kind.is_own and network.reads(action.guard) & bags:
+        is_step_of_node = origin.role and origin.kind.is_own  # and no fault
+        if is_step_of_node and network.reads(action.guard) & bags:
             reason = "a guard reads messages in flight, so their sends and receipts are not moved"
             decline("local_steps", reason, origin.span, Remedy.NONE)
