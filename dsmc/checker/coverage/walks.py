@@ -82,8 +82,8 @@ def _walk_in_c(system: y.System, undecided: set[int]) -> Iterator[Progress]:
 
     kinds = [action.origin.kind for action in system.actions]
     first_fault = kinds.index(y.Kind.FAULT) if y.Kind.FAULT in kinds else None
-    affordable = _C_CHOICES // max(1, most_choices(system))
-    milestones = [milestone for milestone in _C_MILESTONES if milestone <= affordable]
+    affordable_steps = _C_CHOICES // max(1, most_choices(system))
+    milestones = [milestone for milestone in _C_MILESTONES if milestone <= affordable_steps]
     if not milestones:
         return
 
@@ -115,18 +115,19 @@ def _walk_in_python(system: y.System, undecided: set[int]) -> Iterator[Progress]
     quiescent = {n for n in undecided if isinstance(system.properties[n], y.Quiescent)}
     machine = build_machine(add_leaps(system))
     actions = machine.apart()
-    idle = build_machine(replace(system, actions=()))  # compiles no action a second time
-    initial = some_of(idle.initial)
+    # It gives the initial states and judges states, and compiles no action a second time.
+    without_actions = build_machine(replace(system, actions=()))
+    initial = some_of(without_actions.initial)
 
     random = SplitMix(0)
     violated: list[int] = []
     seen: set[State] = set()
     steps = allowed_steps = tries_left = 0
 
-    def step(groups: Sequence[list[ByAction]], state: State) -> list[State]:
+    def choose_successors(groups: Sequence[list[ByAction]], state: State) -> list[State]:
         """Return the successors by a random enabled action of the first group that has one."""
         nonlocal tries_left
-        if not is_within(idle, state):
+        if not is_within(without_actions, state):
             return []
         for group in groups:
             untried = list(group)
@@ -138,7 +139,7 @@ def _walk_in_python(system: y.System, undecided: set[int]) -> Iterator[Progress]
                     return moves
         return []
 
-    def take_decided() -> Progress:
+    def pop_decided() -> Progress:
         decided = undecided.intersection(violated)
         undecided.difference_update(decided)
         violated.clear()
@@ -153,15 +154,17 @@ def _walk_in_python(system: y.System, undecided: set[int]) -> Iterator[Progress]
             break
 
         groups = _postpone_at_random(system, actions, random)
-        states = walk(random.choice(initial), partial(step, groups), random)
+        states = walk(random.choice(initial), partial(choose_successors, groups), random)
         for state in islice(states, _WALK_LENGTH):
             steps += 1
             seen.add(state)
-            violated += [n for n, _ in judge_states(idle, [state], undecided.__contains__)]
-            if undecided & quiescent and is_within(idle, state):
+            violated += [
+                n for n, _ in judge_states(without_actions, [state], undecided.__contains__)
+            ]
+            if undecided & quiescent and is_within(without_actions, state):
                 violated += expand(machine, state).judge_end(undecided.__contains__)
-            yield take_decided()
-        yield take_decided()  # a step may pass a probe without changing the state
+            yield pop_decided()
+        yield pop_decided()  # a step may pass a probe without changing the state
 
 
 def _postpone_at_random(

@@ -144,8 +144,12 @@ class Configuration(Frozen):
         stays.
         """
         first, *clauses = assumption.split(", ")
-        kept = (c for c in clauses if f"{instance}.{c.rpartition(' ')[2]}" not in self.uncalled)
-        return ", ".join((first, *kept))
+        kept = [first]
+        for clause in clauses:
+            last_word = clause.rpartition(" ")[2]
+            if f"{instance}.{last_word}" not in self.uncalled:
+                kept.append(clause)
+        return ", ".join(kept)
 
     def _summarise_network(self) -> str:
         """Return the description of the network, without the options of messages that only repeat its kind.
@@ -179,7 +183,7 @@ class Configuration(Frozen):
         )
 
     def __str__(self) -> str:
-        # These are too long for a row of a table.
+        """Return a summary on one line, without the parts that are too long for a row of a table."""
         parts = replace(self, assumptions=(), majorities=(), punctual=(), inferences=()).describe()
         parts.pop("nodes", None)
         parts.pop("disk", None)
@@ -327,8 +331,9 @@ def write_overrides(
     values.update(constants)
 
     block = job.instance.faults
+    has_faults_option = block and block.span.source.name == COMMAND_LINE
     faults = None
-    if budgets or (block and block.span.source.name == COMMAND_LINE):
+    if budgets or has_faults_option:
         faults = "; ".join(
             describe_clause(clause, budgets.get(position))
             for position, clause in enumerate(list_fault_clauses(job))
@@ -352,9 +357,9 @@ def _describe_network(
         return
     networks = [item for item in (*items, job.instance.network) if isinstance(item, ast.Network)]
     common = networks[-1] if networks else UNORDERED
-    yield (
-        f"{common.kind.text} {quote_qualified(common.delay)}" if common.delay else common.kind.text
-    )
+    kind = common.kind.text
+    yield f"{kind} {quote_qualified(common.delay)}" if common.delay else kind
+
     by_options: dict[str, list[str]] = {}
     for message in messages:
         if _is_unset(message.delay, constants):
@@ -382,7 +387,7 @@ def _describe_options(job: Job, message: ast.Message, common: ast.Network) -> st
 
 
 def _is_unset(delay: ast.Delay | None, constants: Mapping[str, str]) -> bool:
-    """Return whether it is a standard component's bound of 0, which leaves that of the network."""
+    """Return whether a delay is a standard component's constant of 0, so that the network's applies."""
     match delay:
         case ast.Delay(limit=ast.Name(name)) if is_prelude(name.span.source):
             return constants.get(name.text) == "0"

@@ -48,16 +48,22 @@ def explain_explosion(report: Report, options: Options = Options()) -> Explosion
         growth.fault: round(growth.factor, 1) for growth in reversed(report.growth) if growth.fault
     }
     explosion = Explosion(
-        0, (), 0, tuple(reversed(faults.items())), list_next_steps(report, options)
+        sample=0,
+        values=(),
+        steps=0,
+        faults=tuple(reversed(faults.items())),
+        advice=list_next_steps(report, options),
     )
-    searches = [
+    stopped_searches = [
         (entry.statistics.states, entry.too_large)
         for entry in report.attempts
         if entry.statistics and entry.too_large
     ]
-    _, system = max(searches, key=lambda search: search[0], default=(0, report.system))
+    _, largest_system = max(
+        stopped_searches, key=lambda search: search[0], default=(0, report.system)
+    )
     with suppress(LimitReached, MemoryError):
-        sampler = _Sampler(system, omits_wide=is_symbolic(report))
+        sampler = _Sampler(largest_system, omits_wide=is_symbolic(report))
         sample = sampler.walk()
         explosion = replace(explosion, sample=len(sample), values=sampler.count_values(sample))
     return explosion
@@ -72,17 +78,18 @@ class _Sampler:
         """Return the distinct states of some random runs. With many actions, the runs are shorter."""
         count = len(self._machine.system.actions)
         walks = walk_by_action(self._machine, range(count))
-        return set(islice(walks, min(_SAMPLE_STATES, _SAMPLE_CALLS // (count or 1))))
+        most_steps = min(_SAMPLE_STATES, _SAMPLE_CALLS // (count or 1))
+        return set(islice(walks, most_steps))
 
     def count_values(self, sample: set[State]) -> tuple[tuple[str, int], ...]:
         """Return the parts of the state that take the most values, each with the number of these."""
-        groups = defaultdict(list)
+        names_by_label = defaultdict(list)
         for variable in self._machine.system.variables:
             if not (self._omits_wide and has_wide_integer(variable.type)):
-                groups[label_variable(variable)].append(variable.name)
+                names_by_label[label_variable(variable)].append(variable.name)
         states = list(map(self._machine.decode, sample))
         counts = Counter[str]()
-        for label, names in groups.items():
+        for label, names in names_by_label.items():
             values = {tuple(state[name] for name in names) for state in states}
             if len(values) > 1:
                 counts[label] = len(values)

@@ -42,7 +42,7 @@ def add_proved_facts(report: Report, runner: Runner) -> Report:
 
     with contain_defect("the explanation of pruning"):
         return pruning.add_proved_facts(report, runner)
-    return report
+    return report  # reached only if `contain_defect` has swallowed an error
 
 
 def _add_advice(report: Report, options: Options) -> Report:

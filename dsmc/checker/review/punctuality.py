@@ -56,7 +56,7 @@ def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
 
     warnings = []
     for witness in missed:
-        if witness.verdict is Verdict.VIOLATED:
+        if witness.verdict is Verdict.VIOLATED:  # no run reaches a wait
             warnings.append(_warn_unreached(threads[witness.name]))
         elif is_relied_on:
             warnings.append(_warn_undecided(threads[witness.name], witness.note))
@@ -72,7 +72,7 @@ def _find_inferred(job: Job) -> Mapping[str, PunctualThread]:
     """Return the threads that are punctual without a declaration, by the names of their witnesses."""
     with suppress(Mistakes):
         return list_inferred_threads(unchosen(job))
-    return {}
+    return {}  # the spec has errors, which the command reports itself
 
 
 def _search(check: Check, names: Sequence[str]) -> list[Result]:

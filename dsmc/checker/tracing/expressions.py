@@ -37,8 +37,8 @@ class StateExpression:
     def __init__(self, job: Job, system: System, text: str, origin: str) -> None:
         question = parse_question(origin, "reachable", _PROPERTY, _expand_stars(system, text))
         with question.locate_errors():
-            named = _compile_property(job, system, question)
-            extended, self.expr = named or _compile_value(job, system, question)
+            named_property = _compile_property(job, system, question)
+            extended, self.expr = named_property or _compile_value(job, system, question)
         self._functions = extended.functions_by_name
         #: A system without crashes does not store who is up, but the expression may ask.
         self._all_up = {f"{role.name}.{UP}": (True,) * role.size for role in system.roles}
@@ -46,7 +46,8 @@ class StateExpression:
         read = looked_at([self.expr], self._functions)
         #: The variables of the system on which the value depends.
         self.variables = [name for name in read if _is_stored_alike(name, system, extended)]
-        if set(read).difference(self.variables, self._all_up):
+        unavailable = set(read).difference(self.variables, self._all_up)
+        if unavailable:
             raise _refuse(question, "the state records this only if a checked property uses it")
 
     def build_world(self, state: Values) -> World:

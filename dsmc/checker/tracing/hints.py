@@ -43,7 +43,8 @@ def find_hint(
     if isinstance(prop, y.Quiescent):
         steps = _list_optional_steps(machine, prop, run.states[-1:])
         return _suggest_fairness(steps) if steps and _may_become_true(machine, prop, run) else ""
-    if isinstance(prop, y.Invariant) and not run.length and _is_goal(machine, prop, run):
+    fails_at_start = run.length == 0
+    if isinstance(prop, y.Invariant) and fails_at_start and _is_goal(machine, prop, run):
         return (
             f"an invariant must hold from the start; if `{prop.name}` is a goal,"
             " write `quiescent`, `eventually` or `reachable`"
@@ -57,7 +58,9 @@ def _suggest_fairness(steps: Iterable[TracedStep]) -> str:
     names = ", ".join(
         dict.fromkeys(f"`{written(origin.starts or origin.text)}`" for origin in origins)
     )
-    return names and f"a plain `action` ({names}) never has to run; if it must, write `fair action`"
+    if not names:
+        return ""
+    return f"a plain `action` ({names}) never has to run; if it must, write `fair action`"
 
 
 def _list_neglected(machine: PythonMachine, prop: y.Temporal, lasso: Run) -> list[TracedStep]:
@@ -72,21 +75,21 @@ def _list_optional_steps(
     machine: PythonMachine, prop: y.Property, states: Sequence[State]
 ) -> list[TracedStep]:
     """Return the steps from some states that can affect a property, but that no fairness forces to happen."""
-    plain = [
+    unfair_actions = [
         action
         for action in machine.system.actions
         if action.fairness is y.Fairness.NONE
         and action.origin.kind in (y.Kind.ACTION, y.Kind.REQUEST)
         and not action.origin.variants
     ]
-    if not plain:
+    if not unfair_actions:
         return []
-    cone = Cone(machine.system, prop)
+    cone_of_influence = Cone(machine.system, prop)
     return [
         step
         for state in states
-        for step in machine.steps_from(state, plain)
-        if step.target not in (None, state) and cone.contains(step)
+        for step in machine.steps_from(state, unfair_actions)
+        if step.target not in (None, state) and cone_of_influence.contains(step)
     ]
 
 

@@ -45,7 +45,8 @@ def record_run(job: Job, machine: PythonMachine, number: int, run: Run) -> Trace
     prop = machine.system.properties[number]
     known = _recorded.setdefault(machine, {})
     if not run.states and isinstance(prop, y.Transition):  # it fails in an initial state
-        run = Run((next(s for s in machine.starts if starts_badly(machine, prop, s)),))
+        start = next(state for state in machine.starts if starts_badly(machine, prop, state))
+        run = Run((start,))
     key = job.name, number, run
     if run.states and key not in known:
         if run.length > LONG_RUN:

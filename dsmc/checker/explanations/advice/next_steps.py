@@ -60,10 +60,10 @@ def list_next_steps(report: Report, options: Options) -> tuple[str, ...]:
     ]
     lowering = _advise_lowering(report, constants)
     # Only an explicit search takes a step for each tick.
-    smaller = [*lowering, *durations] if is_symbolic(report) else [*durations, *lowering]
+    smaller_instance = [*lowering, *durations] if is_symbolic(report) else [*durations, *lowering]
     if not lowering:
-        smaller.append(_advise_starting_small(report))
-    return _choose_hints([same_instance, smaller, list(_advise_on_commands(report))])
+        smaller_instance.append(_advise_starting_small(report))
+    return _choose_hints([same_instance, smaller_instance, list(_advise_on_commands(report))])
 
 
 def _advise_starting_small(report: Report) -> str:
@@ -129,7 +129,7 @@ def _advise_on_commands(report: Report) -> Iterator[str]:
     unknown = _list_unknown(report)
     declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
     if all(isinstance(p, y.APART) for p in declared):
-        return
+        return  # only laws, scenarios and temporal properties are left
     if measure_longest_wait(system) > NARROW:
         return  # proofs and random runs take single ticks
 
@@ -156,19 +156,25 @@ def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
 
     def is_in_library(span: Span) -> bool:
         """A standard component's code has the place of its call, or of the instance's name."""
-        return is_prelude(span.source) or re.sub(r"(?s)\.\w+\(.*\)$", "", span.text) in standard
+        if is_prelude(span.source):
+            return True
+        instance_name = re.sub(r"(?s)\.\w+\(.*\)$", "", span.text)  # `db.get(key)` gives `db`
+        return instance_name in standard
 
     reasons = explain_asymmetry(system)
     # A value that the library names may be an argument from the spec.
-    fixed = {
+    unfixable = {
         reason.type
         for reason in reasons
         if is_in_library(reason.span) and not reason.text.endswith("is named")
     }
-    own = [
-        reason for reason in reasons if reason.type not in fixed and not is_in_library(reason.span)
+    fixable = [
+        reason
+        for reason in reasons
+        if reason.type not in unfixable and not is_in_library(reason.span)
     ]
-    for name, reason in {reason.type.name: reason for reason in reversed(own)}.items():
+    first_by_type = {reason.type.name: reason for reason in reversed(fixable)}
+    for name, reason in first_by_type.items():
         line = f" (line {reason.span.line})" if reason.span.source.name else ""
         size = reason.type.size
         gain = (
@@ -183,11 +189,11 @@ def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | 
     Properties about states at rest or about single steps rule out many reductions. A guarantee does not count
     if selecting it also selects its own part about states at rest.
     """
-    kinds = y.Quiescent | y.NoDeadlock | y.Transition
-    limiting = {p.name for p in system.properties if isinstance(p, kinds)}
-    parts = (observer.properties for observer in system.observers)
-    tied = {always for always, at_rest in parts if at_rest in limiting}
-    names = (p.name for p in unknown if isinstance(p, y.Invariant) and p.name not in tied)
+    limiting_kinds = y.Quiescent | y.NoDeadlock | y.Transition
+    limiting = {p.name for p in system.properties if isinstance(p, limiting_kinds)}
+    guarantee_parts = (observer.properties for observer in system.observers)
+    inseparable = {safety for safety, at_rest in guarantee_parts if at_rest in limiting}
+    names = (p.name for p in unknown if isinstance(p, y.Invariant) and p.name not in inseparable)
     return next(names, None) if limiting else None
 
 
@@ -197,6 +203,7 @@ def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
     Those factors were measured on smaller instances. The unmeasured `constants` come before the faults, since
     they tend to matter more.
     """
+    # The symbolic engine does not enumerate a wide range, so narrowing it would not help.
     wide = _list_wide_constants(report) if is_symbolic(report) else []
     growth = [
         value for value in report.growth if value.factor >= _LEAST_GAIN and value.name not in wide
@@ -206,8 +213,8 @@ def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
         for value in growth
     ]
     if unmeasured := [name for name in constants if name not in wide]:
-        place = next((n for n, value in enumerate(growth) if value.fault), len(growth))
-        lines.insert(place, f"lower {' or '.join(unmeasured)}: the gain was not measured")
+        first_fault = next((n for n, value in enumerate(growth) if value.fault), len(growth))
+        lines.insert(first_fault, f"lower {' or '.join(unmeasured)}: the gain was not measured")
     return lines
 
 

@@ -32,10 +32,12 @@ def list_declined(report: Report) -> list[Declined]:
 
 def explain_refusals(report: Report) -> list[str]:
     """Return notes on the reductions that an unknown result lacked, one for each remedy that could help."""
-    partial = {SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES}
+    partly_applied = {
+        SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES
+    }
     notes = []
     for declined in _rank_refusals(report):
-        extent = "not reduced fully" if declined.switch in partial else "not reduced"
+        extent = "not reduced fully" if declined.switch in partly_applied else "not reduced"
         notes.append(f"{extent} by {SWITCHES[declined.switch].title}: {declined.describe()}")
     return notes
 
@@ -54,15 +56,15 @@ def _rank_refusals(report: Report) -> list[Declined]:
     They matter after a limit, or if the symbolic engine could not decide liveness without one.
     """
     declined = list_declined(report)
-    if not report.is_limited:  # the symbolic engine has no other way to decide liveness
-        is_refused = any(cause_of(result.note) is Cause.UNSUPPORTED for result in report.results)
-        declined = [
-            refusal for refusal in declined if is_refused and refusal.switch == "quiescence"
-        ]
-    first = {
+    if not report.is_limited:
+        if not any(cause_of(result.note) is Cause.UNSUPPORTED for result in report.results):
+            return []
+        # The symbolic engine has no other way to decide liveness.
+        declined = [refusal for refusal in declined if refusal.switch == "quiescence"]
+    first_by_remedy = {
         refusal.remedy: refusal for refusal in reversed(declined) if _could_matter(refusal, report)
     }
-    return [first[remedy] for remedy in Remedy if remedy in first]
+    return [first_by_remedy[remedy] for remedy in Remedy if remedy in first_by_remedy]
 
 
 def _could_matter(declined: Declined, report: Report) -> bool:
@@ -85,7 +87,8 @@ def list_declined_delays(report: Report) -> list[Declined]:
     They are constructs of the spec, or expectations of the model that count states or steps.
     """
     refusals = list(list_refusals(report.system))
-    if add_long_delays(report.system):
+    has_long_delays = add_long_delays(report.system)
+    if has_long_delays:
         for expectation in report.job.expectations:
             has_length = isinstance(expectation, ExpectProperty) and expectation.steps is not None
             if has_length or isinstance(expectation, ExpectCount):
@@ -102,14 +105,14 @@ def explain_ticks(report: Report, options: Options) -> list[str]:
     """Return a note for each reason why a check that reached a limit lacked the delay step."""
     if not report.is_limited:
         return []
-    flags = {
+    explicit_flags = {
         "--all": options.to_the_end,
         "--checkpoint": options.checkpoint,
         f"--engine {options.engine}": options.engine in ("c", "python"),
     }
     declined = list_declined_delays(report) + [
         Declined(_DELAY_STEP, f"{flag} needs an explicit search", "", 0, Remedy.NO_OPTION)
-        for flag, is_set in flags.items()
+        for flag, is_set in explicit_flags.items()
         if is_set and add_long_delays(report.system)
     ]
     return [f"long waits pass tick by tick: {refusal.describe()}" for refusal in declined]

@@ -33,7 +33,7 @@ def fit_to_source(declined: Declined, job: Job) -> Declined:
     elif remedy is Remedy.PLAIN_FAULT:
         remedy = _choose_for_condition(_list_suspects(declined, job), job)
     elif remedy is Remedy.GUARDS and unchosen(job).within == x.TRUE:
-        remedy = Remedy.NONE
+        remedy = Remedy.NONE  # the spec has no `explore while` to replace by guards
     return replace(declined, remedy=remedy, fault=None)
 
 

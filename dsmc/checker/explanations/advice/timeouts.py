@@ -39,12 +39,13 @@ def advise_on_timeouts(job: Job, system: System) -> Iterator[str]:
     for request in requests:
         # With a server that is slow, and no fault, only a timeout ends a call.
         origins = enumerate(action.origin for action in system.actions)
-        allowed = [
+        without_server_or_faults = [
             number
             for number, origin in origins
             if origin.kind.is_own and origin.receives != request.kind.name
         ]
-        states = map(machine.decode, islice(walk_by_action(machine, allowed), _SAMPLE_STATES))
+        walks = walk_by_action(machine, without_server_or_faults)
+        states = map(machine.decode, islice(walks, _SAMPLE_STATES))
         if any(_count_abandoned(request, state) >= _LEAST_REQUESTS for state in states):
             yield (
                 f"avoid timeouts of {request.instance}: a call that times out leaves its request in flight,"

@@ -47,15 +47,15 @@ def split_assertion(system: y.System, prop: y.Assertion) -> Split:
     """
     kinds: dict[Kind, int] = {}
     properties = list(system.properties)
-    highest = max(other.number for other in properties if isinstance(other, y.Assertion))
+    last_assertion = max(other.number for other in properties if isinstance(other, y.Assertion))
 
     def copy_assertion(kind: Kind, statement: s.Statement) -> s.Block:
         if not (isinstance(statement, s.Assert) and statement.number == prop.number):
             return ()
         if kind not in kinds:
             kinds[kind] = len(properties)
-            properties.append(y.Assertion(own(f"kind {len(kinds)}"), highest + kinds[kind]))
-        return (replace(statement, number=highest + kinds[kind]),)
+            properties.append(y.Assertion(own(f"kind {len(kinds)}"), last_assertion + kinds[kind]))
+        return (replace(statement, number=last_assertion + kinds[kind]),)
 
     actions = []
     for action in system.actions:
@@ -81,15 +81,15 @@ class _Splitter:
         self._is_exact = is_exact
         self._watched = looked_at([prop.expr], system.functions_by_name)
         self._kinds = self._list_kinds()
-        self._variable = internal(BLAMED, t.Int(0, len(self._kinds)))
+        self._blame = internal(BLAMED, t.Int(0, len(self._kinds)))
 
         #: The local names that hold the values for `old`.
-        self._saved: dict[str, x.Global] = {}
+        self._old_values: dict[str, x.Global] = {}
         fresh = {name: own(f"blame.{name}") for name in x.bound_in(prop.expr)}
-        self._holds = self._replace_old(x.renamed(prop.expr, fresh))
+        self._condition = self._replace_old(x.renamed(prop.expr, fresh))
         #: Whether the condition was true before the step, and the blame at that time.
-        self._held = x.Local(own("blame held"), t.BOOL)
-        self._earlier = x.Local(own("blame earlier"), self._variable.type)
+        self._held_before = x.Local(own("blame held"), t.BOOL)
+        self._blame_before = x.Local(own("blame earlier"), self._blame.type)
 
     def _list_kinds(self) -> list[Kind]:
         """List what can be blamed: nothing (`Kind()`), or an assignment to what the property reads."""
@@ -106,7 +106,7 @@ class _Splitter:
         """Replace each `old(v)` by a local name, to which the step will first save the value of `v`."""
         if isinstance(e, x.Global) and e.old:
             name = own(f"blame old.{e.name}")
-            self._saved[name] = replace(e, old=False)
+            self._old_values[name] = replace(e, old=False)
             return x.Local(name, e.type)
         return x.map_children(self._replace_old, e)
 
@@ -119,18 +119,19 @@ class _Splitter:
         for kind in self._kinds:
             numbers[kind] = len(properties)
             name = own(f"kind {len(numbers)}")
-            properties.append(type(prop)(name, implies(self._is_blamed(kind), prop.expr)))
+            properties.append(type(prop)(name, implies(self._build_is_blamed(kind), prop.expr)))
 
-        # What follows a violation is its consequence, and no other bug.
+        # End each run at its violation: what follows is a consequence, and no other bug.
         within = system.within
         if isinstance(prop, y.Invariant):
             within = conj(within, prop.expr)
         elif isinstance(prop, y.Transition) and self._is_exact:
-            within = conj(within, self._is_blamed(Kind()))
+            nothing_is_blamed = self._build_is_blamed(Kind())
+            within = conj(within, nothing_is_blamed)
 
         instrumented = replace(
             system,
-            variables=(*system.variables, self._variable),
+            variables=(*system.variables, self._blame),
             actions=tuple(map(self._instrument, system.actions)),
             properties=tuple(properties),
             within=within,
@@ -142,40 +143,41 @@ class _Splitter:
 
         def update_after(statement: s.Statement) -> s.Block:
             if isinstance(statement, s.Assign) and statement.place.base.name in self._watched:
-                return (self._update(classify_write(action.origin, statement)),)
+                return (self._build_update(classify_write(action.origin, statement)),)
             return ()
 
-        head: list[s.Statement] = []
+        prologue: list[s.Statement] = []
         may_change = not s.assigned(action.body).isdisjoint(self._watched)
         if isinstance(self._prop, y.Transition):
-            head += (s.Let(name, value) for name, value in self._saved.items())
-            head.append(self._update(Kind(name_handler(action.origin))))
+            # Save the values for `old`. A step can violate such a property by writing nothing.
+            prologue += (s.Let(name, value) for name, value in self._old_values.items())
+            prologue.append(self._build_update(Kind(name_handler(action.origin))))
         elif isinstance(self._prop, y.Quiescent) and self._is_exact and may_change:
-            head.append(s.Let(self._held.name, self._holds))
-            head.append(s.Let(self._earlier.name, read(self._variable)))
-        return replace(action, body=(*head, *_insert_after(action.body, update_after)))
+            prologue.append(s.Let(self._held_before.name, self._condition))
+            prologue.append(s.Let(self._blame_before.name, read(self._blame)))
+        return replace(action, body=(*prologue, *_insert_after(action.body, update_after)))
 
-    def _update(self, kind: Kind) -> s.Statement:
+    def _build_update(self, kind: Kind) -> s.Statement:
         """Return the statement that updates the blame after an assignment of this kind.
 
         If the condition is true, nothing is blamed. If it has just become false, this kind is.
         """
-        blamed = self._number(kind)
+        blamed = self._encode_kind(kind)
         if not self._is_exact:
-            return assign(self._variable, blamed)
+            return assign(self._blame, blamed)
         if isinstance(self._prop, y.Quiescent):
             # A step that changes nothing else must not change the blame, or it would count as work.
-            blamed = x.Cond(self._held, blamed, self._earlier, self._variable.type)
-        acquit = assign(self._variable, self._number(Kind()))
-        accuse = s.If(self._is_blamed(Kind()), (assign(self._variable, blamed),))
-        return s.If(self._holds, (acquit,), (accuse,))
+            blamed = x.Cond(self._held_before, blamed, self._blame_before, self._blame.type)
+        acquit = assign(self._blame, self._encode_kind(Kind()))
+        accuse = s.If(self._build_is_blamed(Kind()), (assign(self._blame, blamed),))
+        return s.If(self._condition, (acquit,), (accuse,))
 
-    def _number(self, kind: Kind) -> x.Expr:
+    def _encode_kind(self, kind: Kind) -> x.Expr:
         """Return the value of the blame variable that stands for a kind."""
-        return x.Lit(self._kinds.index(kind), self._variable.type)
+        return x.Lit(self._kinds.index(kind), self._blame.type)
 
-    def _is_blamed(self, kind: Kind) -> x.Expr:
-        return x.equal(read(self._variable), self._number(kind))
+    def _build_is_blamed(self, kind: Kind) -> x.Expr:
+        return x.equal(read(self._blame), self._encode_kind(kind))
 
 
 def _insert_after(block: s.Block, added: Callable[[s.Statement], s.Block]) -> s.Block:

@@ -64,7 +64,7 @@ class _Collector:
         self._first = first
         self._first_kind = classify_trace(result.prop, first)
         self._others: dict[Kind, Trace] = {}
-        self._has_more = False
+        self._has_more_kinds = False
 
     def collect(self) -> Result:
         """Return the result with its counterexamples, and with what is known of further ones."""
@@ -86,11 +86,12 @@ class _Collector:
         found = [Counterexample(self._first_kind, self._first)]
         found += map(Counterexample._make, self._others.items())
         result = replace(self._result, counterexamples=tuple(found))
-        if self._has_more:
+        if self._has_more_kinds:
             return replace(result, has_more_kinds=True)
         if doubt := caught.reason or doubt:
             return replace(result, kinds_doubt=doubt)
-        if isinstance(result.prop, y.AT_REST) and any(kind == Kind() for kind, _ in found):
+        has_blameless_run = any(kind == Kind() for kind, _ in found)
+        if isinstance(result.prop, y.AT_REST) and has_blameless_run:
             # Any number of bugs can keep something from happening.
             return replace(result, kinds_doubt=_NO_CULPRIT)
         return replace(result, has_more_kinds=False)
@@ -119,7 +120,7 @@ class _Collector:
                 if candidate.kind in self._others or finder.may_be_first(candidate.kind):
                     continue
                 if self._is_full:
-                    self._has_more = True
+                    self._has_more_kinds = True
                     break
                 machine = finder.prepare_replay(candidate)
                 judged = judge_run(job, machine, number, candidate.run, options=self._check.options)
@@ -127,7 +128,7 @@ class _Collector:
                     return judged.note
                 self._others[candidate.kind] = judged.trace
         finally:
-            self._first_kind = finder.first_kind
+            self._first_kind = finder.first_kind  # it may have found the statement to blame
 
         if self._check.options.minimise:
             for kind, trace in self._others.items():
@@ -147,6 +148,6 @@ class _Collector:
             if any(kind.anomaly == known.anomaly for known in (self._first_kind, *self._others)):
                 continue
             if self._is_full:
-                self._has_more = True
+                self._has_more_kinds = True
             else:
                 self._others[kind] = clause.shown

@@ -60,7 +60,7 @@ def _seek_kind(check: Check, original: Finder, kind: Kind, fewer: JobVariant) ->
     (number,) = matches.values()
 
     finder = Finder(check, fewer, number, work=_WORK)
-    culprit = kind._replace(anomaly="")
+    culprit = kind._replace(anomaly="")  # only the handler and the statement to blame
     for candidate in finder.list_candidates():
         if candidate.kind == kind:
             trace = record_run(check.job, finder.prepare_replay(candidate), number, candidate.run)
@@ -68,7 +68,8 @@ def _seek_kind(check: Check, original: Finder, kind: Kind, fewer: JobVariant) ->
         if finder.rules_out(culprit):
             break
 
-    # Fewer faults can mean longer steps. A culprit that the original lacks may be this one, renamed.
-    if finder.rules_out(culprit) and finder.culprits <= original.culprits:
+    # Fewer faults can mean longer steps, so the same bug may be blamed on other code.
+    blames_only_known_code = finder.culprits <= original.culprits
+    if finder.rules_out(culprit) and blames_only_known_code:
         return KindResult(Verdict.HOLDS)
     return KindResult(Verdict.UNKNOWN, note=finder.gap or _NOT_COMPARABLE)

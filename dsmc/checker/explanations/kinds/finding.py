@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -106,7 +106,7 @@ class Finder:
         self._first = first
         self.first_kind = classify_trace(self.prop, first) if first else Kind()
         #: Whether the statement of the first run is unknown.
-        self._is_first_rough = False
+        self._lacks_first_statement = False
         #: Why kinds may be missing even after the last candidate.
         self.gap = ""
         #: The kinds that were found, without their anomalies.
@@ -129,7 +129,7 @@ class Finder:
         If its statement is unknown, only the handler and the anomaly are compared.
         """
         first = self.first_kind
-        if self._is_first_rough:
+        if self._lacks_first_statement:
             return kind.anomaly == first.anomaly and first.handler in (None, kind.handler)
         return kind == first
 
@@ -148,7 +148,7 @@ class Finder:
 
     def _search_assertion(self) -> Iterator[Candidate]:
         """Yield a violating run for each handler in which the assertion can fail."""
-        yield from self._list_found(*self._search(is_exact=True))
+        yield from self._list_found_runs(*self._search_split(is_exact=True))
 
     def _search_condition(self, prop: Conditional) -> Iterator[Candidate]:
         """Yield a violating run for each assignment that can make a property's condition false.
@@ -157,11 +157,10 @@ class Finder:
         repeated with a rougher blame. For a guarantee, the runs are also told apart by their anomalies.
         """
         system = self._machine.system
-        machine, split, found = self._search(is_exact=True)
-        if machine.error in found.ledger.with_run and not total(
-            prop.expr, system.functions_by_name
-        ):
-            machine, split, found = self._search(is_exact=False)
+        machine, split, found = self._search_split(is_exact=True)
+        has_range_error = machine.error in found.ledger.with_run
+        if has_range_error and not total(prop.expr, system.functions_by_name):
+            machine, split, found = self._search_split(is_exact=False)
             self.gap = _UNDEFINED
             self.culprits.clear()  # this blame is not comparable with that of another search
             self._has_all_culprits = False
@@ -169,20 +168,20 @@ class Finder:
             self._blame_first(machine, split, self._first)
 
         observers = variables_in([prop.expr]) & {observer.variable for observer in system.observers}
-        holds = self._has_all_culprits and not self.culprits
-        if holds or not observers:
-            yield from self._list_found(machine, split, found)
+        is_never_violated = self._has_all_culprits and not self.culprits
+        if is_never_violated or not observers:
+            yield from self._list_found_runs(machine, split, found)
             return
         # An observer merges histories, so even a complete search may not have seen each anomaly.
         self.gap = _SAMPLED
-        yield from map(self._diagnose, self._list_found(machine, split, found))
+        yield from map(self._diagnose, self._list_found_runs(machine, split, found))
         yield from self._survey_anomalies(machine, split, observers.pop())
 
     def _blame_first(self, machine: PythonMachine, split: Split, first: Trace) -> None:
         """Find the statement to blame in the reported counterexample, by replaying it in the split system."""
         last = follow_to_end(machine, first)
         if last is None:
-            self._is_first_rough = True
+            self._lacks_first_statement = True
             self.gap = self.gap or _NOT_FOLLOWED
         else:
             blamed = _read_blame(machine, split, last)
@@ -198,13 +197,14 @@ class Finder:
             return split_condition(system, prop, is_exact=is_exact)
         return Split(system, {})  # an assertion in code that the variant lacks
 
-    def _search(self, *, is_exact: bool) -> _Search:
+    def _search_split(self, *, is_exact: bool) -> _Search:
         """Split the property into one for each statement that may break it, and search for them all at once.
 
-        This records the kinds that have a run (`culprits`), and why some may be missing (`gap`).
+        Unless the split `is_exact`, it blames the last assignment to a variable that the property reads.
         """
 
-        def instrument(program: Program) -> Instrumentation:
+        def split_variant(program: Program) -> Instrumentation:
+            """If messages pile up, the search goes on in an approximation, which needs its own split."""
             return _list_probes(self._split(lower(program), is_exact=is_exact))
 
         split = self._split(self._machine.system, is_exact=is_exact)
@@ -212,34 +212,43 @@ class Finder:
         numbers = _list_probes(split).probes
 
         limits = self._check.options.limits
-        is_limited = limits.states or limits.seconds is not None
-        has_budget = not (is_limited or self._check.options.explain_fully)
+        has_user_limit = limits.states or limits.seconds is not None
+        has_budget = not (has_user_limit or self._check.options.explain_fully)
         deadline = Deadline(self._work) if has_budget else None
         probes = Probes(
-            machine, numbers, self._program, instrument, lifts_runs=True, deadline=deadline
+            machine, numbers, self._program, split_variant, lifts_runs=True, deadline=deadline
         )
         found = run_nested(self._check, probes, CheckPurpose.KINDS)
         self._check.runner.raise_if_stopped()
 
-        runs = found.ledger.with_run
-        self.culprits = {kind for kind, number in split.kinds.items() if number in runs}
-        if machine.error in runs:
-            self.gap = CUT_OFF
-        elif not found.ledger.decided.issuperset(numbers.values()):
+        search = _Search(machine, split, found)
+        self._record_culprits(search, numbers.values())
+        return search
+
+    def _record_culprits(self, search: _Search, sought: Iterable[int]) -> None:
+        """Record which kinds of violation a search has found, and either that these are all, or why not.
+
+        `sought` are the numbers of the properties that it had to decide.
+        """
+        machine, split, found = search
+        violated = found.ledger.with_run
+        self.culprits = {kind for kind, number in split.kinds.items() if number in violated}
+        if machine.error in violated:
+            self.gap = CUT_OFF  # a range error ends a run, which may hide further kinds
+        elif not found.ledger.decided.issuperset(sought):
             stop = next(filter(None, found.list_stops()), "the search was incomplete")
             self.gap = _NO_BUDGET if cause_of(stop) is Cause.ABANDONED else stop
         else:
             self._has_all_culprits = True
-        return _Search(machine, split, found)
 
-    def _list_found(
+    def _list_found_runs(
         self, machine: PythonMachine, split: Split, found: Outcome
     ) -> Iterator[Candidate]:
         """Yield a minimised run of the spec for each kind that a search has hit, the shortest first.
 
         A run that was found in an approximation must first be repeated in this system.
         """
-        hit = {}
+        runs = {}
         for kind, number in split.kinds.items():
             run = found.ledger.runs.get(number)
             if trace := found.ledger.find_transferred_trace(number):
@@ -247,10 +256,10 @@ class Finder:
                 if run is None:
                     self.gap = _NOT_REPLAYED
             if run is not None:
-                hit[kind] = run
+                runs[kind] = run
 
-        for kind in sorted(hit, key=lambda kind: hit[kind].length):
-            run = self._minimise(machine, split.kinds[kind], hit[kind])
+        for kind in sorted(runs, key=lambda kind: runs[kind].length):
+            run = self._minimise(machine, split.kinds[kind], runs[kind])
             yield self._remove_blame(machine, split, kind, run)
 
     def _minimise(self, machine: PythonMachine, number: int, run: Run) -> Run:
@@ -259,7 +268,7 @@ class Finder:
     def _remove_blame(
         self, machine: PythonMachine, split: Split, kind: Kind, run: Run
     ) -> Candidate:
-        """Turn a run of a split system into one of the spec's own."""
+        """Turn a run of a split system into one of the spec's own, whose states lack the blame variable."""
         machine.admit(run.path)
         steps = steps_of(machine, split.system.properties[split.kinds[kind]], run)
         path = [self._machine.encode(machine.decode(state)) for state in run.path]
@@ -285,16 +294,16 @@ class Finder:
         survey = Survey(machine, self._check.options.limits.states)
         is_wanted = self._number.__eq__
         runs: dict[tuple[Kind, int], Run] = {}
-        for steps in survey.expand_all():
-            violating = dict(judge_states(machine, steps.successors, is_wanted))
+        for expansion in survey.expand_all():
+            violating = dict(judge_states(machine, expansion.successors, is_wanted))
             if violating:
-                path = (*survey.find_path(steps.state), violating[self._number])
-            elif self._number in steps.judge_end(is_wanted):
-                path = survey.find_path(steps.state)
+                path = (*survey.find_path(expansion.state), violating[self._number])
+            elif self._number in expansion.judge_end(is_wanted):
+                path = survey.find_path(expansion.state)
             else:
                 continue
             kind = _read_blame(machine, split, path[-1])
-            history = machine.decode(steps.state)[observer]
+            history = machine.decode(expansion.state)[observer]
             runs.setdefault((kind, history), Run(path))
 
         seen = set()
@@ -305,15 +314,17 @@ class Finder:
                 seen.add(candidate.kind)
                 minimised = self._minimise(machine, split.kinds[kind], run)
                 smaller = self._diagnose(self._remove_blame(machine, split, kind, minimised))
+                # Minimising may have changed the anomaly.
                 yield smaller if smaller.kind == candidate.kind else candidate
 
     def _survey_ends(self) -> Iterator[Candidate]:
         """Yield a run for each kind of deadlock or range error."""
         survey = Survey(self._machine, self._check.options.limits.states)
-        for steps in survey.expand_all():
-            if self._number not in (*steps.violated, *steps.judge_end(self._number.__eq__)):
+        for expansion in survey.expand_all():
+            violated = (*expansion.violated, *expansion.judge_end(self._number.__eq__))
+            if self._number not in violated:
                 continue
-            run = Run(survey.find_path(steps.state), in_step=isinstance(self.prop, y.NoError))
+            run = Run(survey.find_path(expansion.state), in_step=isinstance(self.prop, y.NoError))
             for kind, candidate in self._classify_end(run).items():
                 if kind not in self.culprits:
                     self.culprits.add(kind)

@@ -135,7 +135,7 @@ class RecordingMachine(SymbolicMachine):
         """
         is_in_trial = self._operands is not None
         if not (is_in_trial or self.explorer.is_repeating):
-            self._enter(site, code)
+            self._log_evaluation(site, code)
         return code()
 
     def note(self, operand: x.Expr, value: Value) -> Value:
@@ -144,12 +144,12 @@ class RecordingMachine(SymbolicMachine):
             self._operands.append((operand, value))
         return value
 
-    def _enter(self, site: Site, code: Callable[[], Value]) -> None:
-        """Try a comparison under the current path's constraints, and log it if only one outcome is possible.
+    def _log_evaluation(self, site: Site, code: Callable[[], Value]) -> None:
+        """Try a comparison under the current path's constraints, and log the outcomes that it can have.
 
-        The first time, this also stores an example: the constraints that exclude the other outcome.
+        If one is impossible for the first time, also store an example: the constraints that exclude it.
         """
-        trial = self._try(site, code, self.explorer.condition.constraints)
+        trial = self._run_trial(site, code, self.explorer.condition.constraints)
         tally = self._log.tallies[site]
         tally.evaluations += 1
         tally.possible |= trial.outcomes
@@ -158,22 +158,24 @@ class RecordingMachine(SymbolicMachine):
 
         (impossible,) = {True, False} - trial.outcomes
         pruner = Pruner.Z3 if trial.pruned[Pruner.Z3] else Pruner.INTERVALS
-        counts = tally.pruned[impossible]
-        counts[pruner] += 1
+        counts_by_pruner = tally.pruned[impossible]
+        counts_by_pruner[pruner] += 1
         # An example that needed Z3 says more than a pair of bounds does.
-        is_first_by_z3 = pruner is Pruner.Z3 and counts[pruner] == 1
+        is_first_by_z3 = pruner is Pruner.Z3 and counts_by_pruner[pruner] == 1
         if is_first_by_z3 or impossible not in tally.examples:
             core = self._find_core(site, code, impossible)
             operands = name_operands(trial.operands, self.explorer.condition.fresh)
             tally.examples[impossible] = write_example(core, operands, self._name_context())
 
-    def _try(self, site: Site, code: Callable[[], Value], assumed: Sequence[Constraint]) -> _Trial:
+    def _run_trial(
+        self, site: Site, code: Callable[[], Value], assumed: Sequence[Constraint]
+    ) -> _Trial:
         """Find the outcomes that a comparison can have under the `assumed` constraints.
 
         It is explored aside, so the current path does not change.
         """
         condition = Condition(tuple(assumed), self.explorer.condition.fresh)
-        operands = self._operands = []
+        operands = self._operands = []  # `note` fills this while the code runs
         paths, pruned = self.explorer.explore_aside(condition, lambda: site.judge(code()))
         self._operands = None
 
@@ -196,7 +198,7 @@ class RecordingMachine(SymbolicMachine):
         core = list(dict.fromkeys(self.explorer.condition.constraints))
         for candidate in core[::-1]:
             others = [constraint for constraint in core if constraint != candidate]
-            if impossible not in self._try(site, code, others).outcomes:
+            if impossible not in self._run_trial(site, code, others).outcomes:
                 core = others
         return core
 

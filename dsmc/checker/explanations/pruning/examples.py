@@ -74,11 +74,11 @@ def name_variable(variable: Variable, value: Value) -> Iterator[Named]:
         yield from name_integers(written(variable.name), variable.type, value)
 
 
-def name_operands(reads: Iterable[tuple[x.Expr, Value]], fresh: int) -> list[Named]:
+def name_operands(reads: Iterable[tuple[x.Expr, Value]], first_new_unknown: int) -> list[Named]:
     """Return the integers that a condition has read, each with its source text as its name.
 
     A name that has had several values, as under a quantifier, is left out. So is a value with an unknown from
-    `fresh` on: the condition itself has introduced that, so it explains nothing.
+    `first_new_unknown` on: the condition itself has introduced that, so it explains nothing.
     """
     values: dict[str, set[Linear]] = {}
     for operand, value in reads:
@@ -87,7 +87,7 @@ def name_operands(reads: Iterable[tuple[x.Expr, Value]], fresh: int) -> list[Nam
 
     operands = []
     for name, (value, *others) in values.items():
-        if not others and all(unknown < fresh for unknown in unpack_form(value.form)):
+        if not others and all(unknown < first_new_unknown for unknown in unpack_form(value.form)):
             operands.append(Named(name, value))
     return operands
 

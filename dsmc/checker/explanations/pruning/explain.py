@@ -50,8 +50,9 @@ def add_proved_facts(report: Report, runner: RunState) -> Report:
     tried_proof = any(attempt.reason == "invariant" for attempt in report.attempts)
     used_z3 = tried_proof or was_called(get_context)
     searched = (runner.reduced or {}).items()
-    parts = [part for (variant, _), part in searched if not variant.startswith(LABELS)]
-    facts = list_facts(report, parts) if used_z3 else ()
+    # The searches of reviews decide no verdict. Their variants have one of the `LABELS`.
+    reduced_systems = [part for (variant, _), part in searched if not variant.startswith(LABELS)]
+    facts = list_facts(report, reduced_systems) if used_z3 else ()
     return replace(report, pruning=Pruning(used_z3, facts))
 
 

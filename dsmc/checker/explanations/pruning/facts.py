@@ -30,9 +30,9 @@ def list_facts(report: Report, parts: Iterable[Reduced]) -> tuple[ProvedFact, ..
     facts = [ProvedFact("quiescence", "every run ends, so liveness is decided in its last state")]
     for part in parts:
         for record in part.applied:
-            facts += _state_record(record)
+            facts += _describe_reduction(record)
         if part.hints.stubborn:
-            facts += _state_independence(part.hints.stubborn)
+            facts += _describe_independence(part.hints.stubborn)
     # The plan may have given up a reduction, for example after a failed audit.
     facts = [fact for fact in facts if fact.purpose in report.statistics.applied]
 
@@ -44,10 +44,10 @@ def list_facts(report: Report, parts: Iterable[Reduced]) -> tuple[ProvedFact, ..
     return tuple(dict.fromkeys(facts))
 
 
-def _state_record(record: Applied) -> Iterator[ProvedFact]:
+def _describe_reduction(record: Applied) -> Iterator[ProvedFact]:
     """Put into words what the solver has proved for one reduction, such as that nothing deadlocks."""
     if isinstance(record.lift, Expand):
-        yield from _state_rewriting(record.lift.rewriting)
+        yield from _describe_rewriting(record.lift.rewriting)
     if "safe_states" in record.switches:
         when = _describe_condition(x.negation(record.within), record.source)
         yield ProvedFact("safe_states", f"no violation can follow {when}")
@@ -58,7 +58,7 @@ def _state_record(record: Applied) -> Iterator[ProvedFact]:
             yield ProvedFact(switch, f"no violation is lost with {phrase}")
 
 
-def _state_rewriting(rewriting: Rewriting) -> Iterator[ProvedFact]:
+def _describe_rewriting(rewriting: Rewriting) -> Iterator[ProvedFact]:
     """Put into words what the solver has proved about messages, such as when one can no longer matter."""
     system = rewriting.source
     for route, condition in rewriting.dead_conditions:
@@ -106,25 +106,27 @@ def _describe_condition(condition: x.Expr, system: y.System) -> str:
     return f"under a condition on {', '.join(labels)}"
 
 
-def _state_independence(sets: StubbornSets) -> Iterator[ProvedFact]:
+def _describe_independence(sets: StubbornSets) -> Iterator[ProvedFact]:
     """List for each handler or action the others with which it commutes, as partial-order reduction found.
 
     Each has one transition for each node. If only some pairs of these commute, their number is given.
     """
     titles = [_name_step(action.origin) for action in sets.system.actions]
+    # For two titles, whether each pair of their transitions commutes.
     partners: dict[str, dict[str, list[bool]]] = {}
     for first, second in combinations(range(len(titles)), 2):
+        # Each transition has a bit mask of those on which it depends.
         is_dependent = sets.dependent[first] >> second & 1 or sets.dependent[second] >> first & 1
-        pairs = partners.setdefault(titles[first], {}).setdefault(titles[second], [])
-        pairs.append(not is_dependent)
+        commutes = partners.setdefault(titles[first], {}).setdefault(titles[second], [])
+        commutes.append(not is_dependent)
 
     for title, others in partners.items():
         listed = []
-        for other, pairs in others.items():
-            if all(pairs):
+        for other, commutes in others.items():
+            if all(commutes):
                 listed.append(other)
-            elif any(pairs):
-                listed.append(f"{other} ({sum(pairs)} of {len(pairs)} pairs of instances)")
+            elif any(commutes):
+                listed.append(f"{other} ({sum(commutes)} of {len(commutes)} pairs of instances)")
         if listed:
             yield ProvedFact("partial_order", f"{title} commutes with {', '.join(listed)}")
 

@@ -104,6 +104,7 @@ class RecordingExpressions(Expressions):
                 return self._write_operand(e)
 
         site = self._comparisons.get(e.span)
+        # A site that is being written already must not be wrapped again.
         if site and e.type == t.BOOL and e.span not in self._enclosing:
             return self._write_site(site, e)
         return super().write(e)
@@ -119,6 +120,8 @@ class RecordingExpressions(Expressions):
         """Return the code of a conversion to a narrower range, which records if the value may not fit."""
         if not e.span.text or is_prelude(e.span.source):
             return super().write(e)
+        # The code is `(lambda checked: convert(checked))(record(site, …))`, so the site yields the value
+        # before its conversion can fail.
         checked = x.Local(own("checked"), e.of.type)
         conversion = super().write(replace(e, of=checked))
         value = self._write_site(Site(e.span, target), e.of)

@@ -43,17 +43,17 @@ def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Itera
     error = OUT_OF_RANGE.match(trace.steps[-1].error)
     if not error or not trace.execution or not trace.execution.steps:
         return
-    wanted = int(error["value"])
+    failed_value = int(error["value"])
     high = int(error["high"])
     action = trace.execution.steps[-1].action
-    sums = [e for e in _walk(action.body) if isinstance(e, x.Apply) and e.op is Op.ADD]
-    if wanted <= high or not sums:
+    sums = [e for e in _walk_expressions(action.body) if isinstance(e, x.Apply) and e.op is Op.ADD]
+    if failed_value <= high or not sums:
         return
 
     used = (variables_in(sums) | s.assigned(action.body)) & trace.states[0].keys()
     growing: list[tuple[_Counter, y.Variable]] = []
     for variable in program.variables:
-        if variable.name in used and not _is_lowered(variable, system):
+        if variable.name in used and not _is_decremented(variable, system):
             counters = _find_counters(_read_values(variable, trace), variable.type, high, variable)
             growing += [(counter, variable) for counter in counters if counter.only_grows]
     if not growing:
@@ -65,13 +65,14 @@ def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Itera
     ]
     if not increments and has_wide_integer(variable.type):  # the sum of some amounts, not a counter
         return
-    failed_increment = wanted - counter.values[-1]
+    failed_increment = failed_value - counter.values[-1]
     largest_increment = max((failed_increment, *(n for n in increments if n <= high)))
     quantifiers = "".join(f"forall {binder}: " for binder in counter.binders)
     bound = f"{quantifiers}{counter.path} < {high + 1 - largest_increment}"
+    name = counter.path.removeprefix("node.")
     yield Diagnostic(
         "D826",
-        f"`{counter.path.removeprefix('node.')}` only grows in this run, until {wanted} exceeds its range",
+        f"`{name}` only grows in this run, until {failed_value} exceeds its range",
         variable.span,
         "if it can grow forever, a larger range only postpones the error",
         f"if that is intended, add `explore while {bound}`; verdicts then cover only the runs within"
@@ -79,17 +80,17 @@ def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Itera
     )
 
 
-def _walk(block: s.Block) -> Iterator[x.Expr]:
+def _walk_expressions(block: s.Block) -> Iterator[x.Expr]:
     return (part for e in s.all_exprs(block) for part in x.walk(e))
 
 
-def _is_lowered(variable: y.Variable, system: y.System) -> bool:
+def _is_decremented(variable: y.Variable, system: y.System) -> bool:
     """Does a step subtract from the variable? An overflow is then more likely a real bug."""
     code = (st for action in system.actions for st in s.walk(action.body))
     writes = tuple(
         st for st in code if isinstance(st, s.Assign) and st.place.base.name == variable.name
     )
-    return any(isinstance(e, x.Apply) and e.op is Op.SUB for e in _walk(writes))
+    return any(isinstance(e, x.Apply) and e.op is Op.SUB for e in _walk_expressions(writes))
 
 
 def _read_values(variable: y.Variable, trace: Trace) -> _Counter:
@@ -119,8 +120,8 @@ def _find_counters(
             path = f"{whole.path}[{name}]"
             binders = (*whole.binders, f"{name} in {t.show(key)}")
             if variable and (role := variable.owner):
-                is_alone = role.size == 1
-                path = f"{role.name}.1.{whole.path}" if is_alone else f"node.{whole.path}"
-                binders = () if is_alone else (f"node in {role.name}",)
+                has_one_node = role.size == 1
+                path = f"{role.name}.1.{whole.path}" if has_one_node else f"node.{whole.path}"
+                binders = () if has_one_node else (f"node in {role.name}",)
             for entries in zip(*whole.values, strict=True):
                 yield from _find_counters(_Counter(path, binders, entries), inner, high)

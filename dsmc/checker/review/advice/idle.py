@@ -41,11 +41,11 @@ def advise_on_idle(written: Program, trace: Trace, system: y.System) -> Iterator
         return
     program = procs(written)
     waits = [wait for code in program.codes for wait in _find_waits(code)]
-    addressed = {m.receiver for m in trace.messages if m.fate == "in flight"}
+    with_message_in_flight = {m.receiver for m in trace.messages if m.fate == "in flight"}
     idle: dict[str, _Wait] = {}
     for role, lane, spans in _list_blocked(trace, system):
         wait = _find_wait_at(waits, role, spans)
-        if wait is None or lane in addressed:
+        if wait is None or lane in with_message_in_flight:
             return
         idle[trace.lanes[lane].name] = wait
     if not idle:
@@ -60,7 +60,8 @@ def advise_on_idle(written: Program, trace: Trace, system: y.System) -> Iterator
         _write_clause(code, waits, system, edits) for code in program.codes if code.processes
     ]
     final = " and ".join(f"({clause})" if len(clauses) > 1 else clause for clause in clauses)
-    help = f"if that is a valid end, {join([*dict.fromkeys(edits), f'add `final {{ {final} }}`'])}"
+    edits.append(f"add `final {{ {final} }}`")
+    help = f"if that is a valid end, {join(list(dict.fromkeys(edits)))}"
     if any(process.count > 1 for code in program.codes for process in code.processes):
         help += "; `at` is true as soon as one thread is there"
     verb = "waits" if len(idle) == 1 else "wait"
@@ -89,14 +90,14 @@ def _find_waits(code: RoleCode) -> Iterator[_Wait]:
     bodies = [list(s.walk(process.body)) for process in code.processes]
     statements = [st for body in bodies for st in body]
     labels = Counter(st.label for st in statements if isinstance(st, s.Labelled))
-    places = Counter(st.span for st in statements if isinstance(st, s.Receive | s.Await))
+    waits_at = Counter(st.span for st in statements if isinstance(st, s.Receive | s.Await))
     for number, body in enumerate(bodies):
         for loop in filter(_is_endless, body):
             for statement, label in _find_head(loop.body):
-                copies = labels[label] if label else places[statement.span]
+                copies = labels[label] if label else waits_at[statement.span]
                 if copies == 1:
                     name = label or _choose_name("idle", labels)
-                    labels[name] = 1
+                    labels[name] = 1  # so that no other wait gets this name
                     yield _Wait(code.role, number, statement.span, name, bool(label))
 
 
@@ -142,12 +143,14 @@ def _list_blocked(trace: Trace, system: y.System) -> Iterator[tuple[t.Role, int,
     next.
     """
     state = trace.states[-1]
-    for counter in y.Purpose.COUNTER.select(system.variables).values():
-        role = counter.owner
+    for program_counter in y.Purpose.COUNTER.select(system.variables).values():
+        role = program_counter.owner
         assert role is not None
-        point_type = next(part for part in t.inside(counter.type) if isinstance(part, t.Enum))
+        point_type = next(
+            part for part in t.inside(program_counter.type) if isinstance(part, t.Enum)
+        )
         is_up = state.get(up_of(role).name, (True,) * role.size)
-        for node, value in enumerate(state[counter.name]):
+        for node, value in enumerate(state[program_counter.name]):
             points = value if isinstance(value, tuple) else (value,)  # one for each thread
             for point in points:
                 if point and is_up[node]:  # a finished thread is at point 0
@@ -167,23 +170,27 @@ def _write_clause(code: RoleCode, waits: list[_Wait], system: y.System, edits: l
     process, the advice to add one is appended to `edits`.
     """
     role = code.role
-    is_alone = len(code.processes) == 1
+    has_one_process = len(code.processes) == 1
     node = f"{role.name}.1" if role.size == 1 else "node"
     taken = {process.name for process in code.processes}
 
     parts = []
     for number, process in enumerate(code.processes):
-        ends = [f"{node}.at({w.label})" for w in waits if (w.role, w.process) == (role, number)]
-        never_finishes = ends and _is_endless(process.body[-1])
+        valid_ends = [
+            f"{node}.at({w.label})" for w in waits if (w.role, w.process) == (role, number)
+        ]
+        never_finishes = valid_ends and _is_endless(process.body[-1])
         if not never_finishes:
             name = process.name or _choose_name("main", taken)
             taken.add(name)
-            ends.append(f"{node}.finished" if is_alone else f"{node}.finished({name})")
-            if not (is_alone or process.name):
+            valid_ends.append(f"{node}.finished" if has_one_process else f"{node}.finished({name})")
+            if not (has_one_process or process.name):
                 edits.append(f"name the process on line {process.span.line} `{name}`")
-        parts.append(" or ".join(ends) if is_alone or len(ends) == 1 else f"({' or '.join(ends)})")
+        part = " or ".join(valid_ends)
+        parts.append(part if has_one_process or len(valid_ends) == 1 else f"({part})")
 
     clause = " and ".join(parts)
-    if any(v.name == up_of(role).name for v in system.variables):
+    can_crash = any(v.name == up_of(role).name for v in system.variables)
+    if can_crash:
         clause = f"not {node}.up or {clause}"
     return clause if role.size == 1 else f"forall {node} in {role.name}: {clause}"

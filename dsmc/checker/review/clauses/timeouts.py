@@ -29,6 +29,7 @@ def suggest_atomicity(promise: Promise, clauses: Sequence[ClauseResult]) -> str:
 
     has_unknown = any(result.verdict is Verdict.UNKNOWN for _, result in clauses)
     has_second_property = "ac5" in promise.words
+    # "Only" is certain if no clause is open, and no further property (AC5) may be violated too.
     subject = "AC3" if has_unknown or has_second_property else "only AC3"
     return (
         f"{subject} is violated, because the timeout in step {timeout.number} leads to an abort;"
@@ -43,8 +44,8 @@ def _find_timeout(trace: Trace, history: str) -> Step | None:
     it only asked for votes.
     """
     assert trace.execution is not None
-    story = [(), *(step.events for step in trace.execution.steps)]
-    entries = [entry for entry in list_entries(story) if entry.history == history]
+    events_by_step = [(), *(step.events for step in trace.execution.steps)]
+    entries = [entry for entry in list_entries(events_by_step) if entry.history == history]
     aborts = [entry for entry in entries if entry.method == "decide" and not entry.value]
     if not aborts:  # the abort is part of the initial state
         return None

@@ -39,15 +39,20 @@ def find_half_transaction(
     )
     shapes = _sample_shapes(job, with_rows)
     while True:
-        half = search.decide(_derive(job, with_rows, WHOLE, shapes), is_full=is_full)
-        if not half.is_violated:
-            return half
-        further = search.decide(_derive(job, without_rows, KNOWN_SHAPES, shapes), is_full=is_full)
-        if not further.is_violated:
-            return further if further.doubt else half
-        if not further.clause or further.clause in shapes:
+        unexplained_rows = search.decide(
+            _derive_with_shapes(job, with_rows, WHOLE, shapes), is_full=is_full
+        )
+        if not unexplained_rows.is_violated:
+            return unexplained_rows
+        new_commit = search.decide(
+            _derive_with_shapes(job, without_rows, KNOWN_SHAPES, shapes), is_full=is_full
+        )
+        if not new_commit.is_violated:
+            return new_commit if new_commit.doubt else unexplained_rows
+        shape = new_commit.clause  # the diagnosis of this run is the shape of its commit
+        if not shape or shape in shapes:
             return Answer(doubt="a run that commits could not be replayed")
-        shapes.add(further.clause)
+        shapes.add(shape)
 
 
 def learn_shapes(with_rows: Promise) -> Promise:
@@ -59,9 +64,11 @@ def learn_shapes(with_rows: Promise) -> Promise:
     return replace(with_rows, words=(LEARNT_SHAPES, str(next(_serial_numbers))))
 
 
-def _derive(job: Job, promise: Promise, word: str, shapes: Collection[str]) -> JobVariant:
-    """Return the job with one form of the guarantee, selected by `word`, that is given the known `shapes`."""
-    stated = replace(promise, words=(word, *sorted(shapes)))
+def _derive_with_shapes(
+    job: Job, promise: Promise, form: str, shapes: Collection[str]
+) -> JobVariant:
+    """Return the job with one form of the guarantee, selected by `form`, that is given the known `shapes`."""
+    stated = replace(promise, words=(form, *sorted(shapes)))
     return derive(job, properties=[promise.property], guarantees=[stated])
 
 

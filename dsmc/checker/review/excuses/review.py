@@ -126,7 +126,7 @@ class _Review:
         #: The readings in which every saga must end, by the name of its part at rest.
         self._saga_ends: dict[str, StuckReading] = {}
         #: The properties whose work may go on forever, but can always succeed.
-        self._recovering: list[str] = []
+        self._never_stuck: list[str] = []
         #: What the searches for endless sagas took on trust, each after the name of its property.
         self._assumptions: list[str] = []
         #: By the name of the property.
@@ -147,7 +147,9 @@ class _Review:
         if not holding:
             return
         is_full = any(self._needs_full_search(result, STUCK) for result in holding)
-        readings = self._read_with_saga_ends([result.name for result in holding], is_full=is_full)
+        readings = self._search_stuck_with_saga_ends(
+            [result.name for result in holding], is_full=is_full
+        )
 
         for result in holding:
             reading = readings[result.name]
@@ -162,14 +164,14 @@ class _Review:
                 doubt = _Doubt("the search for stuck states was cut short", reading.doubt)
                 self._doubts[result.name][STUCK] = doubt
             elif reading.is_endless or _never_rests(result):
-                self._recovering.append(result.name)
+                self._never_stuck.append(result.name)
             if _never_rests(result) and not reading.doubt:
                 self._run_limited(result, STUCK, partial(self._revise_vacuity, result))
 
     def list_notes(self) -> list[Caveat]:
         """Return the assumptions behind the properties whose work may go on forever, but is never stuck."""
         notes = list(self._assumptions)
-        names = [name for name in self._recovering if not self._has_stuck_run(name)]
+        names = [name for name in self._never_stuck if not self._has_stuck_run(name)]
         if names:
             notes.append(
                 f"{', '.join(names)}: never stuck; retries are assumed to succeed in the end"
@@ -194,7 +196,9 @@ class _Review:
     def _has_stuck_run(self, name: str) -> bool:
         return any(excuse.name == STUCK for excuse in self._excuses.get(name, ()))
 
-    def _read_with_saga_ends(self, names: list[str], *, is_full: bool) -> dict[str, StuckReading]:
+    def _search_stuck_with_saga_ends(
+        self, names: list[str], *, is_full: bool
+    ) -> dict[str, StuckReading]:
         """Search for stuck states of the named properties, and return the answer for each.
 
         The search also demands that each saga can always reach its end. That is stricter, so if it holds, one
@@ -203,7 +207,7 @@ class _Review:
         readings = self._recall_stuck_readings(names)
         if not readings:
             stricter = derive(self._job, properties=names, rewrite=require_saga_ends)
-            readings = self._read_stuck(stricter, is_full=is_full)
+            readings = self._search_stuck(stricter, is_full=is_full)
 
         unproved = []
         for saga in list_sagas(self._program):
@@ -214,10 +218,10 @@ class _Review:
                     unproved.append(name)
         if unproved:
             stated = derive(self._job, properties=unproved)
-            readings |= self._read_stuck(stated, is_full=is_full, has_own_budget=True)
+            readings |= self._search_stuck(stated, is_full=is_full, has_own_budget=True)
         return readings
 
-    def _read_stuck(
+    def _search_stuck(
         self, variant: JobVariant, *, is_full: bool, has_own_budget: bool = False
     ) -> dict[str, StuckReading]:
         """Search a variant for stuck states, and return the answer for each selected property.
@@ -228,9 +232,9 @@ class _Review:
         report = self._report
         runner = self._check.runner
         names = variant.properties or ()
-        spent = 0.0
+        work_spent = 0.0
         if not has_own_budget:
-            spent = sum(entry.work for entry in runner.log if entry.variant.startswith(LABEL))
+            work_spent = sum(entry.work for entry in runner.log if entry.variant.startswith(LABEL))
         with (
             catch_stop(runner.notice) as caught,
             enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
@@ -240,12 +244,13 @@ class _Review:
             system = variant.system if self._program.promises else report.system
             at_rest = [prop.name for prop in system.properties if isinstance(prop, Quiescent)]
             judged = tuple(name for name in names if name in at_rest)
-            growing = report.shortcut.unbounded if report.shortcut else frozenset()
-            work = math.inf if is_full else self._stuck_work - spent
+            unbounded = report.shortcut.unbounded if report.shortcut else frozenset()
+            work = math.inf if is_full else self._stuck_work - work_spent
             question = StuckQuestion(
-                variant.program, system, judged, report.statistics, growing=growing, work=work
+                variant.program, system, judged, report.statistics, growing=unbounded, work=work
             )
             return check_stuck_readings(self._check, question)
+        # This is reached only after a limit or Ctrl-C.
         return dict.fromkeys(names, StuckReading(doubt=caught.reason))
 
     def _excuse_stuck(
@@ -253,10 +258,10 @@ class _Review:
     ) -> Excuse:
         """Turn a stuck run into an excuse. `statement` is the line with which the spec could forbid it."""
         excuse = Excuse(reading.run, statement, name=name, counterexample=reading.counterexample)
-        return self._select_trace(result, excuse)
+        return self._keep_trace_if_needed(result, excuse)
 
-    def _select_trace(self, result: Result, excuse: Excuse) -> Excuse:
-        """Keep the counterexample, under the name of its excuse, only if that fails the check."""
+    def _keep_trace_if_needed(self, result: Result, excuse: Excuse) -> Excuse:
+        """Drop the counterexample of an excuse, unless it fails the check. It then gets the excuse's name."""
         violation = excuse.counterexample
         if violation and self._needs_full_search(result, excuse.name):
             return replace(excuse, counterexample=rename_result(violation, excuse.name))
@@ -289,9 +294,10 @@ class _Review:
             parts = [result for result in self.results if result.name in names]
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
-                self._check_guarantee(promise, parts[0], find_readings(self._program, promise))
+                safety, progress = parts[0], parts[-1]  # the same, if it has only one part
+                self._check_guarantee(promise, safety, find_readings(self._program, promise))
                 if promise in list_sagas(self._program):
-                    self._check_saga_ends(promise, parts[-1])
+                    self._check_saga_ends(promise, progress)
             elif self._relies_only_on_safety(parts):
                 readings = filter(self._is_safety_reading, find_readings(self._program, promise))
                 self._check_guarantee(promise, parts[0], readings)
@@ -318,22 +324,23 @@ class _Review:
 
         is_full = self._needs_full_search(result, STUCK)
         known = self._saga_ends.get(result.name)
-        says_never_stuck = known is None
+        says_never_stuck = known is None  # only then has `check_stuck_states` skipped it
         is_unlimited = is_full or says_never_stuck
         search = SagaEndSearch(
             self._job,
             promise,
-            read_stuck=partial(self._read_stuck, is_full=is_unlimited, has_own_budget=True),
+            read_stuck=partial(self._search_stuck, is_full=is_unlimited, has_own_budget=True),
             check_at_rest=partial(self._search.decide, is_full=is_full),
         )
 
-        finding = search.run(known or self._recall_stuck_readings([result.name]).get(result.name))
+        known = known or self._recall_stuck_readings([result.name]).get(result.name)
+        finding = search.run(known)
         if finding.assumption:
             self._assumptions.append(f"{result.name}: {finding.assumption}")
         if finding.doubt:
             doubt = _Doubt("the search for a saga that never ends was cut short", finding.doubt)
             self._doubts[result.name][STUCK] = doubt
-        return self._select_trace(result, finding.excuse) if finding.excuse else None
+        return self._keep_trace_if_needed(result, finding.excuse) if finding.excuse else None
 
     def _relies_only_on_safety(self, parts: list[Result]) -> bool:
         """Return whether a model expects a guarantee's safety part to hold, but not its part `…_at_rest`.
@@ -421,7 +428,7 @@ class _Review:
 
         reason = answer.doubt
         if not reason and self._may_get_stuck(promise, stated):
-            *_, stuck = self._read_stuck(variant, is_full=is_full).values()
+            *_, stuck = self._search_stuck(variant, is_full=is_full).values()
             if stuck.run:
                 return self._excuse_stuck(result, stuck, f"{statement} never stuck", name)
             reason = stuck.doubt
@@ -471,6 +478,7 @@ class _Review:
         ):
             runner.raise_if_stopped()
             return check_reading()
+        # This is reached only after a limit or Ctrl-C.
         doubt = _Doubt("the stricter checks were cut short", caught.reason)
         self._doubts[result.name][reading] = doubt
         return None
@@ -482,7 +490,8 @@ class _Review:
         """
         if stated.reading.premise in _CHANGED_MODELS:
             return False
-        is_reported = self._has_stuck_run(list_properties(self._program, promise)[-1])
+        progress_part = list_properties(self._program, promise)[-1]
+        is_reported = self._has_stuck_run(progress_part)
         return has_quiescent_part(self._program, stated.promise) and not is_reported
 
     def _derive_variant(self, stated: StatedReading) -> tuple[JobVariant, str]:
@@ -555,6 +564,5 @@ def _never_rests(result: Result) -> bool:
 def _name_reading(stated: StatedReading) -> str:
     """Return the word with which a model accepts the violation of a reading."""
     promise = stated.promise
-    return _CHANGED_MODELS.get(
-        stated.reading.premise, "_".join((promise.guarantee, *promise.words))
-    )
+    guarantee_with_options = "_".join((promise.guarantee, *promise.words))
+    return _CHANGED_MODELS.get(stated.reading.premise, guarantee_with_options)

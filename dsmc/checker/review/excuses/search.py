@@ -62,7 +62,8 @@ class ReadingSearch:
         key = key_of("reading", variant.program, settings)
         match cache.answers.get(key):
             case [bool(is_violated), str(clause), str(doubt)]:
-                if not (is_full and (is_violated or doubt)):  # the cache has no traces
+                may_need_trace = is_full and (is_violated or doubt)
+                if not may_need_trace:  # the cache has no traces
                     return Answer(is_violated, clause, doubt)
         answer = self._search(variant, is_full)
         # The budget is counted, so it would run out again. The user's limits may be raised.

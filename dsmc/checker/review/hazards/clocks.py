@@ -46,8 +46,8 @@ def find_stopped_clocks(system: y.System, clocks: Sequence[Clock]) -> Iterator[D
 
         # The common tick advances the clocks of all nodes, so the first stands for the others.
         now = read(system.variable(clock.variable), x.Lit(0, clock.role))
-        is_left_behind = conj(x.equal(now, x.number(clock.type.high)), system.within, tick.guard)
-        facts = compile_facts(sample.machine, [is_left_behind])
+        ticks_at_bound = conj(x.equal(now, x.number(clock.type.high)), system.within, tick.guard)
+        facts = compile_facts(sample.machine, [ticks_at_bound])
         if any(is_true(facts(state), 0) for state in sample):
             yield _describe(clock, system.variable(clock.variable).short_name)
 
@@ -66,8 +66,10 @@ def _ignores_bound(system: y.System, clock: Clock) -> bool:
 
     reads = [part for part in parts if _is_read_of(part, clock)]
     thresholds = [_find_threshold(part, clock) for part in parts]
-    harmless = [time for time in thresholds if time is not None and time < clock.type.high]
-    return len(reads) > len(harmless) and clock.type.high not in thresholds
+    below_bound = [time for time in thresholds if time is not None and time < clock.type.high]
+    has_other_reads = len(reads) > len(below_bound)
+    tests_bound = clock.type.high in thresholds
+    return has_other_reads and not tests_bound
 
 
 def _is_read_of(e: x.Expr, clock: Clock) -> bool:

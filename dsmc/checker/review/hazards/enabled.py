@@ -46,14 +46,15 @@ def compile_facts(machine: PythonMachine, conditions: Sequence[x.Expr]) -> Facts
     if not wide:
         return facts
     probes = {n: _list_probes(str(n), e) for n, e in wide.items()}
-    actions = tuple(action for group in probes.values() for action in group)
+    actions = tuple(action for witnesses in probes.values() for action in witnesses)
     prober = machine.for_system(replace(machine.system, init=(), actions=actions))
 
     def find_facts(state: State) -> int:
         bits = facts(state)
-        for number, group in probes.items():
-            if any(step.target is not None for step in prober.steps_from(state, group)):
-                bits = bits & ~may_be(number, False) | may_be(number, True)
+        for number, witnesses in probes.items():
+            if any(step.target is not None for step in prober.steps_from(state, witnesses)):
+                bits &= ~may_be(number, False)
+                bits |= may_be(number, True)
         return bits
 
     return find_facts

@@ -53,7 +53,8 @@ def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagno
     if not ticks or any(step.action in ticks for step in cycle.steps):
         return
     machine = _restrict(cycle.system, [replace(tick, guard=x.TRUE) for tick in ticks])
-    numbers = count(1)
+    # Time waits for the steps of punctual threads, and for declared deadlines.
+    numbers = count(1)  # for fresh names
     punctual = [complete_guard(a, numbers) for a in cycle.system.actions if a.origin.holds_time]
     declared = [a for a in cycle.system.actions if a.name in deadlines]
     guards = [build_enabled(a) for a in (*declared, *punctual)]
@@ -66,11 +67,12 @@ def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagno
         return any(step.target not in (None, state) for step in machine.steps_from(state))
 
     if all(map(awaits_tick, cycle.states)):
-        holding = next((s.action for s in cycle.steps if s.action.name in deadlines), None)
+        deadline = next((s.action for s in cycle.steps if s.action.name in deadlines), None)
+        has_place = cycle.prop.span.source.name
         yield Diagnostic(
             "D815",
             f"time stands still in the counterexample to `{cycle.prop.name}`",
-            cycle.prop.span if cycle.prop.span.source.name else (holding or ticks[0]).span,
+            cycle.prop.span if has_place else (deadline or ticks[0]).span,
             "its cycle repeats forever within one tick",
             "a real system cannot do this; let a timer limit how often the steps of the cycle run",
         )
@@ -82,10 +84,11 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
     Fairness demands only that the handler takes some message, so an endless stream of others can starve this
     one.
     """
-    met = {step.owed for step in cycle.steps if step.owed and _find_received(step)}
-    if not met:
+    # `owed` identifies the fairness obligation that a step fulfils.
+    fairness_met = {step.owed for step in cycle.steps if step.owed and _find_received(step)}
+    if not fairness_met:
         return
-    kinds = {m.kind.name for m in program.messages if not (m.fair or m.lossy)}
+    starvable_kinds = {m.kind.name for m in program.messages if not (m.fair or m.lossy)}
 
     # Each fair handler is cut down to its receipt, which shows the messages that it could take.
     receipts: dict[str, y.Action] = {}
@@ -93,7 +96,7 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
     for action in cycle.system.actions:
         for mark in action.body[:2]:  # a synchronous receipt comes later in its sender's step
             kind = told_kind(mark, "receive")
-            if kind in kinds and action.fairness is not y.Fairness.NONE:
+            if kind in starvable_kinds and action.fairness is not y.Fairness.NONE:
                 receipts[action.name] = replace(action, body=(mark,))
                 received_kinds[action.name] = kind
     machine = _restrict(cycle.system, list(receipts.values()))
@@ -101,7 +104,7 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
     is_removed = functools.cache(lambda message: _is_removed(message, cycle))
     for step in (step for state in cycle.states for step in machine.steps_from(state)):
         message = _find_received(step)
-        if message and step.owed in met and not is_removed(message):
+        if message and step.owed in fairness_met and not is_removed(message):
             kind = received_kinds[step.action.name]
             help = f"if every message must arrive, add `fair` to the declaration of `{kind}`"
             if program.message(kind).instance:

@@ -46,7 +46,7 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
     deadlines = [action for action in system.actions if action.name in names]
     if not deadlines:
         return
-    groups = list(_group(sample, deadlines))
+    groups = list(_group_deadlines(sample, deadlines))
     locking: list[y.Action] = []
     for state in sample:
         locks = (group.find_lock(state) for group in groups)
@@ -55,10 +55,11 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
             yield _describe_lock(locking, sample.list_steps_to(state))
             break
 
+    # Each deadline asserts, at its own place, that its guard is false after it has run.
     violated = (system.properties[number] for number in sample.violated)
-    failed = {prop.span for prop in violated if not y.is_time_passes(prop)}
+    failed_places = {prop.span for prop in violated if not y.is_time_passes(prop)}
     for action in deadlines:
-        if action.span in failed and action not in locking:
+        if action.span in failed_places and action not in locking:
             yield Diagnostic(
                 "D814",
                 f"the deadline `{action.origin.title}` can leave its guard true",
@@ -68,25 +69,25 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
             )
 
 
-def _group(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
+def _group_deadlines(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
     """Yield the groups of deadlines that may stop a clock.
 
     A drifting clock waits only for its own node. One role's slice is smaller than that of all.
     """
     system = sample.machine.system
     ticks = list_ticks(system)
-    drifting = {tick.origin.role for tick in ticks if tick.params}
-    shared = [a for a in deadlines if a.origin.role not in drifting]
-    common = [tick for tick in ticks if not tick.params]
+    drifting_roles = {tick.origin.role for tick in ticks if tick.params}
+    on_common_clock = [a for a in deadlines if a.origin.role not in drifting_roles]
+    common_ticks = [tick for tick in ticks if not tick.params]
     for role in system.roles:
-        own = [action for action in deadlines if action.origin.role == role.name]
-        if own and role.name in drifting:
+        of_role = [action for action in deadlines if action.origin.role == role.name]
+        if of_role and role.name in drifting_roles:
             for node in t.values(role):
-                yield _Group(sample, own, [], x.equal(me(role), x.Lit(node, role)))
-        elif own and common and own != shared:
-            yield _Group(sample, own, common)
-    if shared and common:
-        yield _Group(sample, shared, common)
+                yield _Group(sample, of_role, [], x.equal(me(role), x.Lit(node, role)))
+        elif of_role and common_ticks and of_role != on_common_clock:
+            yield _Group(sample, of_role, common_ticks)
+    if on_common_clock and common_ticks:
+        yield _Group(sample, on_common_clock, common_ticks)
 
 
 class _Group:
@@ -97,12 +98,14 @@ class _Group:
         sample: Sample,
         deadlines: list[y.Action],
         ticks: list[y.Action],
-        at: x.Expr = x.TRUE,
+        node_condition: x.Expr = x.TRUE,
     ) -> None:
         self._sample = sample
         self._deadlines = deadlines
         self._ticks = ticks
-        self._guards = [quantify(a.params, conj(at, inline_guard(a))) for a in deadlines]
+        self._guards = [
+            quantify(a.params, conj(node_condition, inline_guard(a))) for a in deadlines
+        ]
         self._facts = compile_facts(sample.machine, self._guards)
         self._tried: set[State] = set()
         self._steps_left = _GROUP_STEPS
@@ -114,8 +117,10 @@ class _Group:
         reach for one in which none is. It gives up if they are too many.
         """
         nearby = (state, *self._sample.list_faultless(state))
-        if self._steps_left <= 0 or not all(self._list_enabled(self._facts(s)) for s in nearby):
+        if self._steps_left <= 0:
             return []
+        if not all(self._list_enabled(self._facts(near)) for near in nearby):
+            return []  # time can pass now, or after one step
         machine, facts = self._slice
         start = machine.encode(self._sample.machine.decode(state))
         if start in self._tried:
@@ -126,12 +131,13 @@ class _Group:
         stack = [start]
         seen = {start}
         locking = set(self._list_enabled(facts(start)))
-        floor = self._steps_left - _CLOSURE_STEPS
+        give_up_below = self._steps_left - _CLOSURE_STEPS
         while stack:
             errors: list[int] = []
             successors = sample_successors(machine, stack.pop(), errors)
             self._steps_left -= len(successors) + 1
-            if self._steps_left < floor or len(successors) >= LOOK or machine.error in errors:
+            may_lack_successors = len(successors) >= LOOK or machine.error in errors
+            if self._steps_left < give_up_below or may_lack_successors:
                 return []
             for successor in reversed(successors):
                 if successor in seen:
