@@ -72,12 +72,12 @@ _OLD_SYSTEM = (
 _RESTARTED = "the search started again"
 _OTHER_VERSION = "from another version of dsmc"
 #: By whether this version wrote the proof.
-_UNUSED = {
+_UNUSED_PROOF = {
     True: "a finished proof in the checkpoint was not used: it is for another spec or other options",
     False: f"a finished proof {_OTHER_VERSION} was not used",
 }
 _UNUSED_RUN = f"a violation or witness {_OTHER_VERSION} was not used"
-_LIVENESS = "the liveness analysis started again, on the saved states"
+_LIVENESS_RESTARTED = "the liveness analysis started again, on the saved states"
 #: Precedes the path of the spec, relative to the directory of checkpoints.
 _OWNER = b"dsmc checkpoint of "
 #: The causes with which a hunt ends by itself.
@@ -133,7 +133,7 @@ def restore_library(job: Job, system: System, options: Options) -> Job:
     with suppress(Mistakes):  # a spec that needs the present library is not the saved one
         older = compile_job(restored, options.properties)
         refuse_unknown(restored, older, options.properties)
-        # The earlier formats depend on names and line numbers too.
+        # Checkpoints in earlier formats also depend on names and line numbers, which this hash omits.
         if work.released or hash_system(older) != hash_system(system):
             return restored
     return job
@@ -220,7 +220,7 @@ class CheckFolder:
         """
         self.path = path
         self._resume = options.resume
-        self._hash = functools.cache(hash_system)
+        self._hash_system = functools.cache(hash_system)
         self._work = work = SavedWork(path, with_results=options.resume)
         if work.searches and not options.resume:
             message = f"`{path}` already contains a checkpoint"
@@ -229,39 +229,44 @@ class CheckFolder:
             )
 
         allowed = options.reductions
-        self._label = Provenance(inputs, hash_reductions(allowed), corrections=list_names())
+        #: What is saved with each search about the check as a whole.
+        self._provenance = Provenance(inputs, hash_reductions(allowed), corrections=list_names())
         self._begins_unreduced = bool(allowed.after or options.to_the_end or not allowed.any)
         self._has_recalled = False
         self._is_new = not (work.searches or work.results)
 
         #: The saved searches that this check may be unable to continue: their transitions, by reductions.
-        self._outdated: dict[str, int] = {}
+        self._outdated_searches: dict[str, int] = {}
         #: The reductions of this check's searches, once it has come to those.
-        self._applied: set[str] = set() if allowed.any else {""}
+        self._applied_reductions: set[str] = set() if allowed.any else {""}
         for folder, manifest in work.searches.items():
-            self._examine(folder, manifest)
+            self._examine_search(folder, manifest)
         self._notes: list[str] = []
         if work.is_unreduced and allowed.any and not options.to_the_end:
             self._notes.append(_NO_REDUCTIONS)
 
         #: The finished proofs, and another version's results with a run, that have not been recalled.
-        self._unused = {path for path, result in work.results.items() if result.proved}
+        self._unused_proofs = {path for path, result in work.results.items() if result.proved}
         self._unused_runs = {
             path for path, result in work.results.items() if result.has_run and not result.is_ours
         }
 
         #: The corrections that apply to this spec, and the texts of those that saved work lacks.
         self._corrections = list_corrections(job, system) if options.resume else []
-        self._errors = work.explain_discards(self._corrections, system)
+        self._discard_reasons = work.explain_discards(self._corrections, system)
         generation = work.choose_generation(system)
-        self._label = replace(self._label, generation=generation, is_corrected=bool(self._errors))
+        self._provenance = replace(
+            self._provenance, generation=generation, is_corrected=bool(self._discard_reasons)
+        )
 
     def note_cache_hit(self) -> None:
         """Record that a result came from the cache, so that this version's saved proofs may go unused.
 
         The report would otherwise warn that they are for another spec or other options.
         """
-        self._unused = {path for path in self._unused if not self._work.results[path].is_ours}
+        self._unused_proofs = {
+            path for path in self._unused_proofs if not self._work.results[path].is_ours
+        }
 
     def has_inherited_work(self) -> bool:
         """Return whether another version of dsmc has done some of the saved work."""
@@ -273,7 +278,7 @@ class CheckFolder:
 
         See docs/design/backlogs.md for that rule of the liveness check.
         """
-        return self._label.generation <= Generation.RELEASE_494818C6
+        return self._provenance.generation <= Generation.RELEASE_494818C6
 
     def choose_reductions(self, allowed: Reductions, *, is_variant: bool) -> Reductions:
         """Return the settings of the reductions that rebuild the systems which the checkpoint has searched.
@@ -282,28 +287,29 @@ class CheckFolder:
         checkpoint from before reduced searches could be saved continues without any, except in a variant
         of the spec.
         """
-        is_plain = self._work.is_unreduced and not is_variant
-        return NO_REDUCTIONS if is_plain else allowed.revert(Generation(self._label.generation))
+        if self._work.is_unreduced and not is_variant:
+            return NO_REDUCTIONS
+        return allowed.revert(Generation(self._provenance.generation))
 
-    def _examine(self, folder: Path, saved: Manifest) -> None:
+    def _examine_search(self, folder: Path, saved: Manifest) -> None:
         """Examine a saved search, and raise `Mistakes` if it is for another model or other properties.
 
         If another version or other options wrote it, its states may not fit any search of this check. It
-        is then noted in `_outdated`, so that the report can explain a restart.
+        is then noted in `_outdated_searches`, so that the report can explain a restart.
         """
         identity = saved.identity
         if not identity.get("check"):
-            return
-        if not saved.is_released and identity["check"] != self._label.check:
+            return  # it has no hash of the inputs to compare
+        if not saved.is_released and identity["check"] != self._provenance.check:
             advice = "resume with the original spec, constants, faults, `--property` and `--all`"
             raise report_mismatch(self.path, "belongs to another model or other properties", advice)
 
         # The first search needs no note here, because its own `Checkpointer` reports on it.
         is_in_first_folder = folder == self.path or folder.name.startswith("migrated-")
         is_first = is_in_first_folder and (self._begins_unreduced or self._work.is_unreduced)
-        is_current = not saved.is_released and identity["allowed"] == self._label.allowed
+        is_current = not saved.is_released and identity["allowed"] == self._provenance.allowed
         if saved.extent.transitions and not (is_first or is_current):
-            self._outdated[identity["reductions"]] = saved.extent.transitions
+            self._outdated_searches[identity["reductions"]] = saved.extent.transitions
 
     def search(
         self,
@@ -332,25 +338,27 @@ class CheckFolder:
             supervisors=(),
             after=bool(attempt.after),  # type: ignore[arg-type]
         )
-        entry = self._locate(machine, query, request, attempt.part)
+        entry = self._locate_result(machine, query, request, attempt.part)
         labels = inherited.label_properties(machine.system)
-        self._label = replace(self._label, attempts=(*self._label.attempts, entry.stem[:16]))
-        label = self._describe(machine, query, attempt, labels)
+        self._provenance = replace(
+            self._provenance, attempts=(*self._provenance.attempts, entry.stem[:16])
+        )
+        provenance = self._describe_search(machine, query, attempt, labels)
         if search:
-            label = replace(label, task=hash_task(label, query, attempt, labels))
+            provenance = replace(provenance, task=hash_task(provenance, query, attempt, labels))
         if attempt.reason is not Reason.INITIAL:
-            self._applied.add(label.reductions)
+            self._applied_reductions.add(provenance.reductions)
 
         # First choice: this very search has finished before.
         asked = () if attempt.after else attempt.properties | {query.question.error}
-        if recalled := self._recall(entry, machine, query, request, attempt.part, asked):
+        if recalled := self._recall_result(entry, machine, query, request, attempt.part, asked):
             outcome, saved_milestones = recalled
-            self._outdated.pop(label.reductions, None)
+            self._outdated_searches.pop(provenance.reductions, None)
             if "partial_order" in outcome.statistics.applied:
                 # A release described this reduction in other words.
-                self._outdated = {
+                self._outdated_searches = {
                     reductions: transitions
-                    for reductions, transitions in self._outdated.items()
+                    for reductions, transitions in self._outdated_searches.items()
                     if "partial order" not in reductions
                 }
             _replay_progress(outcome, saved_milestones, watch)
@@ -368,9 +376,10 @@ class CheckFolder:
             return search(replace(plain, reason=Reason.SHORTEST_TRACE))
 
         # Second choice: another version's work on the same properties. Otherwise, run the search.
-        for path, older in self._inherit(label, labels, functools.partial(run, attempt, watch)):
+        resume = functools.partial(run, attempt, watch)
+        for path, older in self._inherit(provenance, labels, resume):
             if completed := inherited.complete(older, query, attempt, search_rest):
-                self._unused.discard(path)
+                self._unused_proofs.discard(path)
                 self._unused_runs.discard(path)
                 self._notes.append(_OLD_SYSTEM)
                 self._has_recalled |= path in self._work.results
@@ -378,21 +387,22 @@ class CheckFolder:
                 break
         else:
             outcome = run(
-                replace(attempt, config=replace(attempt.config, provenance=label)), record_progress
+                replace(attempt, config=replace(attempt.config, provenance=provenance)),
+                record_progress,
             )
-            if not (outcome.statistics.earlier or label.is_first):
-                self._note_losses(label)
+            if not (outcome.statistics.earlier or provenance.is_first):
+                self._note_outdated_searches(provenance)
 
-        self._note_resumption(outcome, label, attempt)
+        self._note_resumption(outcome, provenance, attempt)
         was_stopped = outcome.statistics.stopped or any(map(cause_of, outcome.list_stops()))
         if not was_stopped:
-            self._record(entry, machine, outcome, milestones, label, labels)
+            self._save_result(entry, machine, outcome, milestones, provenance, labels)
         return outcome
 
-    def _note_resumption(self, outcome: Outcome, label: Provenance, attempt: Attempt) -> None:
+    def _note_resumption(self, outcome: Outcome, provenance: Provenance, attempt: Attempt) -> None:
         """Keep the notes of a search for the report, and record whether it continued from saved states.
 
-        If it did, those states were usable after all, and are removed from `_outdated`.
+        If it did, those states were usable after all, and are removed from `_outdated_searches`.
         """
         self._notes += [note for note in outcome.notes if note != NO_TRACE]
         resumed_transitions = outcome.statistics.earlier
@@ -401,17 +411,17 @@ class CheckFolder:
 
         self._is_new = False  # the states may come from the folder of a renamed model
         # Their writer may have described the same reductions in other words, so match by size too.
-        self._outdated = {
+        self._outdated_searches = {
             reductions: transitions
-            for reductions, transitions in self._outdated.items()
-            if reductions != label.reductions and transitions != resumed_transitions
+            for reductions, transitions in self._outdated_searches.items()
+            if reductions != provenance.reductions and transitions != resumed_transitions
         }
         if outcome.graph_note and not attempt.budget.states:
-            self._notes.append(_LIVENESS)
+            self._notes.append(_LIVENESS_RESTARTED)
 
     def _inherit(
         self,
-        label: Provenance,
+        provenance: Provenance,
         labels: tuple[str, ...],
         resume: Callable[[inherited.SavedSearch], Outcome],
     ) -> Iterator[tuple[Path, Outcome]]:
@@ -419,56 +429,59 @@ class CheckFolder:
 
         That version compiled the spec differently, but its proofs are about the same spec. Its finished
         results come first. Then its most advanced search is continued by `resume`. Work is skipped if an
-        error that has since been corrected may have affected it. `label` describes the present search,
+        error that has since been corrected may have affected it. `provenance` describes the present search,
         and `labels` its properties.
         """
         work = self._work
-        if self._is_repeated(label) or not label.task:
+        if self._is_repeated(provenance) or not provenance.task:
             return
         for path, result in work.results.items():
             if result.rests_on_unchecked_states or result.may_lack_self_loops:
                 continue
-            is_same = result.task == label.task and not result.is_ours
-            if is_same and self._is_valid(result.corrections, result.switches):
+            has_same_task = result.task == provenance.task and not result.is_ours
+            if has_same_task and self._has_all_corrections(result.corrections, result.switches):
                 outcome, _ = read_outcome(path, work.read(path))
                 yield path, inherited.renumber(outcome, result.labels, labels)
 
         # Of the unfinished searches, only the most advanced one continues.
-        searches = sorted(work.searches.items(), key=lambda pair: -pair[1].extent.transitions)
-        for path, manifest in searches:
+        for path in sorted(work.searches, key=lambda path: -work.searches[path].extent.transitions):
+            manifest = work.searches[path]
             identity = manifest.identity
-            is_same = (identity.get("task"), identity.get("encoding")) == (label.task, ENCODING)
-            if not is_same or identity["writer"] == hash_package():
+            has_same_task = identity.get("task") == provenance.task
+            is_readable = identity.get("encoding") == ENCODING
+            if not (has_same_task and is_readable) or identity["writer"] == hash_package():
                 continue
-            saved = inherited.load_search(path, manifest, label, labels)
-            if saved and self._is_valid(identity["corrections"].split(), saved.claims["switches"]):
+            saved = inherited.load_search(path, manifest, provenance, labels)
+            if saved and self._has_all_corrections(
+                identity["corrections"].split(), saved.claims["switches"]
+            ):
                 yield path, resume(saved)
                 return
 
-    def _is_repeated(self, label: Provenance) -> bool:
+    def _is_repeated(self, provenance: Provenance) -> bool:
         """Return whether the check that saved a search also made this one, on exactly the same system.
 
-        `label.attempts` has the keys of this check's searches so far, and ends with that of the present one.
+        `provenance.attempts` has the keys of this check's searches so far, with the present one last.
         """
         saved = (search.identity.get("attempts", "") for search in self._work.searches.values())
-        return any(label.attempts[-1] in attempts for attempts in saved)
+        return any(provenance.attempts[-1] in attempts for attempts in saved)
 
-    def _note_losses(self, label: Provenance) -> None:
+    def _note_outdated_searches(self, provenance: Provenance) -> None:
         """Note the saved searches of another version that had the same task as one that has started afresh.
 
         The report then explains why their states were not used.
         """
-        if self._is_repeated(label) and not label.required:
+        if self._is_repeated(provenance) and not provenance.required:
             return
         for saved in self._work.searches.values():
             identity = saved.identity
-            *_, its_attempt = identity.get("attempts", "").split(" ")
-            if its_attempt in label.attempts[:-1]:
+            *_, last_attempt = identity.get("attempts", "").split(" ")
+            if last_attempt in provenance.attempts[:-1]:
                 continue  # an earlier search of this check has dealt with it
-            if identity.get("task") == label.task and identity["writer"] != hash_package():
-                self._outdated[identity["reductions"]] = saved.extent.transitions
+            if identity.get("task") == provenance.task and identity["writer"] != hash_package():
+                self._outdated_searches[identity["reductions"]] = saved.extent.transitions
 
-    def _is_valid(self, known: Collection[str], switches: Collection[str]) -> bool:
+    def _has_all_corrections(self, known: Collection[str], switches: Collection[str]) -> bool:
         """Return whether saved work is free of all the errors that later versions have corrected.
 
         `known` names the corrections that its writer had, and `switches` the reductions that it used.
@@ -478,7 +491,7 @@ class CheckFolder:
             correction.name in known for correction in select_for(self._corrections, switches)
         )
 
-    def _list_required(self, switches: Collection[str]) -> tuple[str, ...]:
+    def _list_required_corrections(self, switches: Collection[str]) -> tuple[str, ...]:
         """Return the corrections that saved work must have had, even if it is for exactly the same system.
 
         These fixed an engine, an observer or one of the reductions in `switches`. An error in compiling
@@ -498,13 +511,13 @@ class CheckFolder:
         A hunt that a limit interrupted is not saved, so a resumed check repeats it.
         """
         request = replace(hunt, part=None)
-        entry = self._locate(machine, query, request, hunt.part)
-        if recalled := self._recall(entry, machine, query, request, hunt.part):
+        entry = self._locate_result(machine, query, request, hunt.part)
+        if recalled := self._recall_result(entry, machine, query, request, hunt.part):
             outcome, _ = recalled
             return outcome
         outcome = run(hunt)
         if outcome.statistics.cause in _HUNT_ENDS:
-            self._record(entry, machine, outcome, (), self._label, ())
+            self._save_result(entry, machine, outcome, (), self._provenance, ())
         return outcome
 
     def add_notes(self, report: Report) -> Report:
@@ -517,18 +530,25 @@ class CheckFolder:
         stops = (report.statistics.stopped, *(result.note for result in report.results))
         is_resumable = any(cause_of(stop) in RESUMABLE for stop in stops)
         is_discarded = any(isinstance(note, MigrationNote) for note in notes)
-        if self._applied or not is_resumable:  # else it stopped before it could compare them
-            notes += map(self._explain_restart, self._outdated)
-            notes += (_UNUSED[self._work.results[path].is_ours] for path in sorted(self._unused))
-            if self._unused_runs and self._errors:
+        # A check that stopped before it chose its reductions may still use the saved work when resumed.
+        if self._applied_reductions or not is_resumable:
+            notes += map(self._explain_restart, self._outdated_searches)
+            notes += (
+                _UNUSED_PROOF[self._work.results[path].is_ours]
+                for path in sorted(self._unused_proofs)
+            )
+            if self._unused_runs and self._discard_reasons:
                 notes.append(_UNUSED_RUN)
-            has_old_proof = any(not self._work.results[path].is_ours for path in self._unused)
-            is_discarded |= bool(self._outdated or has_old_proof or self._unused_runs)
+            has_old_proof = any(
+                not self._work.results[path].is_ours for path in self._unused_proofs
+            )
+            is_discarded |= bool(self._outdated_searches or has_old_proof or self._unused_runs)
 
-        if is_discarded and (corrections := "; ".join(dict.fromkeys(self._errors))):
+        if is_discarded and (corrections := "; ".join(dict.fromkeys(self._discard_reasons))):
             notes.append(f"corrected since then, and possibly relevant to this spec: {corrections}")
-        has_old_reductions = self._label.generation <= Generation.RELEASE_CF67BFBE
-        if is_resumable and has_old_reductions and self._applied - {""}:
+        has_old_reductions = self._provenance.generation <= Generation.RELEASE_CF67BFBE
+        is_reduced = any(self._applied_reductions)  # "" stands for an unreduced search
+        if is_resumable and has_old_reductions and is_reduced:
             notes.append(_OLD_REDUCTIONS)
 
         if self._resume and self._is_new:
@@ -543,7 +563,7 @@ class CheckFolder:
         listed = reductions or "none"
         reason = (
             f"has the same reductions ({listed}), but is from another version or other options"
-            if reductions in self._applied
+            if reductions in self._applied_reductions
             else f"was reduced differently ({listed})"
         )
         if self._work.released and self._work.released.is_lost(listed):
@@ -552,7 +572,7 @@ class CheckFolder:
             f"migrated the checkpoint: it {reason}, so its states were left intact and {_RESTARTED}"
         )
 
-    def _describe(
+    def _describe_search(
         self, machine: PythonMachine, query: Query, attempt: Attempt, labels: Sequence[str]
     ) -> Provenance:
         """Return the description that is saved with the states and the result of a search.
@@ -564,23 +584,25 @@ class CheckFolder:
         limit = query.limits.states
         released = self._work.released
         return replace(
-            self._label,
+            self._provenance,
             reductions=describe([attempt.part]) if attempt.part else "",
-            required=self._list_required(inherited.list_part_switches(attempt.part)),
+            required=self._list_required_corrections(inherited.list_part_switches(attempt.part)),
             claims=inherited.describe_claims(query, attempt, labels),
             is_first=attempt.reason is Reason.INITIAL and not query.facts.is_variant,
             has_budget=budget is not None and (limit is None or budget < limit),
             recognise=functools.partial(released.recognise, machine.system) if released else None,
         )
 
-    def _locate(
+    def _locate_result(
         self, machine: PythonMachine, query: Query, request: Attempt | Hunt, part: Reduced | None
     ) -> Path:
         """Return the file for the result of a search. Its name is a hash of the system and the request."""
-        key = hash_request(self._label.check, self._hash(machine.system), query, request, part)
+        key = hash_request(
+            self._provenance.check, self._hash_system(machine.system), query, request, part
+        )
         return self.path / "results" / f"{key}.json"
 
-    def _recall(
+    def _recall_result(
         self,
         entry: Path,
         machine: PythonMachine,
@@ -598,8 +620,8 @@ class CheckFolder:
         work = self._work
         released = work.released
         systems = (machine.system, part.system) if part else (machine.system,)
-        older = released.locate(machine.system, query, request, part) if released else ()
-        for path in chain([entry], older):
+        older_paths = released.locate(machine.system, query, request, part) if released else ()
+        for path in chain([entry], older_paths):
             if path not in work.results:
                 continue
             result = work.results[path]
@@ -610,25 +632,25 @@ class CheckFolder:
                 continue
             if released and path != entry:
                 errors = released.list_errors(result, *systems)
-                self._errors += errors
+                self._discard_reasons += errors
                 if errors:
                     continue
-            required = set(self._list_required(result.switches))
+            required = set(self._list_required_corrections(result.switches))
             if required.issubset(result.corrections):
                 self._has_recalled = True
-                self._unused.discard(path)
+                self._unused_proofs.discard(path)
                 self._unused_runs.discard(path)
                 return read_entry(path, work.read(path, asked), machine)
         return None
 
     @overtime()  # the result would be lost
-    def _record(
+    def _save_result(
         self,
         entry: Path,
         machine: PythonMachine,
         outcome: Outcome,
         milestones: Sequence[Progress],
-        label: Provenance,
+        provenance: Provenance,
         labels: Sequence[str],
     ) -> None:
         """Save the result of a finished search, unless it casts doubt on a reduction.
@@ -638,7 +660,7 @@ class CheckFolder:
         if outcome.doubts:
             return
         try:
-            write_entry(entry, machine, outcome, milestones, label, labels)
+            write_entry(entry, machine, outcome, milestones, provenance, labels)
         except OSError as error:
             text = f"{RESULT_UNSAVED}: {error.strerror or error}: {entry}"
             self._notes.append(Caveat(CaveatKind.UNSAVED_WORK, text))

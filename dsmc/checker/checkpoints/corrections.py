@@ -74,8 +74,8 @@ class Correction(Frozen):
 
 
 #: The words without which a spec's own code cannot wait, and the faults that make nothing wait.
-_WAITING = {"await", "receive", "lock", "require", "pick", "synchronous", "take", "deadlock"}
-_WAITING |= {"while", "loop"}  # one that changes nothing is blocked
+_WAITING_WORDS = {"await", "receive", "lock", "require", "pick", "synchronous", "take", "deadlock"}
+_WAITING_WORDS |= {"while", "loop"}  # one that changes nothing is blocked
 _NONBLOCKING_FAULTS = ("crash", "restart", "lose", "duplicate")
 
 
@@ -112,7 +112,7 @@ def _has_fault(job: Job, *names: str) -> bool:
     return any(line.startswith(names) for line in _list_faults(job))
 
 
-def _has(system: System, *kinds: type) -> bool:
+def _has_property(system: System, *kinds: type) -> bool:
     return any(isinstance(prop, kinds) for prop in system.properties)
 
 
@@ -122,21 +122,21 @@ def _may_hide_deadlock(job: Job, system: System) -> bool:
     They counted a lost connection, a delivery timeout or a rebalance as progress. Only `no deadlock` is
     affected, because these steps never kept a system from being quiescent.
     """
-    if not _has(system, NoDeadlock):
+    if not _has_property(system, NoDeadlock):
         return False
     may_wait = (
-        _WAITING & _list_words(job)
+        _WAITING_WORDS & _list_words(job)
         or _uses(job, "rpc")
         or _uses(job, "database")
         or not all(line.startswith(_NONBLOCKING_FAULTS) for line in _list_faults(job))
     )
-    is_interrupted = _enables(job, "queue", "TIMEOUTS") or _enables(job, "topic", "REBALANCES")
-    return _enables(job, "database", "DISCONNECTS") or (is_interrupted and bool(may_wait))
+    may_redeliver = _enables(job, "queue", "TIMEOUTS") or _enables(job, "topic", "REBALANCES")
+    return _enables(job, "database", "DISCONNECTS") or (may_redeliver and bool(may_wait))
 
 
 def _may_force_cancellation(job: Job, system: System) -> bool:
     """Return whether a verdict may depend on a cancelled handler, which used to count as progress."""
-    return _enables(job, "rpc", "CANCELLATIONS") and _has(system, Temporal, *AT_REST)
+    return _enables(job, "rpc", "CANCELLATIONS") and _has_property(system, Temporal, *AT_REST)
 
 
 def _may_miss_interruption(job: Job, _: System) -> bool:
@@ -172,11 +172,12 @@ def _may_starve_component(job: Job, system: System) -> bool:
 
     The spec's own messages count as one more. Earlier versions let one of these starve the others.
     """
-    declaring = {message.kind.name: message.instance for message in unchosen(job).messages}
-    instances = defaultdict[str, set[str]](set)
+    component_of = {message.kind.name: message.instance for message in unchosen(job).messages}
+    components_by_role = defaultdict[str, set[str]](set)
     for origin in (action.origin for action in system.actions if action.origin.receives):
-        instances[origin.role].add(declaring[origin.receives])
-    return _has(system, Temporal) and any(len(some) > 1 for some in instances.values())
+        components_by_role[origin.role].add(component_of[origin.receives])
+    has_shared_receiver = any(len(components) > 1 for components in components_by_role.values())
+    return _has_property(system, Temporal) and has_shared_receiver
 
 
 def _may_defer_ghost(job: Job) -> bool:
@@ -190,9 +191,11 @@ def _may_defer_ghost(job: Job) -> bool:
     ghosts.discard(":")
 
     nodes = _list_nodes(job)
-    at_once = {id(part) for node in nodes if isinstance(node, ast.Atomic) for part in inside(node)}
+    in_atomic = {
+        id(part) for node in nodes if isinstance(node, ast.Atomic) for part in inside(node)
+    }
     updates = (node for node in nodes if isinstance(node, ast.Assign | ast.CallStatement))
-    deferred = (update for update in updates if id(update) not in at_once)
+    deferred = (update for update in updates if id(update) not in in_atomic)
     return any(ghosts.intersection(normalise(update.span.text).split()) for update in deferred)
 
 
@@ -214,8 +217,8 @@ def _may_accept_stray_reply(job: Job, _: System) -> bool:
     only if the spec sends it itself, or a fault forges or alters it.
     """
     sends = (n for n in _list_nodes(job) if isinstance(n, ast.Send | ast.Broadcast | ast.Reply))
-    is_sent = any("Reply" in normalise(node.span.text).split() for node in sends)
-    return _uses(job, "rpc") and (is_sent or _has_fault(job, BYZANTINE, CORRUPT))
+    sends_reply = any("Reply" in normalise(node.span.text).split() for node in sends)
+    return _uses(job, "rpc") and (sends_reply or _has_fault(job, BYZANTINE, CORRUPT))
 
 
 def _may_throw_in_consumer(job: Job, _: System) -> bool:
@@ -238,7 +241,7 @@ def _may_miss_constant_condition(job: Job, _: System) -> bool:
         threads = [simplify_block(process.body) for process in code.processes]
         for body in (*threads, *(simplify_block(action.body) for action in code.actions)):
             if simplify_block(fold_conditions(body, functions, {})) != body:
-                return True
+                return True  # `fold_conditions` has found one that `simplify` alone had left
         for body in filter(has_duration, threads):
             tests = (e for e in s.all_exprs(body) if e.type == BOOL and not isinstance(e, Lit))
             if any(decide(test, functions, {}) is not None for test in tests):
@@ -262,7 +265,7 @@ def _has_unreachable_wait(job: Job, _: System) -> bool:
     return False
 
 
-def _may_infer_from_faults(job: Job, _: System) -> bool:
+def _faults_change_punctuality(job: Job, _: System) -> bool:
     """Return whether applying the faults and their budgets changes which threads time waits for.
 
     Earlier versions inferred these *punctual* threads from the code with its faults, and this one does not.
@@ -289,8 +292,10 @@ def _may_wait_for_fault(job: Job, system: System) -> bool:
     if not any(action.origin.construct is Construct.TICK for action in system.actions):
         return False
     words = _list_words(job)
+    # A step whose `require` or `pick` blocks may be able to run only by throwing before that.
     may_only_throw = _has_fault(job, *THROWING) and not words.isdisjoint({"require", "pick"})
-    return {"emit", "fault"} <= words or may_only_throw
+    may_emit_fault = {"emit", "fault"} <= words
+    return may_emit_fault or may_only_throw
 
 
 def _list_recorded_methods(system: System, observer: Observer) -> set[str]:
@@ -301,17 +306,18 @@ def _list_recorded_methods(system: System, observer: Observer) -> set[str]:
     return {observer.occasions[event.event].method for event in find_all_events(system, observer)}
 
 
-def _judges_searches_as_reads(_: Job, system: System) -> bool:
+def _depends_on_absent_rows(_: Job, system: System) -> bool:
     """Return whether a guarantee of a database depends on a scan that finds a row absent.
 
     Earlier versions ignored such absences.
     """
-    names = [
+    guarantees = [
         observer.promise.guarantee
         for observer in system.observers
         if observer.has_searches and "search" in _list_recorded_methods(system, observer)
     ]
-    return any(list_parts(Subject.TRANSACTIONS, name)[0].name in SEARCH_RULES for name in names)
+    first_parts = (list_parts(Subject.TRANSACTIONS, guarantee)[0] for guarantee in guarantees)
+    return any(part.name in SEARCH_RULES for part in first_parts)
 
 
 def _observes_anomaly(_: Job, system: System) -> bool:
@@ -342,6 +348,7 @@ def _may_choose_pending_results(_: Job, system: System) -> bool:
         for observer in system.observers
         if observer.promise.guarantee == "sequential"
     )
+    # The method has a result, and its rule gives no expression that computes it.
     return any(
         method.answers is not None and rule.answered is None
         for history in histories
@@ -368,21 +375,22 @@ def _has_undefined_start(_: Job, system: System) -> bool:
     return False
 
 
-def _keeps_unselected_mapping(_: Job, system: System) -> bool:
+def _has_unselected_mapping(_: Job, system: System) -> bool:
     """Return whether a `refines` is not selected. `no_range_error` once did not cover its mapping then."""
-    names = {prop.name for prop in system.properties}
+    selected = {prop.name for prop in system.properties}
     return any(
-        observer.refines and names.isdisjoint(observer.properties) for observer in system.observers
+        observer.refines and selected.isdisjoint(observer.properties)
+        for observer in system.observers
     )
 
 
-def _has_two_part_guarantee(_: Job, system: System) -> bool:
+def _checks_whole_guarantee(_: Job, system: System) -> bool:
     """Return whether some guarantee is checked with all its properties, also those for quiescent states.
 
     Earlier monitors could miss the quiescent states that follow a violation.
     """
-    names = {prop.name for prop in system.properties}
-    return any(names.issuperset(observer.properties) for observer in system.observers)
+    selected = {prop.name for prop in system.properties}
+    return any(selected.issuperset(observer.properties) for observer in system.observers)
 
 
 def _infers_availability(job: Job, system: System) -> bool:
@@ -401,12 +409,12 @@ def _splits_servers(job: Job, _: System) -> bool:
     return unchosen(job).server_split is not None
 
 
-def _infers_refusals(job: Job, system: System) -> bool:
+def _checks_availability_with_aborts(job: Job, system: System) -> bool:
     """Return whether `available` may meet an abort, which could once count as a response even if forced."""
     return "abort" in _list_words(job) and _infers_availability(job, system)
 
 
-def _may_cut_before_hook(job: Job, system: System) -> bool:
+def _may_crash_before_hook(job: Job, system: System) -> bool:
     """Return whether a crash can interrupt a hook that begins with a loop, a `match` or a call.
 
     In earlier versions, a crash before the first statement of `on start` or `on restart` could skip that
@@ -424,8 +432,8 @@ def _may_cut_before_hook(job: Job, system: System) -> bool:
         return any(map(begins_with_control_flow, children(node)))
 
     hooks = (node for node in _list_nodes(job) if isinstance(node, ast.Hook))
-    is_cut = any(action.origin.whole for action in system.actions)
-    return is_cut and any(
+    has_interrupted_action = any(action.origin.whole for action in system.actions)
+    return has_interrupted_action and any(
         hook.event != "crash" and begins_with_control_flow(hook.body) for hook in hooks
     )
 
@@ -435,8 +443,8 @@ def _compares_constructor(job: Job, _: System) -> bool:
 
     That may build a variant or a record. A value outside its range there used to be a range error.
     """
-    is_tested = not _list_words(job).isdisjoint({"network", "enabled"})
-    kinds = ast.Pattern | ast.Call if is_tested else ast.Pattern
+    tests_messages_or_steps = not _list_words(job).isdisjoint({"network", "enabled"})
+    kinds = ast.Pattern | ast.Call if tests_messages_or_steps else ast.Pattern
     arguments = (a for node in _list_nodes(job) if isinstance(node, kinds) for a in node.arguments)
     return any(isinstance(part, ast.Call) for argument in arguments for part in inside(argument))
 
@@ -478,30 +486,32 @@ def _may_miss_shared_step(job: Job, system: System) -> bool:
 
     In earlier versions, such a step could stop with its nodes, or run unnoticed by properties.
     """
-    copies = [action for action in system.actions if action.origin.hosts]
-    if any(param.name == HOST for action in copies for param in action.params):
+    shared_steps = [action for action in system.actions if action.origin.hosts]
+    if any(param.name == HOST for action in shared_steps for param in action.params):
         return True
-    words = {"callback", "enabled", "by", "scenario", MUTATE}
-    return bool(copies) and not words.isdisjoint(_list_words(job))
+    words_that_name_steps = {"callback", "enabled", "by", "scenario", MUTATE}
+    return bool(shared_steps) and not words_that_name_steps.isdisjoint(_list_words(job))
 
 
-def _watches_deadlines(_: Job, system: System) -> bool:
+def _checks_deadline_cycles(_: Job, system: System) -> bool:
     """Return whether the check that time passes also looks for deadlines that enable each other forever.
 
     Earlier versions did not notice that these stop time.
     """
+    # `STANDSTILL` is the message of the check that looks only at threads.
     return any(is_time_passes(prop) and prop.doc != STANDSTILL for prop in system.properties)
 
 
-def _matches_responses(_: Job, system: System) -> bool:
-    """Return whether `available` records which operation is pending, to recognise its response.
+def _records_pending_operation(_: Job, system: System) -> bool:
+    """Return whether the system has the variable in which `available` records a client's pending operation.
 
-    Earlier versions could take the end of another operation as the response.
+    Earlier versions of dsmc lacked it, and could take the end of another operation for the response. It
+    exists only if clients have several kinds of operation, which are the specs that were affected.
     """
     return any(variable.name == f"{variable.subject}.pending" for variable in system.variables)
 
 
-def _may_hold_up_serve(_: Job, system: System) -> bool:
+def _records_fault_occurrence(_: Job, system: System) -> bool:
     """Return whether the system records that a fault has occurred, as it does for `SLOW_TIMEOUTS`.
 
     Earlier versions could exclude a timeout although a fault had held up a wait in `serve`.
@@ -524,7 +534,7 @@ def _may_miss_last_copy(job: Job, system: System) -> bool:
 
     Earlier versions could miss such a fair run under an unlimited `duplicate`.
     """
-    return _has(system, Temporal) and may_miss_receipts(unchosen(job), system)
+    return _has_property(system, Temporal) and may_miss_receipts(unchosen(job), system)
 
 
 def _may_hide_failed_observer(_: Job, system: System) -> bool:
@@ -533,7 +543,8 @@ def _may_hide_failed_observer(_: Job, system: System) -> bool:
     An observer that lacked memory left a placeholder for its state. Loading finds that in a stored state,
     but not in one that `explore while` excludes.
     """
-    return bool(system.observers) and system.within != TRUE
+    has_explore_while = system.within != TRUE
+    return bool(system.observers) and has_explore_while
 
 
 #: Before this correction, a checkpoint could hold a placeholder for the state of a failed observer.
@@ -621,12 +632,12 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "unselected-mapping",
         "`no_range_error` did not cover the mapping of an unselected `refines`",
-        _keeps_unselected_mapping,
+        _has_unselected_mapping,
     ),
     Correction(
         "rest-after-alarm",
         "a monitor could miss the quiescent states after a violation of its guarantee",
-        _has_two_part_guarantee,
+        _checks_whole_guarantee,
         is_in_system=False,
         switches=("monitors",),
     ),
@@ -643,7 +654,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "forced-abort",
         "`available` took some aborts as responses, although a partition had forced them",
-        _infers_refusals,
+        _checks_availability_with_aborts,
     ),
     Correction(
         "integer-overflow",
@@ -665,7 +676,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "punctual-by-budget",
         "a fault or its budget could change which threads are punctual",
-        _may_infer_from_faults,
+        _faults_change_punctuality,
     ),
     Correction(
         "mutated-empty-action",
@@ -675,7 +686,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "crash-before-start",
         "a crash before the first statement of `on start` or `on restart` could skip that code",
-        _may_cut_before_hook,
+        _may_crash_before_hook,
     ),
     Correction(
         "variant-out-of-range",
@@ -727,12 +738,12 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "deadline-cycle",
         "deadlines that enable each other could stop time unnoticed",
-        _watches_deadlines,
+        _checks_deadline_cycles,
     ),
     Correction(
         "stray-response",
         "`available` took the end of another operation as a response",
-        _matches_responses,
+        _records_pending_operation,
     ),
     Correction(
         "saved-variable",
@@ -769,7 +780,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "missed-row",
         "some guarantees of a database ignored that a scan had found a row absent",
-        _judges_searches_as_reads,
+        _depends_on_absent_rows,
         is_in_system=False,
     ),
     Correction(
@@ -815,7 +826,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "held-up-handler",
         "`SLOW_TIMEOUTS` could exclude a timeout although a fault had held up a wait in `serve`",
-        _may_hold_up_serve,
+        _records_fault_occurrence,
     ),
     Correction(
         "visible-call-number",

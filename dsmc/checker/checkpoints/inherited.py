@@ -124,7 +124,7 @@ class SavedSearch(Frozen):
         config = replace(attempt.config, checkpoint=str(self.folder), provenance=self.provenance)
         graph_note = ""
         with open_space(self.machine, goal, config, limits, self.hints.symmetric) as space:
-            result = explore(space, goal, limits, lambda now: watch(self._renumber(now)))
+            result = explore(space, goal, limits, lambda now: watch(self._renumber_progress(now)))
             ledger = record_search(result)
             if attempt.liveness:
                 hints = self.hints if self._is_reduced else None
@@ -135,7 +135,7 @@ class SavedSearch(Frozen):
                 graph_note = checked.note
 
         if self._find_claimed("alarms") & result.hit:
-            ledger = ledger.retract()
+            ledger = ledger.retract()  # after such a violation, the reductions prove nothing
         else:
             ledger = ledger.retract(ledger.proved - self._find_claimed("proves"))
 
@@ -177,10 +177,10 @@ class SavedSearch(Frozen):
         alarms = self._find_claimed("alarms")
         return replace(goal, stop_at_any=goal.stop_at_any | alarms, untraced=all_properties)
 
-    def _renumber(self, now: Progress) -> Progress:
+    def _renumber_progress(self, now: Progress) -> Progress:
         """Return a report of progress with the present property numbers in place of the saved ones."""
         if isinstance(now, SliceProgress):
-            now = replace(now, milestones=tuple(map(self._renumber, now.milestones)))
+            now = replace(now, milestones=tuple(map(self._renumber_progress, now.milestones)))
         return replace(now, decided=frozenset(self.numbers[n] for n in now.decided), find_run=None)
 
 
@@ -218,8 +218,11 @@ def renumber(found: Outcome, stored: Sequence[str], labels: Sequence[str]) -> Ou
 
     `stored` has the label of each property when the outcome was saved, and `labels` has the present ones.
     """
-    entries = found.ledger.entries.items()
-    kept = {labels.index(stored[n]): entry for n, entry in entries if stored[n] in labels}
+    kept = {
+        labels.index(stored[old_number]): entry
+        for old_number, entry in found.ledger.entries.items()
+        if stored[old_number] in labels
+    }
     return replace(found, ledger=Ledger(kept))
 
 
@@ -235,18 +238,20 @@ def complete(
     ledger = found.ledger
     statistics = found.statistics
     probes = query.question.probes | query.question.temporal_probes
-    hit = frozenset(ledger.runs)
+    with_runs = frozenset(ledger.runs)
     is_paused = statistics.cause in (*RESUMABLE, Cause.ABANDONED)
-    if query.question.error in hit or found.pump or not (ledger.proved or is_paused):
+    if query.question.error in with_runs or found.pump or not (ledger.proved or is_paused):
         return None
 
     # A search that is only paused can decide its open properties later, so only its runs are needed now.
-    missing = hit if is_paused else list_asked(query, attempt) - ledger.proved
+    missing = with_runs if is_paused else list_asked(query, attempt) - ledger.proved
     missing -= probes
-    if missing & query.question.temporal or (missing and attempt.liveness and attempt.part):
+    is_reduced_liveness = attempt.liveness and attempt.part
+    if missing & query.question.temporal or (missing and is_reduced_liveness):
         return None
 
-    kept = Ledger(dict.fromkeys(hit & probes, RunFound(NOT_TOLD)))
+    # A probe only tests another property for vacuity, so it is enough to know that it has a run.
+    kept = Ledger(dict.fromkeys(with_runs & probes, RunFound(NOT_TOLD)))
     kept += ledger.select(ledger.proved | ledger.open.keys())
     if statistics.applied:
         # The levels of a reduced system need not be the lengths of runs.

@@ -132,6 +132,7 @@ def read_outcome(path: Path, data: JsonObject) -> tuple[Outcome, tuple[Progress,
         milestones = load_milestones(data["milestones"])
     except (KeyError, TypeError, ValueError):
         raise report_damage(path) from None
+    # All of its work was done by an earlier check, and takes no time in this one.
     statistics = findings.outcome.statistics
     statistics = replace(statistics, seconds=0.0, preparation=0.0, earlier=statistics.transitions)
     return replace(findings.outcome, statistics=statistics), milestones

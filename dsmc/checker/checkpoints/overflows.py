@@ -44,14 +44,14 @@ def may_narrow_wrongly(_: Job, system: System) -> bool:
     It tried only the values within the bounds that the code's conditions imply. Computing a bound could
     overflow if the chosen value was multiplied.
     """
-    names = {
+    chosen = {
         choice.name
         for action in system.actions
         for choice in list_choices(action.params, action.body)
     }
-    names.update(choice.name for choice in list_choices((), system.init))
+    chosen.update(choice.name for choice in list_choices((), system.init))
     products = (e for e in list_expressions(system) if isinstance(e, x.Apply) and e.op is Op.MUL)
-    factors = names & {name for e in products for name in x.free_names(e)}
+    factors = chosen & {name for e in products for name in x.free_names(e)}
     return any(has_overflowing_bound(e, name) for name in factors for e in list_expressions(system))
 
 

@@ -18,13 +18,16 @@ from dsmc.search.native.checkpoint.identity import hash_text
 from dsmc.search.native.checkpoint.systems import hash_system
 
 #: These need a switch that is older than they are, and its checkpoints do not list them as turned off.
-_LATER_PARTS = ("abandoned_requests",)
+_DEPENDENT_SWITCHES = ("abandoned_requests",)
 
 
 def hash_reductions(allowed: Reductions) -> str:
     """Return a hash of what the options say about reductions. A new switch does not change it."""
     disabled = (name for name in SWITCHES if not allowed.allows(name))
-    listed = (name for name in disabled if name not in _LATER_PARTS or not getattr(allowed, name))
+    # A dependent switch counts only if it was turned off itself, and not through the one that it needs.
+    listed = (
+        name for name in disabled if name not in _DEPENDENT_SWITCHES or not getattr(allowed, name)
+    )
     off = sorted(listed) if allowed.any else "all"
     return hash_text(json.dumps([off, bool(allowed.after), bool(allowed.patience)]))
 
@@ -49,13 +52,13 @@ def hash_request(
             sorted(claimed.proves),
             sorted(claimed.shortest),
         ]
-    sets = [
+    property_sets = [
         sorted(request.properties),
         sorted(query.question.stop_at_any),
         sorted(query.question.probes),
     ]
-    work = request.work if isinstance(request, Hunt) else _describe(request)
-    asked = [
+    work = request.work if isinstance(request, Hunt) else _list_settings(request)
+    settings = [
         request.reason.name,
         request.seed,
         work,
@@ -63,7 +66,7 @@ def hash_request(
         query.question.fair,
         query.policy.minimises,
     ]
-    return hash_text(json.dumps([inputs, system, claims, sets, asked]))
+    return hash_text(json.dumps([inputs, system, claims, property_sets, settings]))
 
 
 def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequence[str]) -> str:
@@ -75,19 +78,21 @@ def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequenc
     """
     if attempt.reason is Reason.SHORTEST_TRACE or len(set(labels)) < len(labels):
         return ""
-    sets = [
+    property_sets = [
         sorted(labels[n] for n in properties)
         for properties in (list_asked(query, attempt), query.question.probes)
     ]
-    asked = [
+    settings = [
         attempt.reason.name,
-        _describe(attempt),
+        _list_settings(attempt),
         query.question.exhaustive,
         query.question.fair,
     ]
-    return hash_text(json.dumps([label.check, label.allowed, query.facts.is_variant, sets, asked]))
+    return hash_text(
+        json.dumps([label.check, label.allowed, query.facts.is_variant, property_sets, settings])
+    )
 
 
-def _describe(attempt: Attempt) -> list[object]:
+def _list_settings(attempt: Attempt) -> list[object]:
     """Return the settings of a search that are hashed into its key. Released checkpoints depend on them."""
     return [attempt.budget.states, attempt.traces, attempt.liveness, bool(attempt.after)]

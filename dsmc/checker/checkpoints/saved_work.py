@@ -37,19 +37,19 @@ class SavedWork:
         }
         files = sorted(path.glob("results/*.json")) if with_results else ()
         self._entries = {file: read_sealed(file) or {} for file in files}
-        older = {file: data for file, data in self._entries.items() if "format" not in data}
+        in_old_format = {file: data for file, data in self._entries.items() if "format" not in data}
         self.results = {
             file: summarise_entry(file, data)
             for file, data in self._entries.items()
-            if file not in older
+            if file not in in_old_format
         }
 
         self.released: ReleasedWork | None = None
         manifests = [manifest for manifest in self.searches.values() if manifest.is_released]
-        if manifests or older:
+        if manifests or in_old_format:
             from dsmc.released.checkpoints.work import ReleasedWork
 
-            self.released = ReleasedWork(manifests, older)
+            self.released = ReleasedWork(manifests, in_old_format)
             self.results |= self.released.results
 
         first = self.searches.get(path)
@@ -98,6 +98,7 @@ class SavedWork:
         missing = [correction for correction in corrections if correction.name not in known]
         proofs = (result for result in self.results.values() if result.proved)
         switches = {switch for proof in proofs for switch in proof.switches}
+        # Only results list their reductions by name. A reduced search may have used any of them.
         if not any(search.identity.get("reductions") for search in self.searches.values()):
             missing = list(select_for(missing, switches))
 

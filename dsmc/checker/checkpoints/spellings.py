@@ -67,9 +67,9 @@ def has_nested_log(job: Job, _: System) -> bool:
     In earlier releases, unsynced appends to such a sequence never survived a crash.
     """
     program = unchosen(job)
-    stopping = {fault.role for fault in program.faults if fault.name in STOPPING}
+    stopping_roles = {fault.role for fault in program.faults if fault.name in STOPPING}
     for variable in program.variables:
-        if variable.storage is Storage.BUFFERED and variable.owner in stopping:
+        if variable.storage is Storage.BUFFERED and variable.owner in stopping_roles:
             type_per_node = t.parts(variable.type)[1]
             if has_log(type_per_node) and not isinstance(type_per_node, t.Seq):
                 return True
@@ -82,11 +82,12 @@ def may_stall_server(job: Job, system: System) -> bool:
     In earlier releases, a database, queue or topic did nothing while its clients were down or paused.
     """
     program = unchosen(job)
-    delayed = {f.role.name for f in program.faults if f.role and f.name in (PAUSE, SLOW)}
+    delayed_roles = {f.role.name for f in program.faults if f.role and f.name in (PAUSE, SLOW)}
     shared = {action.name for code in program.codes for action in code.actions if action.is_shared}
     origins = (action.origin for action in system.actions if action.origin.text in shared)
     may_stop = any(fault.name in STOPPING for fault in program.faults)
-    return any(origin.role in delayed if origin.role else may_stop for origin in origins)
+    # A step that has no role runs without a node, and so goes on where a crash once stopped it.
+    return any(origin.role in delayed_roles if origin.role else may_stop for origin in origins)
 
 
 def repeats_atomic_events(job: Job, system: System) -> bool:

@@ -89,26 +89,26 @@ def accept_earlier_counts(job: Job, surprises: Sequence[Surprise], options: Opti
     """
     comparison = Comparison(tuple(surprises))
     notes: list[str] = []
-    later: Rewrite | None = None
+    last_rewrite: Rewrite | None = None
     for release in _RELEASES:
-        comparison = _accept(job, comparison.surprises, options, release, later)
+        comparison = _accept_counts_of(job, comparison.surprises, options, release, last_rewrite)
         notes += comparison.notes
         if comparison.interrupted:
             break
-        later = release.rewrite
+        last_rewrite = release.rewrite
     return comparison._replace(notes=tuple(notes))
 
 
-def _accept(
+def _accept_counts_of(
     job: Job,
     surprises: Sequence[Surprise],
     options: Options,
     release: _Release,
-    later: Rewrite | None,
+    last_rewrite: Rewrite | None,
 ) -> Comparison:
     """Remove the unmet expectations whose counts are right if the spec is compiled as `release` did.
 
-    `later` is the way of compiling with which the counts were last compared, or None for the present one.
+    `last_rewrite` compiles the spec as in the previous comparison. None stands for the present version.
     """
     counts = set(map(describe_count, job.expectations))
     miscounts = [
@@ -116,9 +116,10 @@ def _accept(
     ]
     if not miscounts:
         return Comparison(tuple(surprises))
+    # What the earlier release would leave unmet. If it cannot compile the spec, that is every miscount.
     earlier: Sequence[Surprise] = miscounts
     with catch_stop() as caught, enforce_limits(options.limits), suppress(Mistakes):
-        earlier = _compare_earlier(job, miscounts, options, release.rewrite, later)
+        earlier = _compare_earlier(job, miscounts, options, release.rewrite, last_rewrite)
     if caught.reason:
         earlier = [replace(surprise, unknown=True) for surprise in miscounts]
 
@@ -126,7 +127,8 @@ def _accept(
     notes = []
     for surprise in surprises:
         unmet_earlier = [other for other in earlier if _is_same_subject(surprise, other)]
-        if surprise not in miscounts or not all(other.unknown for other in unmet_earlier):
+        was_wrong_too = not all(other.unknown for other in unmet_earlier)
+        if surprise not in miscounts or was_wrong_too:
             unmet.append(surprise)
         elif unmet_earlier:  # and all of them are unknown
             stopped = f"a limit stopped the comparison with the count of dsmc {release.version}"
@@ -150,16 +152,21 @@ def _is_same_subject(miscount: Surprise, other: Surprise) -> bool:
 
 
 def _compare_earlier(
-    job: Job, miscounts: list[Surprise], options: Options, earlier: Rewrite, later: Rewrite | None
+    job: Job,
+    miscounts: list[Surprise],
+    options: Options,
+    earlier: Rewrite,
+    last_rewrite: Rewrite | None,
 ) -> Sequence[Surprise]:
     """Check a spec as an earlier release compiled it, and return the expectations that are unmet there.
 
-    If `earlier` gives the same system as `later`, with which the `miscounts` were found, no search is needed.
+    If `earlier` gives the same system as `last_rewrite`, which gave the `miscounts`, no search is needed.
     """
     names = tuple(surprise.property for surprise in miscounts)
+    # A count of states names no property, and needs the same selection as the original check.
     selected = names if all(names) else options.properties or None
     variant = derive(job, properties=selected, rewrite=earlier)
-    if variant.system == derive(job, properties=selected, rewrite=later).system:
+    if variant.system == derive(job, properties=selected, rewrite=last_rewrite).system:
         return miscounts
     # The expectations stay, because a search gives exact counts only if the job asks for them.
     compiled = ProgramVariant.compile(variant)._replace(job=job)

@@ -30,12 +30,13 @@ class FaultLine(Frozen):
 
         Example: removing the loss of `Ack` from `lose Request, Ack` gives `lose Request`.
         """
-        ends = {fault.span.end for fault in self.faults if fault in removed}
-        if all(fault.span.end in ends for fault in self.faults):
+        # The span of a fault ends with its target, so that offset identifies the word to remove.
+        removed_ends = {fault.span.end for fault in self.faults if fault in removed}
+        if all(fault.span.end in removed_ends for fault in self.faults):
             return None
         parts = list(self.clause.parts)
         for word in self.clause.parts:
-            if word.span.end in ends:  # the span of such a fault ends with its target
+            if word.span.end in removed_ends:
                 place = next(n for n, part in enumerate(parts) if part is word)
                 # Remove the comma before the target, or else the one after it.
                 first = place - 1 if parts[place - 1] == _COMMA else place

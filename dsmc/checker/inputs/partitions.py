@@ -116,6 +116,7 @@ def find_partitions(job: Job, program: Program, topology: Topology) -> Partition
     The scope says which nodes they separate. That is normally the servers, but a lone server is cut off from
     its clients instead.
     """
+    # A line with `at most 0` is neither a partition to check nor one of the other faults.
     possible = {f.span for f in program.faults if f.name in SEPARATING and f.limit != 0}
     separating = {f.span for f in program.faults if f.name in SEPARATING}
     clauses = list_fault_clauses(job)

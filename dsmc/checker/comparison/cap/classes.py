@@ -80,13 +80,13 @@ class Row(Frozen):
 
     @property
     def kept(self) -> Verdict:
-        """The effect of a partition, which is unknown if the property may be violated without one."""
-        is_open = self.during.verdict is _VIOLATED and self.without.verdict is not _HOLDS
-        return _UNKNOWN if is_open else self.during.verdict
+        """Whether the property survives a partition. A violation is unknown if it may occur without one."""
+        may_fail_anyway = self.during.verdict is _VIOLATED and self.without.verdict is not _HOLDS
+        return _UNKNOWN if may_fail_anyway else self.during.verdict
 
     @property
     def deciding(self) -> Finding:
-        """The finding that counts for the class."""
+        """The finding that counts for the class: with a partition as the only fault, if that was checked."""
         return self.alone or self.partitioned
 
     @property
@@ -139,7 +139,8 @@ def find_class(rows: Sequence[Row]) -> Class | None:
     consistency = [row for row in decisive if not row.availability]
     verdicts = [row.evidence for row in consistency]
     if available is _VIOLATED:
-        verdicts = [_judge_with_stand_ins(row, rows) for row in consistency]
+        # A design that gives up availability is CP with any guarantee that needs coordination.
+        verdicts = [_judge_with_substitutes(row, rows) for row in consistency]
     consistent = combine_verdicts(verdicts)
     if available in (None, _UNKNOWN) or consistent in (None, _UNKNOWN):
         return None
@@ -156,8 +157,11 @@ def find_class(rows: Sequence[Row]) -> Class | None:
     return Class.CP if kept is _VIOLATED else Class.BOTH
 
 
-def _judge_with_stand_ins(row: Row, rows: Sequence[Row]) -> Verdict:
-    """Return whether a guarantee holds, or another strong one of the same history in its place."""
+def _judge_with_substitutes(row: Row, rows: Sequence[Row]) -> Verdict:
+    """Return the best verdict of a guarantee and of the others on its history that need coordination.
+
+    Example: a history that violates `linearizable` but keeps `sequential` still counts as consistent.
+    """
     verdicts = {row.evidence}
     for other in rows:
         is_of_same_history = other.history == row.history
@@ -170,7 +174,10 @@ def _judge_with_stand_ins(row: Row, rows: Sequence[Row]) -> Verdict:
 
 
 def _are_replicas(rows: Iterable[Row]) -> bool:
-    """Replicas that accept updates on both sides of a partition differ while it lasts."""
+    """Return whether some row is about a history of replicas.
+
+    If those stay available, they differ during a partition, so the class is AP even if nothing is violated.
+    """
     return any(row.requirement.subject is Subject.REPLICAS for row in rows)
 
 

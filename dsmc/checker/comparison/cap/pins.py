@@ -68,7 +68,8 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
 
 def is_class_decided(report: Report, expected: ExpectClass) -> bool:
     """Return whether a check has found out if its model's `expect cap` is met."""
-    if not any(entry.reason == _LOG_LABEL for entry in report.attempts):
+    has_classified = any(entry.reason == _LOG_LABEL for entry in report.attempts)
+    if not has_classified:
         return False
     return not any(unmet.unknown and unmet.expected == expected.text for unmet in report.surprises)
 
@@ -93,7 +94,9 @@ def compare_class(expected: ExpectClass, found: Classification) -> Surprise | No
         evidence += _select_evidence(availability, is_kept=actual.is_available)
 
     # Only available replicas lose consistency without violating a property.
-    reasons = ", and ".join(map(_describe, evidence)) or "the replicas differ during a partition"
+    reasons = (
+        ", and ".join(map(_describe_evidence, evidence)) or "the replicas differ during a partition"
+    )
     runs = tuple(row.deciding.result for row in evidence if row.evidence is Verdict.VIOLATED)
     return Surprise(expected.text, f"{actual.value}, because {reasons}", counterexamples=runs)
 
@@ -106,7 +109,8 @@ def _select_evidence(rows: list[Row], *, is_kept: bool) -> list[Row]:
     return decisive or matching
 
 
-def _describe(row: Row) -> str:
+def _describe_evidence(row: Row) -> str:
+    """Say whether a row's property is violated, with the `--faults` option that repeats its check."""
     option = f'--faults "{row.deciding.faults[0].text}"'
     if row.evidence is Verdict.VIOLATED:
         return f"{row.name} is violated with {option}"

@@ -80,7 +80,7 @@ class ClassSearch:
         self._check_variant = check
         self._rewrite = rewrite
         self._seconds_left = TimeLeft(options.limits.seconds)
-        self._jobs: dict[str, Job] = {}
+        self._jobs_by_faults: dict[str, Job] = {}
         self.reports: dict[tuple[_Group, str], Report] = {}
         self.is_interrupted = False
 
@@ -97,15 +97,18 @@ class ClassSearch:
 
         topology = find_cap_topology(program, one_way.certain)
         partitions = find_partitions(self._job, program, topology)
-        groups = _group(requirements)
+        groups = _group_requirements(requirements)
+        # First check without a partition. For guarantees of consistency that is put off, since it is
+        # needless if they hold with one.
         for group in groups:
             if not (self._own_check or _are_consistency_guarantees(group)):
-                self._check(group, Faults(partitions.others))
+                self._check_group(group, Faults(partitions.others))
         if self.is_interrupted:
             raise KeyboardInterrupt(INTERRUPTED)
 
         rows = self._build_rows(groups, partitions)
         if partitions.scope is Scope.SERVERS and find_class(rows) is Class.BOTH:
+            # Splitting the servers costs nothing, so try partitions that also cut clients off.
             partitions = replace(partitions, scope=Scope.CLIENTS)
             rows = self._build_rows(groups, partitions)
         rows.sort(key=lambda row: requirements.index(row.requirement))
@@ -113,14 +116,14 @@ class ClassSearch:
 
     def check_without_faults(self, required: Requirement) -> Finding:
         """Check one property without a partition, and without the spec's other faults."""
-        return self._find(required, (required,), NO_FAULTS)
+        return self._check_property(required, (required,), NO_FAULTS)
 
     def derive_job(self, faults: Faults) -> Job:
         """Return the job with other faults. It is cached, so that its type check is too."""
-        if faults.text not in self._jobs:
+        if faults.text not in self._jobs_by_faults:
             lines: list[FaultClause | str] = [*faults.others, *faults.partitions]
-            self._jobs[faults.text] = derive(self._job, faults=lines).job
-        return self._jobs[faults.text]
+            self._jobs_by_faults[faults.text] = derive(self._job, faults=lines).job
+        return self._jobs_by_faults[faults.text]
 
     def derive_search(self, rewrite: Rewrite) -> ClassSearch:
         """Return a search of a changed spec, which gets the time that is left."""
@@ -129,10 +132,14 @@ class ClassSearch:
         return ClassSearch(self._job, options, self._check_variant, rewrite)
 
     def share_time(self) -> Options:
-        """Return the options of the next check."""
+        """Return the options of the next check, which gets half of the remaining time."""
         return replace(self._options, limits=self._options.limits.with_left(self._seconds_left(2)))
 
     def _find_one_way(self, requirements: Sequence[Requirement]) -> _OneWay:
+        """Find the broadcasts whose senders do not deliver their own messages, and so get no response.
+
+        Their `available`, which `cap` adds to the spec, is violated or vacuous even without faults.
+        """
         certain = []
         possible = []
         for required in requirements:
@@ -152,6 +159,7 @@ class ClassSearch:
         return rows
 
     def _build_row(self, required: Requirement, group: _Group, partitions: Partitions) -> Row:
+        """Check a property with a partition and without, and if necessary with no fault but the partition."""
         partitioned = self._find_partitioned(required, group, partitions)
         verdict = partitioned.result.verdict
         decides_availability = required.is_availability and required.is_decisive
@@ -159,50 +167,57 @@ class ClassSearch:
         is_only_fault = not partitions.others
         settles_class = verdict is Verdict.HOLDS or (loses_availability and is_only_fault)
         if self._own_check and settles_class:
+            # `expect cap` needs only the class, so the check without a partition is skipped.
             return Row(required, partitioned, partitioned)
 
         baseline = self._find_baseline(required, group, partitions)
-        may_be_lost = baseline.result.verdict is not Verdict.HOLDS
+        may_fail_anyway = baseline.result.verdict is not Verdict.HOLDS
         alone = None
-        if may_be_lost and decides_availability and partitions.others:
+        if may_fail_anyway and decides_availability and partitions.others:
+            # The other faults may cost availability already. See whether the partition alone does.
             alone = self._find_partitioned(required, group, replace(partitions, others=()))
         return Row(required, baseline, partitioned, alone)
 
     def _find_baseline(
         self, required: Requirement, group: _Group, partitions: Partitions
     ) -> Finding:
-        """Return the finding without a partition, if possible without a search."""
+        """Return the finding without a partition.
+
+        Guarantees of consistency that hold under the widest partition also hold without it. They then need
+        no search, only a review of whether they have become vacuous.
+        """
         faults = Faults(partitions.others)
         if _are_consistency_guarantees(group):
-            widest = self._check(group, partitions.build_widest(heals=True))
+            widest = self._check_group(group, partitions.build_widest(heals=True))
             results = [find_named_result(widest, member.name) for member in group]
             is_known = (group, faults.text) in self.reports or self.is_interrupted
-            if all(map(_holds_plainly, results)) and not is_known:
+            if all(map(_holds_without_caveat, results)) and not is_known:
                 variant = self._derive_variant(group, faults)
                 reviewed = _review_vacuity(variant, self.share_time(), widest)
-                self._record(group, faults, reviewed)
-        return self._find(required, group, faults)
+                self._record(group, faults, reviewed)  # so the call below does not search
+        return self._check_property(required, group, faults)
 
     def _find_partitioned(
         self, required: Requirement, group: _Group, partitions: Partitions
     ) -> Finding:
+        """Return the finding under a partition: one that lasts for availability, or else one that heals."""
         if required.is_availability:
-            return self._find(required, group, partitions.build_faults(heals=False))
+            return self._check_property(required, group, partitions.build_faults(heals=False))
 
         # Consistency should survive any partition, so the report says if cutting off clients costs it.
-        widest = self._find(required, group, partitions.build_widest(heals=True))
+        widest = self._check_property(required, group, partitions.build_widest(heals=True))
         if widest.result.verdict is Verdict.HOLDS:
             return widest
         baseline = self._find_baseline(required, group, partitions)
         if widest.result.verdict is baseline.result.verdict:
-            return widest
-        return self._find(required, group, partitions.build_faults(heals=True))
+            return widest  # the partition changes nothing, so neither would a narrower one
+        return self._check_property(required, group, partitions.build_faults(heals=True))
 
-    def _find(self, required: Requirement, group: _Group, faults: Faults) -> Finding:
-        report = self._check(group, faults)
+    def _check_property(self, required: Requirement, group: _Group, faults: Faults) -> Finding:
+        report = self._check_group(group, faults)
         return Finding(find_named_result(report, required.name), (faults,))
 
-    def _check(self, group: _Group, faults: Faults) -> Report:
+    def _check_group(self, group: _Group, faults: Faults) -> Report:
         """Return the report on some properties under some faults, which is computed once."""
         key = group, faults.text
         if key in self.reports:
@@ -221,6 +236,7 @@ class ClassSearch:
         self.is_interrupted = report.interrupted
 
     def _derive_variant(self, group: _Group, faults: Faults) -> JobVariant:
+        """Return the spec with these faults and only these properties, adding those that it lacks."""
         undeclared = [required for required in group if not required.is_declared]
         return derive(
             self.derive_job(faults),
@@ -234,15 +250,21 @@ def _are_consistency_guarantees(group: _Group) -> bool:
     return all(required.promise and not required.is_availability for required in group)
 
 
-def _holds_plainly(result: Result) -> bool:
-    """A temporal guarantee has antecedents, and only its own search shows whether they are reached."""
+def _holds_without_caveat(result: Result) -> bool:
+    """Return whether a property holds, is known not to be vacuous, and is not temporal.
+
+    A temporal one has antecedents, and only its own search shows whether fewer faults still reach them.
+    """
     is_exercised = result.vacuity is None and not result.vacuity_doubt
     is_temporal = isinstance(result.prop, Temporal)
     return result.verdict is Verdict.HOLDS and is_exercised and not is_temporal
 
 
 def _review_vacuity(variant: JobVariant, options: Options, wider: Report) -> Report:
-    """Return the report on a variant whose guarantees hold even with further faults, as in `wider`."""
+    """Return the report on a variant without searching it, given that its guarantees hold with more faults.
+
+    The verdicts are taken from `wider`, the report with those faults. Only vacuity is checked again.
+    """
 
     def review() -> Report:
         job = infer_endless_calls(variant.job)
@@ -266,8 +288,11 @@ def _has_decided(report: Report, group: _Group, faults: Faults) -> bool:
     return all(required.is_declared and required.name in decided for required in group)
 
 
-def _group(requirements: Sequence[Requirement]) -> list[_Group]:
-    """Return the properties that can share a search. An added guarantee would add to the others' state."""
+def _group_requirements(requirements: Sequence[Requirement]) -> list[_Group]:
+    """Group the properties that can share a search: the declared ones of availability, and of consistency.
+
+    A guarantee that the spec does not declare is searched alone, since it would enlarge the others' states.
+    """
     groups: dict[tuple[bool, str], _Group] = {}
     for required in requirements:
         key = required.is_availability, "" if required.is_declared else required.name

@@ -16,12 +16,16 @@ from dsmc.frontend.typecheck.models import AcceptExcuse, AcceptVacuity, ExpectPr
 
 
 def add_strict_failures(report: Report, options: Options) -> Report:
-    """Add the acceptances that are not true of a model, and in a strict check what it does not accept."""
+    """Add failures to a model's report for its needless acceptances, such as an untrue `expect P vacuous`.
+
+    Under `--strict`, each property that should hold also fails if it does not, or if it excuses runs that
+    no `expect` line accepts.
+    """
     if not report.is_compiled:
         return report
     unmet = list(report.surprises)
     if options.explores_states and not report.interrupted:
-        unmet += _compare_acceptances(report)
+        unmet += _refuse_needless_acceptances(report)
 
     if options.fail_on_caveats:
         failing = {surprise.property for surprise in report.surprises}
@@ -29,13 +33,18 @@ def add_strict_failures(report: Report, options: Options) -> Report:
             if result.name in failing or not should_hold(report.job, result, report.results):
                 continue
             if result.verdict is Verdict.HOLDS:
-                unmet += _judge_excuses(report, result)
+                unmet += _refuse_excuses(report, result)
             elif not _has_other_cause(report.job, result):
                 unmet.append(_demand_holding(result))
     return replace(report, surprises=tuple(unmet))
 
 
-def _judge_excuses(report: Report, result: Result) -> Iterator[Surprise]:
+def _refuse_excuses(report: Report, result: Result) -> Iterator[Surprise]:
+    """Yield a failure for each way in which a property holds only by disregarding runs (an *excuse*).
+
+    Those that an `expect … excuses` line accepts are skipped. An excuse is found by checking a stricter
+    reading of the property, so an undecided reading or a missing review gives an unknown failure.
+    """
     accepted = list_accepted_excuses(report.job, result.name)
     expected = f"{result.name} excuses no run"
     for excuse in result.excuses:
@@ -68,11 +77,15 @@ def _has_other_cause(job: Job, result: Result) -> bool:
     """Does a property fail only because another one does, or stay open because the user chose that?"""
     if result.verdict is Verdict.VIOLATED:
         return bool(result.follows_from)
-    words = [expected.word for expected in job.expectations if isinstance(expected, ExpectProperty)]
-    return "unknown" in words or cause_of(result.note) is Cause.FIRST_FOUND
+    expected_verdicts = [line.word for line in job.expectations if isinstance(line, ExpectProperty)]
+    return "unknown" in expected_verdicts or cause_of(result.note) is Cause.FIRST_FOUND
 
 
 def _demand_holding(result: Result) -> Surprise:
+    """Return the failure for a property that does not hold, with the `expect` line that would accept that.
+
+    No line is suggested if a limit left it unknown, since the remedy is then a higher limit.
+    """
     expected = f"{result.name} {name_verdict(result.prop, Verdict.HOLDS)}"
     is_unknown = result.verdict is Verdict.UNKNOWN
     if is_unknown and cause_of(result.note) in RESUMABLE:
@@ -86,8 +99,11 @@ def _demand_holding(result: Result) -> Surprise:
     )
 
 
-def _compare_acceptances(report: Report) -> Iterator[Surprise]:
-    """An acceptance that is no longer needed would hide the next regression, so it fails."""
+def _refuse_needless_acceptances(report: Report) -> Iterator[Surprise]:
+    """Yield a failure for each `expect … vacuous` or `expect … excuses` line that is no longer true.
+
+    Such a line would hide the next regression.
+    """
     holding = {result.name: result for result in report.results if result.verdict is Verdict.HOLDS}
     for line in report.job.acceptances:
         result = holding.get(line.name)

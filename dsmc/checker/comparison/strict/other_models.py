@@ -25,7 +25,7 @@ def list_own_files(job: Job) -> set[str]:
 
 @raised_limits()
 def find_other_model(file: str, jobs: Sequence[Job]) -> Job | None:
-    """Return a further model of the specs of some jobs, which uses a file as they do."""
+    """Return a model that is not among the `jobs`, but has the same spec as one of them and uses `file`."""
     known = {(os.path.realpath(job.path), job.name) for job in jobs}
     specs = [_identify_spec(job) for job in jobs]
     for other in _load_neighbours(jobs):
@@ -47,7 +47,10 @@ def _identify_spec(job: Job) -> set[str]:
 
 
 def _load_neighbours(jobs: Sequence[Job]) -> Iterator[Job]:
-    """Parsing a whole folder is slow, so this skips the files that name no file of the jobs."""
+    """Yield the models in the folders of the jobs that may use one of their files.
+
+    Parsing a whole folder is slow, so a file is skipped unless its text names a file of the jobs.
+    """
     paths = {job.path for job in jobs}
     names = {os.fsencode(Path(file).name) for job in jobs for file in list_own_files(job)}
     for folder in sorted({path.parent for path in paths}):

@@ -15,11 +15,15 @@ from dsmc.ir.faults import Trait, list_faults
 from dsmc.traces.model import Trace
 
 
-def _find_comparable(prop: y.Property, axis: Axis, level: int) -> tuple[int, int]:
-    """Return the ends of the range around a level in which a larger budget keeps every deciding run."""
+def _find_monotone_range(prop: y.Property, axis: Axis, level: int) -> tuple[int, int]:
+    """Return the lowest and highest budget of one fault to which a verdict at `level` may carry over.
+
+    Within that range, a larger budget only adds runs, and so keeps every counterexample and witness.
+    """
     if axis.kind not in list_faults(Trait.MONOTONE) or prop.name in axis.observed_by:
         return level, level
     if axis.adds_steps:
+        # Declaring the fault at all changes the runs, so 0 cannot be compared with the other budgets.
         return (1, axis.top) if level else (0, 0)
     return 0, axis.top
 
@@ -29,12 +33,12 @@ def list_implied(lattice: Lattice, point: Point, result: Result) -> Iterator[Poi
     if result.verdict is Verdict.UNKNOWN:
         return iter([point])
     holds = result.verdict is Verdict.HOLDS
-    has_run = holds if is_witness(result.prop) else not holds
+    has_run = holds if is_witness(result.prop) else not holds  # a witness or a counterexample
     trace = None if _may_omit_loss(result.prop) else result.trace
     used = _count_used(lattice, point, trace) if trace else point
     ranges = []
     for axis, level, least in zip(lattice.axes, point, used, strict=True):
-        lowest, highest = _find_comparable(result.prop, axis, level)
+        lowest, highest = _find_monotone_range(result.prop, axis, level)
         if has_run:  # the run exists under every budget that covers its faults
             ranges.append(range(max(lowest, least), highest + 1))
         else:  # a smaller budget adds no run
@@ -57,7 +61,10 @@ def may_cut_off(lattice: Lattice, prop: y.Property, point: Point, implied: Point
 
 
 def _may_omit_loss(prop: y.Property) -> bool:
-    """Return whether a trace may lack a loss: that of a copy, which a scenario's line can strike."""
+    """Return whether a property is a scenario with a `lose` step, whose trace may not count every loss.
+
+    That step can lose a copy of a message, which the trace does not show.
+    """
     if not isinstance(prop, y.Scenario):
         return False
     return any(
@@ -67,21 +74,25 @@ def _may_omit_loss(prop: y.Property) -> bool:
 
 
 def _count_used(lattice: Lattice, point: Point, trace: Trace) -> Point:
-    """Read from the budget counters how much a run spends. If in doubt, it spends everything."""
-    counters = []
+    """Return how much of each fault budget a run needs. The run was found with the budgets of `point`.
+
+    That is how far the budget's counter falls from the first state to the last. Where the counter may not
+    tell, the whole budget is assumed, which is safe because the run then decides fewer points.
+    """
+    counters = []  # for each axis, the name of the variable that holds its remaining budget
     for faults in lattice.list_faults(point):
         variables = Budget(faults[0], set()).variables if faults else ()
         counters.append(variables[0].name if variables else "")
-    is_cut = len(trace.states) < len(trace.steps)  # the last step has no resulting state
+    ends_within_step = len(trace.states) < len(trace.steps)  # the last step has no resulting state
     is_interrupted = any(step.is_interrupted for step in trace.steps)
     used = list(point)
     for index, (axis, counter) in enumerate(zip(lattice.axes, counters, strict=True)):
         # A step that a crash interrupts may be enabled only by a later fault, which it never spends.
         if axis.is_branch or (axis.faults[0].label and is_interrupted):
-            is_exact = not is_cut and not any(step.crashed for step in trace.steps)
+            is_exact = not ends_within_step and not any(step.crashed for step in trace.steps)
         else:
-            is_exact = not (is_cut and trace.steps[-1].fault)
-        is_exact = is_exact and counters.count(counter) == 1
+            is_exact = not (ends_within_step and trace.steps[-1].fault)
+        is_exact = is_exact and counters.count(counter) == 1  # no other axis has this counter
         if is_exact and trace.states and trace.states[0].get(counter) == point[index]:
             used[index] -= trace.states[-1][counter]
     return tuple(used)

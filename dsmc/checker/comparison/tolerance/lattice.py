@@ -89,6 +89,7 @@ class Lattice(Frozen):
                 by_axis.append(())
                 continue
             line_number += 1
+            # The targets of one line share a budget, which the number of that line identifies.
             shared = line_number if len(axis.faults) > 1 else 0
             limit = axis.limit(level)
             by_axis.append(
@@ -115,19 +116,22 @@ class Lattice(Frozen):
     def find_smallest(self, points: Iterable[Point]) -> tuple[Point, ...]:
         """Return those of the points that have none of the others below them."""
         given = set(points)
-        upper = self._close_upwards(given)
-        return _sort(p for p in given if upper.isdisjoint(_step_down(p)))
+        at_or_above = self._close_upwards(given)
+        return _sort_points(p for p in given if at_or_above.isdisjoint(_list_just_below(p)))
 
     def find_largest(self, points: Iterable[Point]) -> tuple[Point, ...]:
-        """Return the maximal points among those that are given along with all points below them."""
+        """Return the largest of the points, counting only those for which every point below is given too."""
         given = set(points)
-        lower = given - self._close_upwards(set(self.points) - given)
-        return _sort(lower - {below for p in lower for below in _step_down(p)})
+        missing = set(self.points) - given
+        without_gap = given - self._close_upwards(missing)
+        not_largest = {below for point in without_gap for below in _list_just_below(point)}
+        return _sort_points(without_gap - not_largest)
 
     def _close_upwards(self, points: set[Point]) -> set[Point]:
+        """Return the points together with all those above them."""
         closed = set(points)
-        for point in self.points:
-            if not closed.isdisjoint(_step_down(point)):
+        for point in self.points:  # one pass is enough, since each comes after those below it
+            if not closed.isdisjoint(_list_just_below(point)):
                 closed.add(point)
         return closed
 
@@ -137,12 +141,15 @@ def is_within(point: Point, bound: Point) -> bool:
     return all(a <= b for a, b in zip(point, bound, strict=True))
 
 
-def _step_down(point: Point) -> Iterator[Point]:
-    return ((*point[:i], n - 1, *point[i + 1 :]) for i, n in enumerate(point) if n)
+def _list_just_below(point: Point) -> Iterator[Point]:
+    """Yield the points in which one level is lower by 1: for (2, 1), these are (1, 1) and (2, 0)."""
+    for index, level in enumerate(point):
+        if level:
+            yield (*point[:index], level - 1, *point[index + 1 :])
 
 
-def _sort(points: Iterable[Point]) -> tuple[Point, ...]:
-    """Fewer faults first, then in the order of the lines."""
+def _sort_points(points: Iterable[Point]) -> tuple[Point, ...]:
+    """Sort points by their total of faults. In a tie, the one with more on earlier lines comes first."""
     return tuple(sorted(sorted(points, reverse=True), key=sum))
 
 
@@ -151,14 +158,14 @@ def build_lattice(largest: JobVariant) -> Lattice:
     program = largest.program
     system = largest.system
     branching = set(_find_branching_faults(system))
-    observers = frozenset(p.name for p in program.properties if uses_enabled(of_property(p)))
-    if uses_enabled([program.within]):
-        observers = frozenset(prop.name for prop in system.properties)
+    using_enabled = frozenset(p.name for p in program.properties if uses_enabled(of_property(p)))
+    if uses_enabled([program.within]):  # `explore while` affects every property
+        using_enabled = frozenset(prop.name for prop in system.properties)
 
     axes = []
     for line in list_fault_lines(largest.job):
         is_branch = line.kind in branching
-        observed_by = observers if is_branch else frozenset()
+        observed_by = using_enabled if is_branch else frozenset()
         adds_steps = any(_adds_steps(fault, program) for fault in line.faults)
         axes.append(Axis(line.clause, line.faults, is_branch, observed_by, adds_steps))
 
@@ -166,7 +173,7 @@ def build_lattice(largest: JobVariant) -> Lattice:
         message = f"the fault budgets have {size:,} combinations; the limit is {MAX_POINTS:,}"
         help = "use smaller budgets or fewer faults"
         raise Mistakes((Diagnostic("D725", message, NOWHERE, "", help),))
-    return Lattice(tuple(axes), _sort(product(*(range(axis.top + 1) for axis in axes))))
+    return Lattice(tuple(axes), _sort_points(product(*(range(axis.top + 1) for axis in axes))))
 
 
 def _adds_steps(fault: Fault, program: Program) -> bool:
@@ -179,10 +186,11 @@ def _adds_steps(fault: Fault, program: Program) -> bool:
         return any(code.processes for code in program.codes)
     if fault.name in THROWING:
         code = (st for block in code_of(procs(program)) for st in s.walk(block))
-        struck = (st for st in code if isinstance(st, s.Labelled) and st.label == fault.label)
-        return any(isinstance(st, s.While | s.For | s.Loop) for st in s.walk(tuple(struck)))
-    buffered = (v.owner for v in program.variables if v.storage is Storage.BUFFERED)
-    return REPLAYING in fault.flags or (fault.name in STOPPING and fault.role in buffered)
+        may_throw = (st for st in code if isinstance(st, s.Labelled) and st.label == fault.label)
+        return any(isinstance(st, s.While | s.For | s.Loop) for st in s.walk(tuple(may_throw)))
+    buffering_roles = (v.owner for v in program.variables if v.storage is Storage.BUFFERED)
+    loses_buffer = fault.name in STOPPING and fault.role in buffering_roles
+    return REPLAYING in fault.flags or loses_buffer
 
 
 def _find_branching_faults(system: System) -> Iterator[str]:

@@ -64,7 +64,7 @@ def compare_pins(found: Tolerance, chosen: tuple[str, ...]) -> Tolerance:
     """Fill in the unmet expectations of the chosen properties, or of all. Raises `Mistakes`."""
     refuse_unknown(found.job, found.system, chosen)
     compared = (
-        _compare(found.job, pin, profile)
+        _compare_pin(found.job, pin, profile)
         for pin in list_pins(found.job)
         for profile in found.profiles
         if profile.prop.name == pin.name
@@ -88,7 +88,7 @@ def compare_pins_with(job: Job, results: Iterable[Result]) -> tuple[Surprise, ..
         profile = Profile(lattice, result.prop)
         unknown = Evidence(Result(result.prop, Verdict.UNKNOWN, note="not checked"), None)
         profile.evidence = dict.fromkeys(lattice.points, unknown)
-        profile.record(lattice.top, result)
+        profile.record(lattice.top, result)  # also decides the smaller budgets that it implies
         profiles.append(profile)
     tolerance = Tolerance(job, largest.system, lattice, tuple(profiles), 0, 0, interrupted=False)
     return compare_pins(tolerance, tuple(names)).surprises
@@ -105,15 +105,16 @@ def _join_blocks(blocks: Iterable[str]) -> str:
     return f"tolerates {text}" if text else "never holds"
 
 
-def _compare(job: Job, pin: ExpectTolerance, profile: Profile) -> Surprise | None:
+def _compare_pin(job: Job, pin: ExpectTolerance, profile: Profile) -> Surprise | None:
     """Return how a profile fails to meet a `tolerates` expectation, if it does."""
     if is_witness(profile.prop):
         message = f"`{pin.name}` asks for a witness, so it has no faults to tolerate"
         help = "expect it to be `reachable` or `possible`"
         raise Mistakes((Diagnostic("D406", message, pin.span, "", help),))
     lattice = profile.lattice
-    pinned = [_locate(job, lattice, block) for block in pin.budgets]
-    expected = f"{pin.name} {_join_blocks(' '.join(b.span.text.split()) for b in pin.budgets)}"
+    pinned = [_find_point(job, lattice, block) for block in pin.budgets]
+    as_written = (" ".join(block.span.text.split()) for block in pin.budgets)
+    expected = f"{pin.name} {_join_blocks(as_written)}"
     if None in pinned:
         found = f"the model's faults do not include that budget ({lattice.describe(lattice.top)})"
         return Surprise(expected, found, pin.name)
@@ -133,10 +134,11 @@ def _compare(job: Job, pin: ExpectTolerance, profile: Profile) -> Surprise | Non
     return Surprise(expected, found, pin.name, unknown=True)
 
 
-def _locate(job: Job, lattice: Lattice, block: ast.Faults) -> Point | None:
+def _find_point(job: Job, lattice: Lattice, block: ast.Faults) -> Point | None:
     """Return the point with these faults, in whatever order and spelling. Raises `Mistakes`."""
 
     def normalise(faults: Iterable[Fault]) -> Counter[Fault]:
+        # `shared` is the number of a fault's line, or 0. Only whether it shares a budget matters here.
         return Counter(replace(f, shared=min(f.shared, 1)) for f in faults if f.limit != 0)
 
     clauses = [clause for clause in block.clauses if isinstance(clause, ast.FaultClause)]

@@ -36,7 +36,7 @@ class Profile:
         self.evidence: dict[Point, Evidence] = {}
         #: The runs for larger budgets, at which a range error may keep a check from finding them.
         self._unconfirmed: dict[Point, Evidence] = {}
-        self._is_limited = False
+        self._has_reached_limit = False
 
     def record(self, point: Point, result: Result) -> None:
         """Add the result of a check, and all that follows from it.
@@ -50,8 +50,9 @@ class Profile:
                 self._unconfirmed.setdefault(implied, evidence)
             elif known is None or known.result.verdict is Verdict.UNKNOWN:
                 self.evidence[implied] = evidence
-        self._is_limited |= _is_stopped(result)
-        if self._is_limited:
+        self._has_reached_limit |= _is_stopped(result)
+        if self._has_reached_limit:
+            # Further checks may not finish either, so accept the runs that were waiting for one.
             for implied, unconfirmed in self._unconfirmed.items():
                 known = self.evidence.get(implied)
                 if known is None or _is_stopped(known.result):
@@ -61,17 +62,20 @@ class Profile:
     @cached_property
     def largest(self) -> tuple[Point, ...]:
         """The largest budgets up to which there is no counterexample, or no witness."""
-        return self.lattice.find_largest(self._select(has_run=False))
+        return self.lattice.find_largest(self._list_points(has_run=False))
 
     @cached_property
     def smallest(self) -> tuple[Point, ...]:
         """The smallest budgets with a counterexample, or with a witness."""
-        return self.lattice.find_smallest(self._select(has_run=True))
+        return self.lattice.find_smallest(self._list_points(has_run=True))
 
     @cached_property
     def exceptions(self) -> tuple[Point, ...]:
-        """The budgets without such a run that `largest` does not cover. Empty if it is monotone."""
-        points = self._select(has_run=False)
+        """The budgets without a counterexample or witness that are not within any of the `largest`.
+
+        There are some only if a smaller budget is undecided, or has a run that a larger one lacks.
+        """
+        points = self._list_points(has_run=False)
         return tuple(p for p in points if not any(is_within(p, top) for top in self.largest))
 
     @cached_property
@@ -81,6 +85,7 @@ class Profile:
 
     def list_boundary(self) -> list[tuple[str, Point, Result]]:
         """Return the points to report, each with the preposition that says how far its verdict goes."""
+        # Each reason for "unknown" is reported once. Reversing keeps the first point that has it.
         reasons = {self.evidence[point].result.note: point for point in reversed(self.unknown)}
         groups = (
             ("up to", self.largest),
@@ -98,7 +103,8 @@ class Profile:
         """Return the number of budgets that are undecided for this reason."""
         return sum(self.evidence[p].result.note == reason for p in self._list_with(Verdict.UNKNOWN))
 
-    def _select(self, *, has_run: bool) -> list[Point]:
+    def _list_points(self, *, has_run: bool) -> list[Point]:
+        """Return the budgets at which there is a counterexample or witness, or those known to have none."""
         holds = has_run == is_witness(self.prop)
         return self._list_with(Verdict.HOLDS if holds else Verdict.VIOLATED)
 

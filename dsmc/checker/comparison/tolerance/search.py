@@ -83,6 +83,11 @@ def find_tolerance(
 def _check_point(
     check: Checker, watch: Watcher | None, purpose: CheckPurpose, task: _Task
 ) -> _Answer:
+    """Run the check of one budget, perhaps in a worker.
+
+    A mistake in the spec is raised only at the largest budget, which is the user's own. At a smaller one,
+    it makes the results unknown.
+    """
     try:
         report = check(task.variant, task.options, watch, purpose)
     except Mistakes as mistakes:
@@ -99,6 +104,8 @@ def _give_up(properties: Iterable[y.Property], reason: str) -> _Answer:
 
 
 class _Search:
+    """Checks budgets until each property has a verdict at every one, or the time is used up."""
+
     def __init__(
         self, job: Job, options: Options, check: Callable[[_Task], _Answer], executor: Executor
     ) -> None:
@@ -113,6 +120,7 @@ class _Search:
         refuse_unknown_names(largest.program, self._system, options.properties)
         self._lattice = build_lattice(largest)
 
+        # The implicit properties come with every check, and get a profile only on request.
         implicit = (y.NoError, y.Assertion) if options.properties else (y.NoError,)
         wanted = [
             prop
@@ -124,8 +132,8 @@ class _Search:
         self._profiles = {
             prop.name: Profile(self._lattice, prop) for prop in wanted or self._system.properties
         }
-        self._retry: set[Point] = set()
-        self._is_limited = False
+        self._timed_out: set[Point] = set()
+        self._has_reached_limit = False
         self._checks = self._states = 0
 
     def run(self) -> None:
@@ -133,7 +141,8 @@ class _Search:
         # Points with the same number of faults are incomparable, so they can run in parallel.
         ranks = [list(points) for _, points in groupby(self._lattice.points, sum)]
         for rank in reversed(ranks):
-            self._check_all((point for point in rank if not self._is_limited), share=0.5)
+            self._check_all((point for point in rank if not self._has_reached_limit), share=0.5)
+        # The second round gives all the remaining time to the points that ran out of it.
         for share in (0.5, 1.0):
             for rank in ranks:
                 self._check_all(rank, share)
@@ -151,6 +160,7 @@ class _Search:
 
     def _check_all(self, points: Iterable[Point], share: float) -> None:
         """Check each point that is open when a worker is free, in this share of the remaining time."""
+        # The point and the properties of each unanswered task. Answers come in the same order.
         started: deque[tuple[Point, tuple[str, ...]]] = deque()
 
         def list_tasks() -> Iterator[_Task]:
@@ -167,8 +177,8 @@ class _Search:
             self._record(*started.popleft(), answer)
 
     def _list_open(self, point: Point, *, retries: bool) -> tuple[str, ...]:
-        """Return the properties that a check of a point has to decide."""
-        is_retried = retries and point in self._retry
+        """Return the properties without a result at a point. `retries` adds those that ran out of time."""
+        is_retried = retries and point in self._timed_out
         names = []
         for name, profile in self._profiles.items():
             known = profile.evidence.get(point)
@@ -186,6 +196,7 @@ class _Search:
         return replace(self._options, limits=self._options.limits.with_left(seconds))
 
     def _record(self, point: Point, names: tuple[str, ...], answer: _Answer | WorkerLost) -> None:
+        """Add the results of a point's check to the profiles of the properties that it was asked for."""
         if isinstance(answer, WorkerLost):
             answer = _give_up(self._system.properties, answer.reason)
         self._checks += 1
@@ -193,13 +204,15 @@ class _Search:
         for result in answer.results:
             name = result.name
             if isinstance(result.prop, y.NoError) and result.verdict is Verdict.VIOLATED:
+                # A range error is reported even if it was not asked for.
                 self._profiles.setdefault(name, Profile(self._lattice, result.prop))
             elif name not in names:
                 continue
             if result.verdict is Verdict.UNKNOWN:
-                self._is_limited = self._is_limited or bool(answer.stopped)
+                self._has_reached_limit = self._has_reached_limit or bool(answer.stopped)
                 if Cause.TIME_LIMIT in (cause_of(answer.stopped), cause_of(result.note)):
-                    self._retry.add(point)
+                    self._timed_out.add(point)
+                    # Name the user's limit, and not this check's share of it.
                     result = replace(result, note=time_limit(self._options.limits.all_seconds))
             self._profiles[name].record(point, result)
         if answer.interrupted:
