@@ -4,14 +4,17 @@ import os
 import re
 import shutil
 from pathlib import Path
+from typing import get_args
 
 import pytest
 
 from dsmc.checker import api
+from dsmc.checker.cache import records
 from dsmc.checker.cache.records import load_record, store_record
 from dsmc.checker.cache.store import Store
 from dsmc.checker.review import dead_code
 from dsmc.traces.explanation import causes
+from dsmc.traces.record.phrases import Part
 from tests.support.common import ROOT
 
 
@@ -44,6 +47,19 @@ def test_a_second_run_reports_the_same_without_a_check(run, form, tmp_path, monk
     second = run(f"{files} {form} --sarif second --max-time 500")
     assert len(re.findall(r', cached|"cached": true', second.stdout)) == 4
     assert Path("second").read_text() == Path("first").read_text()
+
+
+def test_a_page_with_an_expected_violation_is_cached(run):
+    Path("bug.dsm").write_text("""var on_fire: bool = false
+action ignite { on_fire := true }
+invariant safe { not on_fire }
+model bug { expect safe violated }""")
+    run("bug.dsm --html page.html")
+    assert ", cached" in run("bug.dsm --html page.html").stdout
+
+
+def test_the_cache_can_load_every_part_of_a_sentence():
+    assert [kind for kind in get_args(Part) if not issubclass(kind, records._DATA_TYPES)] == []
 
 
 @pytest.mark.parametrize(
