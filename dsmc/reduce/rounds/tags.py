@@ -166,7 +166,8 @@ class TagProver:
     def _evaluate_fields_first(self, block: s.Block) -> s.Block:
         """Put a `let` before each send for each field that may have a range error.
 
-        A claim is tested before its statement. This way, it need not hold where the send would fail.
+        Nothing reads the new local. It only makes a failing field, such as `round + 1` at its maximum, end
+        the step earlier. A claim about the message is tested after that, and so need not hold in that case.
         """
         code: list[s.Statement] = []
         for statement in block:

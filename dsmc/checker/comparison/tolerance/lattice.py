@@ -194,14 +194,16 @@ def _adds_steps(fault: Fault, program: Program) -> bool:
 
 
 def _find_branching_faults(system: System) -> Iterator[str]:
-    """Yield the names of the faults that occur inside steps other than unfair fault steps.
+    """Yield the names of the faults that are a branch inside some other step.
 
-    These are throws in atomic code, and crashes in the handler of a synchronous message.
+    Most faults are optional steps of their own. The exceptions are throws in atomic code, and crashes in the
+    handler of a synchronous message.
     """
     for action in system.actions:
         # A step that only a fault unblocks has the kind of a fault step, but names no fault.
         is_fault = action.origin.kind is Kind.FAULT and action.origin.fault
-        if not is_fault or action.fairness is not Fairness.NONE:
+        is_optional_fault = is_fault and action.fairness is Fairness.NONE
+        if not is_optional_fault:
             yield from (
                 st.kind
                 for st in s.walk(action.body)

@@ -158,9 +158,11 @@ class _Group:
 
     @cached_property
     def _slice(self) -> tuple[PythonMachine, Facts]:
-        """The machine of the steps that can affect the guards, and the function that evaluates these.
+        """Return a machine for what can happen while time stands still, and an evaluator of the guards.
 
-        Deadlines come first, so that a depth-first search soon finds a state without one.
+        It has the design's own steps that can affect the deadlines' guards, but no fault and no tick. It
+        needs no initial state, because searches start from sampled ones. Deadlines come first, so that a
+        depth-first search soon finds a state in which none is due.
         """
         system = self._sample.machine.system
         steps = [a for a in system.actions if a.origin.kind.is_own and a not in self._ticks]
