@@ -1,6 +1,7 @@
 """The headers of generated code, in situations that only large searches reach."""
 
 import ctypes
+from itertools import product
 from random import Random
 
 import pytest
@@ -34,6 +35,23 @@ def compile_function(text, name, *parameters):
 )
 def test_symmetry(check):
     assert compile_function((ROOT / "tests/data/c/symmetry.c").read_text("utf-8"), check)()
+
+
+def test_copy_bits_changes_exactly_its_field():
+    text = "int run(u64 *to, u64 a, u64 *from, u64 b, u64 n) { copy_bits(to, a, from, b, n); return 0; }"
+    pointer, number = ctypes.c_void_p, ctypes.c_uint64
+    copy_bits = compile_function(text, "run", pointer, number, pointer, number, number)
+    random = Random(0)
+    positions = (0, 1, 63, 64, 100)
+    for to, start, width in product(positions, positions, (0, 1, 63, 64, 65, 127, 128, 129, 300)):
+        old, source = random.randbytes(64), random.randbytes(64)
+        target = ctypes.create_string_buffer(old, len(old))
+        copy_bits(target, to, source, start, width)
+
+        mask = 2**width - 1
+        field = int.from_bytes(source, "little") >> start & mask
+        outside = int.from_bytes(old, "little") & ~(mask << to)
+        assert int.from_bytes(target.raw, "little") == outside | field << to
 
 
 def test_stubborn_sets_of_several_words_are_those_of_python():

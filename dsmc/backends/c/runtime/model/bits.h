@@ -111,14 +111,35 @@ UNUSED static INLINED void set_bits(u64 *to, u64 position, u32 width, u64 value)
 	*last = (*last & ~(mask >> 1 >> (63 - shift))) | (value >> 1 >> (63 - shift));
 }
 
+/* Read `count` whole words that begin at a bit position. */
+UNUSED static void read_words(u64 *to, const u64 *from, u64 position, u64 count)
+{
+	const u64 *source = from + (position >> 6);
+	u32 shift = position & 63;
+	if (!shift) {
+		for (u64 i = 0; i < count; i++)
+			to[i] = source[i];
+		return;
+	}
+	for (u64 i = 0; i < count; i++)
+		to[i] = source[i] >> shift | source[i + 1] << (64 - shift);
+}
+
 /* Copy a field of any width from one bit position to another. */
 UNUSED static inline void copy_bits(u64 *to, u64 to_position, const u64 *from, u64 from_position, u64 width)
 {
-	while (width > 64) {
-		set_bits(to, to_position, 64, bits(from, from_position, 64));
-		width -= 64;
-		to_position += 64;
-		from_position += 64;
+	if (width > 64) {
+		/* Fill up the first word of the target, so that the following ones need no masks. */
+		u32 head = -to_position & 63;
+		if (head)
+			set_bits(to, to_position, head, bits(from, from_position, head));
+		u64 whole_words = (width - head) >> 6;
+		read_words(to + ((to_position + head) >> 6), from, from_position + head, whole_words);
+
+		u64 copied = head + whole_words * 64;
+		width -= copied;
+		to_position += copied;
+		from_position += copied;
 	}
 	if (width)
 		set_bits(to, to_position, (u32)width, bits(from, from_position, (u32)width));

@@ -197,9 +197,17 @@ UNUSED static int box_repeats(const box *b, u32 index, const shape *type)
 	return 0;
 }
 
+static u64 count_nested(const box *b, const shape *type);
+
 /* Measure the contents of a channel, so that the search can notice unbounded growth. Each plain element
  * counts as 1, at any depth. So does the tag of a variant, and each of its plain fields. */
-UNUSED static u64 in_flight(const box *b, const shape *type)
+UNUSED static INLINED u64 in_flight(const box *b, const shape *type)
+{
+	return type->cases || type->of ? count_nested(b, type) : b->count;
+}
+
+/* The same for a box that is a variant, or has boxes as its elements. */
+UNUSED static u64 count_nested(const box *b, const shape *type)
 {
 	u64 total = 0;
 	if (type->cases) {
@@ -212,8 +220,6 @@ UNUSED static u64 in_flight(const box *b, const shape *type)
 	}
 
 	const shape *inner = type->of;
-	if (!inner)
-		return b->count;
 	if (!inner->cases && !inner->of) { /* an array of plain queues is common, and needs no calls */
 		for (u32 i = 0; i < b->count; i++)
 			total += BOX(b->item[i])->count;
