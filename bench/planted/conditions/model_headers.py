@@ -12,6 +12,10 @@ _MODEL = "backends.c.runtime.model"
 _SYMBOLIC = "backends.c.runtime.symbolic"
 
 FAULTS = {
+    "picks in C: a requirement keeps the earlier conditions of its pick": Fault(
+        "backends/test_picks.py::test_a_filtered_pick_has_the_same_successors[two]",
+        Edit("backends.c.codegen.picks", "previous.where, statement", "statement"),
+    ),
     "symmetry in C: ties have few orders": Fault(
         f"{_HEADERS}symmetry[ties_can_be_cancelled]", Edit(f"{_MODEL}.ties", "CANCEL_POINT(c);", "")
     ),

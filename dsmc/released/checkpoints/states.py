@@ -1,7 +1,8 @@
 """Recognises saved states by the hash of the generated C, which is all that these formats say of them.
 
 Each hash that is tried is that of the present code, so it matches no other system. If the generator
-changes, none matches, and the checkpoint is migrated.
+changes, none matches, and the checkpoint is migrated. So `generate` omits its later optimisations if it is
+asked for the code `as_released`.
 
 The code contains headers of the runtime. They are hashed with the text that those versions had, which is
 in `hashed_headers.json`. So they may be reworded, but a change of their results needs a correction.

@@ -40,12 +40,14 @@ def generate(
     *,
     walked: bool = False,
     stubborn: StubbornSets | None = None,
+    as_released: bool = False,
 ) -> str:
     """The C file of a system: it includes nothing. With `canonical` if there are symmetric types.
 
     With `stubborn` sets, a state has only the successors that those select.
     If it is `walked`, every step is kept, also one that leads nowhere new or beyond the bound, and a
     word behind each state says which step it is by: `runtime/simulation/simulate.h` says how.
+    `as_released` gives the slower code by whose hash checkpoints of formats 1 to 3 are recognised.
     Raises `UnrepresentableError`.
     """
     tags = Tags.WHO if walked else Tags.NONE
@@ -53,7 +55,7 @@ def generate(
         raise UnrepresentableError(obstacle)
     pool = Pool([one.variable for one in system.observers])
     stored = drop_variables(system, layout.omitted)
-    source = _Module(stored, layout, symmetric, tags, pool, stubborn).text()
+    source = _Module(stored, layout, symmetric, tags, pool, stubborn, as_released).text()
     sys.audit("dsmc.generated", source)  # for the counts of `bench.baseline`
     return source
 
@@ -74,6 +76,7 @@ class _Module:
         tags: Tags,
         pool: Pool,
         stubborn: StubbornSets | None,
+        as_released: bool,
     ) -> None:
         self._system = system
         self._layout = layout
@@ -81,8 +84,9 @@ class _Module:
         self._whole = supports_liveness(system) and not tags.exist
         self._pool = pool
         self._stubborn = stubborn
+        self._as_released = as_released
         self._deciders = Deciders(system, layout, pool)
-        self._steps = Steps(system, layout, pool, tags)
+        self._steps = Steps(system, layout, pool, tags, as_released=as_released)
         self._canonical = Canonical(system, layout, pool, symmetric) if symmetric else None
 
     def text(self) -> str:
@@ -110,7 +114,9 @@ class _Module:
         """The steps with to whom they are owed, and what is true of a state."""
         if not self._whole:
             return []
-        owing = Steps(self._system, self._layout, self._pool, Tags.OWED)
+        owing = Steps(
+            self._system, self._layout, self._pool, Tags.OWED, as_released=self._as_released
+        )
         flows = [FLOW_CONSTANTS, read_header("model/flows.h")] if self._system.has_backlogs else []
         return ["#undef DONE", *flows, *owing.owing(), *self._deciders.facts()]
 
