@@ -11,8 +11,84 @@ _DIRECT = "reduce/test_message_conditions.py::test_"
 _ALTERED = f"{_DIRECT}an_altered_system_keeps_its_behaviours"
 _UNREAD = f"{_DIRECT}a_collection_is_dropped_only_if_nothing_can_tell"
 _ABANDONED = "reduce/test_abandoned_requests.py::test_"
+_LEFT = "reduce/test_leftovers.py::test_"
+_DEAD_UNLOCK = f"{_LEFT}an_unlock_is_dead_once_no_lock_can_come"
+_LIVE_UNLOCK = f"{_LEFT}an_unlock_that_may_matter_stays"
+_USED_VALUE = f"{_LEFT}a_value_that_may_be_used_stays"
+_LIMITED = f"{_LEFT}the_other_reductions_limit_what_is_found"
+_ABSENCE = "reduce.protocol.absence"
+_LEFTOVERS = "reduce.protocol.leftovers"
 
 FAULTS = {
+    "absent messages: none is sent again": Fault(
+        f"{_DEAD_UNLOCK}[asks again]", Skip(_ABSENCE, "Absence._set_flag", "(send,)")
+    ),
+    "absent messages: none is in the bag": Fault(
+        f"{_DEAD_UNLOCK}[lock in flight]",
+        Edit(_ABSENCE, "conj(has_sender, has_receiver)", "x.FALSE"),
+    ),
+    "absent messages: none is in the queue": Fault(
+        f"{_DEAD_UNLOCK}[lock in the queue]",
+        Edit(_ABSENCE, "x.IsCase(element, route.case)", "x.FALSE"),
+    ),
+    "absent messages: the condition is stable": Fault(
+        f"{_LIVE_UNLOCK}[lent]",
+        Edit(
+            _ABSENCE,
+            "self.network.writers(*predicates)",
+            "w for w in self.network.steps if w.route",
+        ),
+    ),
+    "absent messages: the replies are dead too": Fault(
+        f"{_LIVE_UNLOCK}[live reply]",
+        Edit("reduce.protocol.dead", "build_dead_test(known, reply)", "x.TRUE"),
+    ),
+    "absent messages: no queue is blocked": Fault(
+        f"{_LIVE_UNLOCK}[blocked queue]",
+        Edit("reduce.protocol.dead", "*inert, _build_unblocking_test(network, route)", "*inert"),
+    ),
+    "absent messages: none is received unsent": Fault(
+        _LIMITED, Edit(_ABSENCE, "route.kind not in unstored", "True")
+    ),
+    "absent messages: no predicate reads a collection": Fault(
+        _LIMITED, Edit(_ABSENCE, "frozenset(hidden)", "frozenset()")
+    ),
+    "absent messages: no receipt is postponed": Fault(
+        _LIMITED, Skip(_LEFTOVERS, "Leftovers._list_routes", "self.network.routes")
+    ),
+    "absent messages: steps are not sorted by round": Fault(
+        f"{_LEFT}the_analysis_is_not_combined_with_rounds",
+        Edit("reduce.protocol.passes", " and rewriting.clocks is None", ""),
+    ),
+    "unused values: no property reads them": Fault(
+        f"{_USED_VALUE}[property]", Edit(_LEFTOVERS, "*skipped, *observed,", "*skipped,")
+    ),
+    "unused values: no reduction relies on them": Fault(
+        _LIMITED, Edit(_LEFTOVERS, ", *self._rewriting.relied_on", "")
+    ),
+    "unused values: the default keeps symmetry": Fault(
+        f"{_LEFT}a_variable_whose_default_names_a_node_stays",
+        Edit(_LEFTOVERS, "is_resettable(variable.type) and ", ""),
+    ),
+    "unused values: no message carries them": Fault(
+        f"{_USED_VALUE}[message]", Edit(_ABSENCE, "code = [send]", "code = []")
+    ),
+    "unused values: no other node uses them": Fault(
+        f"{_USED_VALUE}[another node]",
+        Edit(_LEFTOVERS, "use.keys[:1] not in own_keys", "False"),
+    ),
+    "unused values: no parameter reads them": Fault(
+        f"{_USED_VALUE}[parameter]",
+        Edit(_LEFTOVERS, "variable.name in self.network.reads(*heads)", "False"),
+    ),
+    "unused values: the guard fails before it reads them": Fault(
+        f"{_USED_VALUE}[guard]",
+        Edit(_LEFTOVERS, "variable.name not in self.network.reads(test), guard", "True, guard"),
+    ),
+    "unused values: no step changes only them": Fault(
+        f"{_USED_VALUE}[only change]",
+        Edit(_LEFTOVERS, "if network.checks_rest and ", "if False and "),
+    ),
     "abandoned requests: none is sent again": Fault(
         _NUMBERS, Skip("reduce.protocol.abandoned", "_is_never_resent")
     ),

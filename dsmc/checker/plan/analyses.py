@@ -69,16 +69,29 @@ class OrderFinder(_Analysis):
 
 
 class Reanalyser(_Analysis):
-    """Asks the questions that the static analysis left open, and whether steps can be sorted by round."""
+    """Asks the questions that the static analysis left open, and tries the expensive reductions."""
 
     kind = Kind.REANALYSIS
 
     def list_options(self, pause: Pause) -> Iterator[Reason]:
-        """Offer a turn if the static analysis ran out of work, or sorting by round is untried."""
+        """Offer a turn if the static analysis ran out of work, or an expensive one is untried."""
         if not self._may_find_more:
             return
-        if self._static_result.is_partial or self._may_sort(pause.attempt.part):
+        part = pause.attempt.part
+        if self._needs_all_passes(part) or self._may_have_leftovers(part):
             yield Reason.STATIC_REDUCTIONS
+
+    def _needs_all_passes(self, part: Reduced | None) -> bool:
+        """Return whether an early pass may find more, so that the reductions have to start from the spec."""
+        return self._static_result.is_partial or self._may_sort(part)
+
+    def _may_have_leftovers(self, part: Reduced | None) -> bool:
+        """Return whether the searched system may keep messages that are dead once others are gone."""
+        if part is None or part.discards_leftovers or not part.is_rewritten:
+            return False
+        from dsmc.reduce.protocol.passes import can_have_leftovers
+
+        return can_have_leftovers(part, self._allowed)
 
     def _may_sort(self, part: Reduced | None) -> bool:
         """Return whether the reduction `rounds` is allowed, untried, and possible for the searched system.
@@ -95,14 +108,22 @@ class Reanalyser(_Analysis):
     def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
         """Repeat the static reductions with more work, and restart the search if they now do more.
 
-        That is so if `rounds` applies, or if an analysis that had run out of work ends with another system.
+        That is so if `rounds` or `discard_leftovers` applies, or if an analysis that had run out of work
+        ends with another system.
         """
         sort_now = replace(self._allowed, sorting=0.0)
-        prepared: Prepared = yield replace(self._request, reductions=sort_now, work=turn.work)
+        request = replace(self._request, reductions=sort_now, work=turn.work)
+        if not self._needs_all_passes(pause.attempt.part):
+            request = replace(request, parts=self._static_result.parts)
+        prepared: Prepared = yield request
 
         has_finished = self._static_result.is_partial and not prepared.is_partial
         is_new = has_finished and prepared.parts != self._static_result.parts
-        return self._conclude(prepared, is_better=is_new or uses_switch("rounds", prepared.parts))
+        discarded_before = any(part.discards_leftovers for part in self._static_result.parts)
+        discards_now = any(part.discards_leftovers for part in prepared.parts)
+        discards_more = discards_now and not discarded_before
+        is_better = is_new or discards_more or uses_switch("rounds", prepared.parts)
+        return self._conclude(prepared, is_better=is_better)
 
 
 def _can_sort(system: System) -> bool:

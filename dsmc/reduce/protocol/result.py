@@ -54,6 +54,10 @@ class Rewriting(Frozen):
     dead_conditions: tuple[tuple[Route, x.Expr], ...] = ()
     #: Whether it relies on `PrivateCalls`, which describes only the states that are reachable.
     trusts_calls: bool = False
+    #: The routes whose messages wait in flight for a quorum or for the reader of a tally.
+    postponed: frozenset[Route] = frozenset()
+    #: The variables that a reduction may read where no step of the source does.
+    relied_on: frozenset[str] = frozenset()
 
     def keeps_length(self, prop: y.Property) -> bool:
         """Return whether a shortest reduced run that decides the property is a shortest run of the source.
