@@ -8,6 +8,9 @@ _REDUCED = f"{_TESTS}test_with_reductions"
 _SUBSYSTEMS = "checker/test_stuck_subsystems.py::"
 _ABSTRACTION = "checker.strategies.stuck.abstraction"
 _SEARCH = "checker.strategies.stuck.search"
+_MERGING = "reduce.protocol.stuck"
+_MERGING_TESTS = "checker/test_stuck_merging.py::"
+_SAME_WAYS_OUT = f"{_MERGING_TESTS}test_the_graphs_have_the_same_ways_out"
 
 FAULTS = {
     "stuck: a plain action is no way out": Fault(
@@ -63,6 +66,31 @@ FAULTS = {
             "if name not in PRESERVING",
             "if name not in (*PRESERVING, 'any_order')",
         ),
+    ),
+    "stuck: the later steps of a transaction are work": Fault(
+        f"{_SAME_WAYS_OUT}[fault as a way out]", Skip(_MERGING, "_list_optional_actions", "set()")
+    ),
+    "stuck: a request that moves cannot be lost": Fault(
+        f"{_SAME_WAYS_OUT}[lost request]", Skip(_MERGING, "_build_network", "Network(system)")
+    ),
+    "stuck: a reply that moves cannot be lost": Fault(
+        f"{_SAME_WAYS_OUT}[lost reply]", Skip(_MERGING, "_build_network", "Network(system)")
+    ),
+    "stuck: the events of operations do not move": Fault(
+        f"{_SAME_WAYS_OUT}[operations]",
+        Edit(_MERGING, "import Operations", "import find_operations"),
+        Edit(_MERGING, "Operations()", "find_operations(network.system, network.system)"),
+    ),
+    "stuck: no mover changes a condition": Fault(
+        f"{_SAME_WAYS_OUT}[brief success]",
+        Edit("reduce.protocol.privacy", "prop, y.AT_REST)", "prop, (*y.AT_REST, y.Temporal))"),
+    ),
+    "stuck: no steps are merged under a bound": Fault(
+        f"{_MERGING_TESTS}test_a_loop_at_the_bound_stays_undecided", Skip(_MERGING, "_may_merge")
+    ),
+    "stuck: no steps are merged where loops are reported": Fault(
+        f"{_MERGING_TESTS}test_the_stricter_reading_still_sees_a_local_loop",
+        Edit(_SEARCH, "if reports_loops or ", "if "),
     ),
     "stuck: a counterexample is a run without merging": Fault(
         f"{_DEFINITION}[beyond the budget]", Skip(_ABSTRACTION, "Abstraction.is_real")

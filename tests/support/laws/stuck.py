@@ -33,6 +33,10 @@ _QUICK = replace(ORDINARY, minimise=False, hunt=False)
 WAYS = {
     "in Python": replace(_QUICK, engine="python"),
     "in C, with reductions": replace(_QUICK, engine="c", reductions=Reductions(after=0)),
+    # Otherwise a proof of termination decides most specs with processes, and no steps are merged.
+    "by the reduced graph": replace(
+        _QUICK, engine="python", reductions=Reductions(after=0, quiescence=False, subsystems=False)
+    ),
 }
 
 

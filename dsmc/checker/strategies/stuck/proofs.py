@@ -10,8 +10,10 @@ from dsmc.reduce.interface import Goal, Reduced, list_names
 from dsmc.reduce.plan import SWITCHES, Reductions
 
 #: These map each state to one that has the same work ahead of it, apart from steps without effect.
+KEEPING_WORK = ("symmetry", "dead_values", "slices", "dead_messages")
+#: The reductions that preserve stuck states (see `reduce.protocol.stuck` for local steps).
 #: `any_order` would add ways out, and partial-order reduction would remove some.
-PRESERVING = ("symmetry", "dead_values", "slices", "dead_messages")
+PRESERVING = (*KEEPING_WORK, "local_steps")
 
 
 def prove_work_ends(program: Program, system: y.System) -> bool:
@@ -34,7 +36,8 @@ def reduce_labelled(system: y.System, allowed: Reductions) -> Reduced:
     # Range errors are left out, because the check at rest has looked for them.
     names = list_names(prop for prop in system.properties if isinstance(prop, y.Temporal))
     preserving = allowed.without(name for name in SWITCHES if name not in PRESERVING)
-    (part,) = reduce_system(system, Goal(names, traced=names, allowed=preserving, temporal=True))
+    goal = Goal(names, traced=names, allowed=preserving, temporal=True, seeks_stuck_states=True)
+    (part,) = reduce_system(system, goal)
     return part
 
 
