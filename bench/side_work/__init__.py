@@ -83,6 +83,16 @@ MECHANISMS = (
         replace(_PAXOS, body=f"{_PAXOS.body}; explore until first violation"),
         states=3_000_000,
     ),
+    Mechanism(
+        "hunts with few timeouts",
+        {"dsmc.checker.explanations.smaller.trials._HUNTED_TIMEOUTS": ()},
+        Case(
+            "recovery_poll",
+            _BENCH / "side_work/recovery_poll.dsm",
+            body="expect serializable violated",
+        ),
+        states=100_000,
+    ),
     Mechanism("a hunt before a proof", _unschedule(Kind.FIRST_HUNT), _PAXOS, states=3_000_000),
     Mechanism(
         "boundary values",
@@ -181,6 +191,12 @@ MECHANISMS = (
         {"dsmc.reduce.protocol.rewrite.find_punctual_processes": lambda *_: ()},
         Case("timed_calls", _BENCH / "side_work/timed_calls.dsm", body="expect all hold"),
         states=2_000_000,
+    ),
+    Mechanism(
+        "merged steps for stuck states",
+        {"dsmc.reduce.protocol.stuck.merge_work": lambda *_: None},
+        Case("join", _BENCH / "side_work/join.dsm", body="expect all hold"),
+        states=120_000,
     ),
     Mechanism(
         "specialised components",

@@ -1,0 +1,78 @@
+"""Hunts with one and then two slow timeouts find deep bugs, as runs of the spec as it is written."""
+
+import pytest
+
+from dsmc import Limits, Options, check, load
+from dsmc.base.frozen import replace
+from dsmc.checker.plan.schedule import Kind
+from tests.support.common import ROOT
+from tests.support.hunts import run_at_once
+
+#: The client counts the calls that time out. Each may stay in flight, which multiplies the states.
+CLIENT = """import "std/rpc.dsm"
+use api: RemoteCall<Client, Server, 1..8, bool> { SETTINGS }
+role Client { var timeouts: 0..8; var finished: bool
+  process {
+    for n in 1..8 { let answer = api.call(Server, n); if answer == none { timeouts += 1 } }
+    finished := true } }
+role Server { stable seen: set<1..8>; on api.serve(_, n) { seen += n; return n in seen } }
+invariant p { not Client.finished or Client.timeouts != NEEDED }
+invariant all_calls { Server.seen.len <= 8 }
+"""
+LIMITED = Options(threads=1, limits=Limits(states=3_000), engine="python", minimise=False)
+
+
+@pytest.fixture
+def run(spec):
+    def check_client(needed, options=LIMITED, settings=""):
+        text = CLIENT.replace("NEEDED", str(needed)).replace("SETTINGS", settings)
+        (job,) = load(spec(text))
+        return check(job, options)
+
+    return check_client
+
+
+def list_instances(report):
+    return [entry.description for entry in report.attempts if entry.reason == "smaller"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("needed", [1, 2])
+def test_the_budgets_come_first_and_in_order(run, needed):
+    report = run(needed)
+    assert list_instances(report)[:2] == ["-D api.SLOW_TIMEOUTS=1", "-D api.SLOW_TIMEOUTS=2"]
+    assert report.results[0].word == "violated"
+
+
+@pytest.mark.slow
+def test_a_hunt_proves_nothing(run):
+    assert run(3).results[0].word == "unknown"
+
+
+@pytest.mark.slow
+def test_a_budget_of_the_spec_is_not_raised(run):
+    report = run(2, replace(LIMITED, limits=Limits(states=1_000)), "const SLOW_TIMEOUTS = 1")
+    assert report.results[0].word != "violated"
+    assert not any("SLOW_TIMEOUTS=2" in flags for flags in list_instances(report))
+
+
+@pytest.mark.slow
+def test_a_long_search_pauses_for_them(run, monkeypatch):
+    run_at_once(monkeypatch, Kind.FEW_TIMEOUTS)
+    report = run(1, Options(threads=1, first=True, minimise=False, limits=Limits(states=500_000)))
+    assert report.results[0].word == "violated"
+    assert list_instances(report)[0] == "-D api.SLOW_TIMEOUTS=1"
+    assert report.most_states < 500_000
+
+
+@pytest.mark.slow
+def test_a_stale_read_behind_a_polling_job(monkeypatch):
+    monkeypatch.setattr("dsmc.checker.explanations.smaller.trials._HUNTED_TIMEOUTS", (1,))
+    monkeypatch.setattr(
+        "dsmc.checker.explanations.smaller.trials.Trials.proceed", lambda *_, **__: ""
+    )
+    (job,) = load(ROOT / "bench/side_work/recovery_poll.dsm")
+    options = Options(threads=1, properties=("serializable",), limits=Limits(states=6_000))
+    result = check(job, options).results[0]
+    assert (result.name, result.word) == ("serializable", "violated")
+    assert "SLOW_TIMEOUTS" not in result.trace.headline
