@@ -5,8 +5,11 @@ from functools import partial
 
 import pytest
 
+from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.checker.explanations.advice.refusals import list_declined
+from dsmc.checker.plan.schedule import Kind
 from dsmc.checker.run.reduced.leftovers import keep_if_it_pays
 from dsmc.engine.sampling import list_nearest, sample_successors
 from dsmc.ir import system as y
@@ -19,6 +22,7 @@ from dsmc.reduce.protocol.passes import can_have_leftovers
 from tests.support.common import TooLarge, is_many_profile, system_of
 from tests.support.generator import generate
 from tests.support.generator.properties import SAFETY_MIXES
+from tests.support.hunts import run_at_once
 from tests.support.rewritten import (
     PROTOCOL,
     compare,
@@ -267,6 +271,23 @@ def test_a_condition_that_no_reachable_state_meets_does_not_pay():
     useless = reduce_whole(system_of(locking(is_open="expired")), MESSAGES)
     assert useless.discards_leftovers
     assert not keep_if_it_pays(useless).discards_leftovers
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sorting", [0.0, 1e-9], ids=["at once", "in a pause"])
+def test_a_discarded_message_is_not_reported_as_declined(spec, monkeypatch, sorting):
+    run_at_once(monkeypatch, Kind.REANALYSIS)
+    (job,) = load(spec(locking(clients=3, rest=AT_REST)))
+    reductions = replace(MESSAGES, after=0, sorting=sorting)
+    options = Options(threads=1, hunt=False, minimise=False, reductions=reductions)
+    report = check(job, options, on_smaller=None)
+
+    discarding = [entry for entry in report.attempts if "Unlock" in entry.leftover_messages]
+    assert discarding
+    assert "`Unlock`" not in str([entry.declined for entry in discarding])
+    reasons = str([declined.reason for declined in list_declined(report)])
+    assert "`Lock`" in reasons
+    assert "`Unlock`" not in reasons
 
 
 def compare_unreset_values(spec):

@@ -23,11 +23,14 @@ _OTHER_CHECKS = (Remedy.SHORT_DURATIONS, Remedy.FEWER_NODES, Remedy.OWN_MODEL, R
 def list_declined(report: Report) -> list[Declined]:
     """Return the reductions that did not apply in the main searches, each with its reason and remedy.
 
-    The searches of reviews are ignored, since they decide no verdict.
+    The searches of reviews are ignored, since they decide no verdict. A reason for keeping a kind of
+    message is left out if another analysis has discarded that kind.
     """
-    deciding = (entry for entry in report.attempts if not entry.variant.startswith(LABELS))
+    deciding = [entry for entry in report.attempts if not entry.variant.startswith(LABELS)]
+    discarded = {kind for entry in deciding for kind in entry.leftover_messages}
     recorded = (declined for entry in deciding for declined in entry.declined)
-    return list(dict.fromkeys(fit_to_source(declined, report.job) for declined in recorded))
+    standing = (declined for declined in recorded if declined.message not in discarded)
+    return list(dict.fromkeys(fit_to_source(declined, report.job) for declined in standing))
 
 
 def explain_refusals(report: Report) -> list[str]:
