@@ -121,9 +121,8 @@ class Absence:
     def _add_flags(self, network: Network, step: Step) -> Step:
         """Make a step test the flag of the message that it receives, and set those of its sends."""
         if step.action.name in network.transport:
-            return (
-                step  # it may copy or move a message, but only within a link that has one already
-            )
+            # It may copy or move a message, but only within a link that has one already.
+            return step
 
         guard = step.guard
         if step.route in self._flags:
@@ -360,9 +359,8 @@ def _may_change(store: s.Assign, view: _View, literal: _Literal) -> bool:
 
 def _restate_before(store: s.Assign, view: _View, literal: _Literal) -> Iterator[_Literal]:
     """Yield what must hold before an assignment so that a literal holds after it, if that can be said."""
-    is_update = store.place.base in x.walk(
-        store.value
-    )  # `n += 1` would give candidates without end
+    # An update such as `n += 1` would give candidates without end.
+    is_update = store.place.base in x.walk(store.value)
     if not is_update and unbound(store.value) <= view.keys():
         place = simplify(x.substitute(store.place.value, view))
         before = rewrite(simplify(literal.predicate), {place: x.substitute(store.value, view)})

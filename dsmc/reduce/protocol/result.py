@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen
@@ -92,3 +93,18 @@ class Rewriting(Frozen):
 
     def _join_labels(self, variables: tuple[str, ...]) -> str:
         return ", ".join(label_variable(self.source.variable(name)) for name in variables)
+
+
+def describe_discarding(source: y.System, dead: Mapping[Route, x.Expr]) -> Rewriting:
+    """Return the record of a rewriting that does nothing but discard dead messages."""
+    return Rewriting(
+        source,
+        dead=tuple(sorted({route.kind for route in dead})),
+        dead_conditions=tuple(dead.items()),
+        quorums=(),
+        rejections=(),
+        merges_local_steps=False,
+        shortens_queues=any(route.is_fifo for route in dead),
+        collections=frozenset(),
+        combined=(),
+    )

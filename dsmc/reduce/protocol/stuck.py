@@ -25,14 +25,14 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.reduce.dying import find_discardable
-from dsmc.reduce.liveness import can_recycle_messages, describe_discarding
+from dsmc.reduce.liveness import can_recycle_messages
 from dsmc.reduce.plan import Reductions
 from dsmc.reduce.protocol.dead import find_dead
 from dsmc.reduce.protocol.fusion import Fusion
 from dsmc.reduce.protocol.local import Process, find_processes
 from dsmc.reduce.protocol.network import Network, Route
 from dsmc.reduce.protocol.operations import Operations
-from dsmc.reduce.protocol.result import Rewriting
+from dsmc.reduce.protocol.result import Rewriting, describe_discarding
 from dsmc.reduce.protocol.unrouted import attribute_receipts
 from dsmc.smt.abstraction import Prover
 from dsmc.smt.interrupts import heeded
