@@ -167,3 +167,16 @@ def test_the_run_of_one_property_is_drawn_beside_other_guarantees(spec, name):
     """
     (job,) = load(spec(text))
     assert 's0 -> s1 [label="go(Peer)", color=red' in draw(job, name).dot
+
+
+@pytest.mark.parametrize("network", ["unordered", "fifo"])
+def test_a_label_has_the_remaining_delay_of_a_message(spec, network):
+    text = f"""message Ping
+network {network} delay at most 1
+role A {{ on start {{ send Ping to B }} }}
+role B {{ on Ping {{ skip }} }}
+faults {{ delay at most 1 }}"""
+    (job,) = jobs_of(Path(spec(text)))
+    labels = "\n".join(label for _, label in state_graph(job).nodes(data="label"))
+    for delay in ("1", "0", "any time"):
+        assert f"(due in {delay})" in labels

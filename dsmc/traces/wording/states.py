@@ -102,11 +102,12 @@ def _in_flight(channel: Variable, value: Value) -> Iterator[str]:
             counted: Counter[Value] = Counter(value)
             for message, count in counted.items():
                 yield f"{count} × " * (count > 1) + _message(channel.subject, record, message)
-        case t.Map(nodes, t.Map(_, queue)):
+        case t.Map(nodes, t.Map(_, t.Seq(of) as queue)):
             for sender, row in zip(t.values(nodes), value, strict=True):
                 for to, messages in zip(t.values(nodes), row, strict=True):
                     if messages:
-                        yield f"{show(nodes, sender)} → {show(nodes, to)}: {show(queue, messages)}"
+                        link = f"{show(nodes, sender)} → {show(nodes, to)}"
+                        yield f"{link}: {show(queue, messages)}{_describe_delays(of, messages)}"
         case _:
             raise AssertionError(channel)
 
@@ -115,5 +116,22 @@ def _message(name: str, of: t.Record, value: Value) -> str:
     """`A → B: Ask(1)`"""
     (_, sender), (_, to), *fields = of.fields
     _, begins, ends, *content = value
-    kind = t.MessageKind(name, tuple(fields))
-    return f"{show(sender, begins)} → {show(to, ends)}: {show(t.Message((kind,)), (0, *content))}"
+    kind = t.Message((t.MessageKind(name, tuple(fields)),))
+    message = (0, *content)
+    link = f"{show(sender, begins)} → {show(to, ends)}"
+    return f"{link}: {show(kind, message)}{_describe_delays(kind, [message])}"
+
+
+def _describe_delays(of: Type, messages: Iterable[Value]) -> str:
+    """Return the ticks within which messages with a delay bound must arrive, as in ` (due in 2, 0)`.
+
+    A message is printed without them, but two states may differ in nothing else.
+    """
+    assert isinstance(of, t.Message)
+    delays = []
+    for case, *values in messages:
+        fields = of.kinds[case].fields
+        if fields and fields[-1][0] == names.DUE:
+            has_bound, *ticks = values[-1]
+            delays.append(str(ticks[0]) if has_bound else "any time")
+    return f" (due in {', '.join(delays)})" if delays else ""
