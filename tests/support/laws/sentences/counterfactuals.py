@@ -187,7 +187,7 @@ def is_neglect(scene, names):
 def is_ready_at_ticks(scene, number, name, title, count):
     run = scene.run
     ticks = [n for n in range(number, run.length + 1) if is_tick(run.steps[n])]
-    ready = [n for n in ticks if _is_ready(run, name, title, n - 1)]
+    ready = [n for n in ticks if _is_ready(run, name, title, None, n - 1)]
     return number in ready and len(ready) >= (count or 1)
 
 
