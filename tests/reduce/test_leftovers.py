@@ -277,6 +277,7 @@ def test_a_condition_that_no_reachable_state_meets_does_not_pay():
 @pytest.mark.parametrize("sorting", [0.0, 1e-9], ids=["at once", "in a pause"])
 def test_a_discarded_message_is_not_reported_as_declined(spec, monkeypatch, sorting):
     run_at_once(monkeypatch, Kind.REANALYSIS)
+    monkeypatch.setattr("dsmc.checker.plan.analyses.LEFTOVERS_STATES", 0)
     (job,) = load(spec(locking(clients=3, rest=AT_REST)))
     reductions = replace(MESSAGES, after=0, sorting=sorting)
     options = Options(threads=1, hunt=False, minimise=False, reductions=reductions)

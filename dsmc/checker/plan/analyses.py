@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
 from dsmc.checker.plan.requests import Preparation, Prepared, Reason, Steps
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import LEFTOVERS_STATES, Kind
 from dsmc.checker.plan.side_work import Gain, Pause, Turn
 from dsmc.ir.system import AT_REST, System
 from dsmc.reduce.interface import Reduced, uses_switch
@@ -78,7 +78,8 @@ class Reanalyser(_Analysis):
         if not self._may_find_more:
             return
         part = pause.attempt.part
-        if self._needs_all_passes(part) or self._may_have_leftovers(part):
+        is_large = pause.states >= LEFTOVERS_STATES
+        if self._needs_all_passes(part) or (is_large and self._may_have_leftovers(part)):
             yield Reason.STATIC_REDUCTIONS
 
     def _needs_all_passes(self, part: Reduced | None) -> bool:
