@@ -431,11 +431,12 @@ def _may_crash_before_hook(job: Job, system: System) -> bool:
                 return bool(items) and begins_with_control_flow(items[0])
         return any(map(begins_with_control_flow, children(node)))
 
-    hooks = (node for node in _list_nodes(job) if isinstance(node, ast.Hook))
     has_interrupted_action = any(action.origin.whole for action in system.actions)
-    return has_interrupted_action and any(
-        hook.event != "crash" and begins_with_control_flow(hook.body) for hook in hooks
-    )
+    if not has_interrupted_action:
+        return False
+    hooks = (node for node in _list_nodes(job) if isinstance(node, ast.Hook))
+    bodies = (hook.body for hook in hooks if hook.event != "crash")
+    return any(map(begins_with_control_flow, bodies))
 
 
 def _compares_constructor(job: Job, _: System) -> bool:

@@ -294,7 +294,8 @@ class _Review:
             parts = [result for result in self.results if result.name in names]
             holds = all(part.verdict is Verdict.HOLDS for part in parts)
             if holds and any(part.vacuous is not Vacuous.YES for part in parts):
-                safety, progress = parts[0], parts[-1]  # the same, if it has only one part
+                safety = parts[0]
+                progress = parts[-1]  # the same, if the guarantee has only one part
                 self._check_guarantee(promise, safety, find_readings(self._program, promise))
                 if promise in list_sagas(self._program):
                     self._check_saga_ends(promise, progress)
