@@ -79,7 +79,9 @@ def test_every_file_of_a_test_run_states_the_basis_and_the_gaps(run):
     Path("unused.dsm").write_text(COUNTER)
     result = run("test --junit j.xml --sarif s.sarif --markdown m.md --html p.html --github")
     assert result.exit_code == 0
-    assert "gap.dsm::gap: zero is violated, and no `expect` line covers it" in result.stdout
+    assert (
+        "warning: gap.dsm::gap: zero is violated, and no `expect` line covers it" in result.stdout
+    )
     assert "skipped: unused.dsm declares no model" in result.stdout
     for name in ("j.xml", "s.sarif", "m.md", "p.html", "summary.md"):
         text = Path(name).read_text()

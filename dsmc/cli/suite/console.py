@@ -121,7 +121,9 @@ class Console:
             _print_table([case for case in cases if case.status is not Status.NOT_RUN])
             _print_caveats(cases)
         keep(is_json=False, lines=None)
-        uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
+        uncovered = (
+            f"warning: {case.file.as_posix()}::{line}" for case in cases for line in case.uncovered
+        )
         for line in (*uncovered, *(f"skipped: {entry}" for entry in skipped)):
             click.echo(click.style(_wrap(line), fg="yellow"), err=not has_table)
         if has_table:
