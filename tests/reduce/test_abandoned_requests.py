@@ -95,14 +95,16 @@ def list_states(machine, limit=4_000):
 def count_merged(system):
     """Return the states before and after merging, which must leave exactly the normal forms."""
     part = reduce_whole(system, ALONE)
-    if not part.applied or part.applied[-1].switches != ("abandoned_requests",):
+    switches = [record.switches for record in part.applied]
+    if ("abandoned_requests",) not in switches:
         return None
-    record = part.applied[-1]
+    record, *later = part.applied[switches.index(("abandoned_requests",)) :]
+    merged = later[0].source if later else part.system
     step = replace(
         record.source.actions[0], params=(), names=(), guard=x.TRUE, body=record.lift.code
     )
     normaliser = PythonMachine(replace(record.source, actions=(step,)))
-    before, after = (list_states(PythonMachine(one)) for one in (record.source, part.system))
+    before, after = (list_states(PythonMachine(one)) for one in (record.source, merged))
     assert {normaliser.steps_from(state)[0].target for state in before} == {*after}
     return len(before), len(after)
 
