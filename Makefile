@@ -35,7 +35,7 @@ help:
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
 	@echo "make bench           run the benchmarks and update their pages (several hours)"
-	@echo "make bench-release   measure only the figures of the README"
+	@echo "make bench-release   measure only bench/RESULTS.md, which the README quotes (about 40 minutes)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
@@ -130,12 +130,14 @@ bench: $(DEV)
 	$(BIN)/python -m bench.planted.named
 	$(BIN)/python -m bench.planted
 
+# Every section of bench/RESULTS.md, so that its figures can be compared with each other.
 bench-release: $(DEV)
+	$(BIN)/python -m bench.start
 	$(BIN)/python -m bench.field
 	$(BIN)/python -m bench.growth.reach
-	$(BIN)/python -m bench.ladder --budget 150 --output bench/HEADLINES.md \
-	  --only '^(production raft$$|spin paxos PROPOSERS=2 ACCEPTORS=4)'
-	$(BIN)/python -m bench.peers --limit 20 --output bench/HEADLINES.md --only 'twophase N=9'
+	$(BIN)/python -m bench.ladder --budget 150 --only '^(protocol|larger|production)'
+	$(BIN)/python -m bench.ladder --budget 60 --only '^spin (raft TERMS=2|paxos PROPOSERS=2|abd N=[34] CLIENTS=2)'
+	$(BIN)/python -m bench.peers --limit 20
 
 bench-all: $(DEV)
 	$(BIN)/python -m bench.peers --all --runs 2

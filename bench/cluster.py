@@ -19,7 +19,7 @@ from statistics import median
 
 import click
 
-from bench.start import ROOT
+from bench.peers.workloads import ROOT
 from dsmc.backends.c.codegen.generate import generate
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.base.cluster import Cluster, connect, fetch, start_private

@@ -17,10 +17,12 @@ from statistics import median
 from lsprotocol import types as lsp
 from pygls.lsp.client import LanguageClient
 
-from bench.start import ROOT, ROUNDS, seconds
+from bench.peers.workloads import ROOT
+from bench.start import time_command
 
 URI = "untitled:bench"
 BASELINE = "dsmc check specs/tcommit.dsm"
+ROUNDS = 10
 
 
 def make_spec() -> str:
@@ -50,9 +52,10 @@ async def measure(cache: str) -> dict[str, list[float]]:
         "completion": lambda: client.text_document_completion_async(lsp.CompletionParams(file, at)),
         "formatting": lambda: client.text_document_formatting_async(layout),
     }
+    check = [sys.executable, "-m", *BASELINE.split(), "--no-cache"]
     times = defaultdict(list)
     for _ in range(ROUNDS):
-        times[BASELINE].append(seconds(["-m", *BASELINE.split(), "--no-cache"], cache)[0])
+        times[BASELINE].append(time_command(check, cache))
         for name, request in requests.items():
             edited = lsp.VersionedTextDocumentIdentifier(next(versions), URI)
             change = lsp.TextDocumentContentChangeWholeDocument(f"{text}# {edited.version}\n")

@@ -1,70 +1,87 @@
-"""How long does a small check take, from the shell and back?
-
-`python -m bench.start`. The whole process is measured, by turns with a Python that does nothing; the
-medians of ten rounds are shown: seconds on the clock, and of processor time (on a busy machine only
-these say something).
-"""
+"""`python -m bench.start`: measure how long the small designs of the README take from text to verdict."""
 
 from __future__ import annotations
 
-import os
-import subprocess
 import sys
-import tempfile
-import time
-from pathlib import Path
 from statistics import median
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
-from bench.peers.processes import AS_INSTALLED
+from bench.peers.asked import page_parser
+from bench.peers.dsmc_check import CHECK, invoke
+from bench.peers.machine import Others, heading
+from bench.peers.page import MAIN_PAGE, digits, put, render_section, table
+from bench.peers.processes import run
+from bench.peers.workloads import ROOT
 
-ROOT = Path(__file__).parent.parent
-ROUNDS = 10
-COMMANDS = {
-    "python -c pass": ["-c", "pass"],
-    "dsmc --version": ["-m", "dsmc", "--version"],
-    "dsmc check specs/tcommit.dsm": ["-m", "dsmc", "check", "specs/tcommit.dsm"],
-    "dsmc check models/forgetful_commit.dsm": [
-        "-m",
-        "dsmc",
-        "check",
-        "models/forgetful_commit.dsm",
-    ],
-}
-#: Asked again.
-CACHED = {f"{name}, cached": args for name, args in COMMANDS.items() if "check" in name}  # fmt: skip
+#: The designs in the README's table. Each has the models `bug` and `fixed`.
+DESIGNS = ("causal_chat", "atomic_commit", "trip_saga", "quorum_reads", "write_skew", "redo_log")
+_ROUNDS = 3
+_LIMIT_SECONDS = 60
+_NOTES = """\
+* The first two rows are baselines: the start of Python, and that of dsmc. Each other row is a
+  `dsmc check` of a model in `models/guide/`, with default options.
+* Time is wall time from text to verdict, and includes shortening and explaining a counterexample.
+* The *first run* starts with an empty cache. The *second run* finds the verdicts of the first there."""
 
 
-def seconds(arguments: list[str], folder: str = "") -> tuple[float, float]:
-    """How long one process takes, and how long a processor worked for it; answers are kept in a
-    folder, if one is given.
-    """
-    began, before = time.perf_counter(), os.times()
-    done = subprocess.run(
-        [sys.executable, *arguments], cwd=ROOT, stdout=subprocess.DEVNULL, check=False,
-        env={**os.environ, **AS_INSTALLED, "DSMC_CACHE": folder},
-    )  # fmt: skip
-    assert done.returncode == 0
-    after = os.times()
-    worked = after.children_user - before.children_user
-    worked += after.children_system - before.children_system
-    return time.perf_counter() - began, worked
+class Timing(NamedTuple):
+    """The seconds that a command takes with an empty cache, and when it is repeated."""
+
+    first: float
+    second: float
+
+
+def list_commands() -> dict[str, list[str]]:
+    """Return the command of each row, by the row's name."""
+    commands = {
+        "`python -c pass`": [sys.executable, "-c", "pass"],
+        "`dsmc --version`": [*invoke(), "--version"],
+    }
+    for design in DESIGNS:
+        for model in ("bug", "fixed"):
+            path = f"models/guide/{design}.dsm"
+            commands[f"{design}, {model}"] = [*CHECK, path, "--model", model]
+    return commands
+
+
+def time_command(command: list[str], cache: str) -> float:
+    """Return the wall time of a command, and exit if it fails, as after an unexpected verdict."""
+    process = run(command, ROOT, _LIMIT_SECONDS, DSMC_CACHE=cache)
+    if process.code:
+        sys.exit(f"`{' '.join(command)}` failed:\n{process.text}")
+    return process.seconds
+
+
+def measure(command: list[str]) -> Timing:
+    """Run a command twice with a new cache, in several rounds, and return the medians."""
+    first_runs, second_runs = [], []
+    for _ in range(_ROUNDS):
+        with TemporaryDirectory(prefix="bench-") as cache:
+            first_runs.append(time_command(command, cache))
+            second_runs.append(time_command(command, cache))
+    return Timing(median(first_runs), median(second_runs))
 
 
 def main() -> None:
-    """Print the table."""
-    found: dict[str, list[tuple[float, float]]] = {name: [] for name in (*COMMANDS, *CACHED)}
-    with tempfile.TemporaryDirectory() as folder:
-        for arguments in CACHED.values():
-            seconds(arguments, folder)
-        for _ in range(ROUNDS):
-            for name, arguments in COMMANDS.items():
-                found[name].append(seconds(arguments))
-            for name, arguments in CACHED.items():
-                found[name].append(seconds(arguments, folder))
-    print(f"  {f'median of {ROUNDS} runs':<48} {'wall':>7}  {'CPU':>7}")
-    for name, each in found.items():
-        clock, worked = map(median, zip(*each, strict=True))
-        print(f"  {name:<48} {clock:.3f} s  {worked:.3f} s")
+    """Measure the selected rows, and update the results page."""
+    parser = page_parser("bench.start", "Measure default checks of small designs.")
+    parser.set_defaults(output=MAIN_PAGE)
+    args = parser.parse_args()
+    commands = {name: each for name, each in list_commands().items() if args.only.search(name)}
+    if not commands:
+        sys.exit("no row matches the selection")
+
+    background_load = Others()
+    rows = []
+    for name, command in commands.items():
+        timing = measure(command)
+        rows.append([name, digits(timing.first), digits(timing.second)])
+        print("  ".join(rows[-1]), flush=True)
+
+    method = [*heading(None), f"the median of {_ROUNDS} runs; {background_load}"]
+    body = table(["check", "first run, seconds", "second run, seconds"], rows)
+    put(args.output, render_section("Small designs", method, body, _NOTES))
 
 
 if __name__ == "__main__":

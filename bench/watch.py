@@ -19,7 +19,7 @@ from pathlib import Path
 from statistics import geometric_mean, median
 from typing import NamedTuple
 
-from bench.start import ROOT
+from bench.peers.workloads import ROOT
 from tests.support.watching import Watcher
 
 SPECS = [
