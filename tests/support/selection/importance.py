@@ -5,7 +5,7 @@ import functools
 from bench.planted.faults import FAULTS
 
 #: A test of fewer recorded CPU seconds is not worth leaving out.
-CHEAP_SECONDS = 0.04
+CHEAP_SECONDS = 0.08
 
 _TESTS_OF_FAULTS = {fault.test for fault in FAULTS.values()}
 

@@ -4,11 +4,11 @@ import math
 import zlib
 
 #: The recorded CPU seconds that `make test-ci` may spend, apart from tests without a recorded time.
-#: It suits times from a fast machine, on which all tests add up to about 5,400 seconds. It leaves room
-#: for machines that take over twice as long. Scale it with that sum after recording on another machine.
-BUDGET = 1_470.0
+#: It suits times from a slow machine, on which all tests add up to about 10,800 seconds and CI takes about
+#: 35 minutes. Scale it with that sum after recording on another machine.
+BUDGET = 3_250.0
 #: A share may always take this long, so that the rotation stays short if the required tests grow.
-_SMALLEST_SHARE = 175.0
+_SMALLEST_SHARE = 350.0
 
 
 def count_shares(required_seconds, other_seconds):
