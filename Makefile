@@ -35,7 +35,7 @@ help:
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
 	@echo "make bench           run the benchmarks and update their pages (several hours)"
-	@echo "make bench-release   measure only bench/RESULTS.md, which the README quotes (about 40 minutes)"
+	@echo "make bench-release   measure only bench/RESULTS.md, which the README quotes (about 50 minutes)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"

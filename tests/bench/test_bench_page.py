@@ -42,6 +42,12 @@ def test_the_index_lists_every_page() -> None:
     assert sorted(MAIN_PAGE.parent / link for link in links) == PAGES
 
 
+def test_the_main_page_measures_the_version_that_the_readme_names() -> None:
+    text = MAIN_PAGE.read_text(encoding="utf-8")
+    (version,) = set(re.findall(r"(?m)^\* (dsmc [^,\n]+)", text))
+    assert f"one run of {version} " in (MAIN_PAGE.parents[1] / "README.md").read_text("utf-8")
+
+
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.parent.name)
 def test_each_section_is_beside_its_benchmark_and_says_how_it_was_measured(page: Path) -> None:
     text = page.read_text(encoding="utf-8")
