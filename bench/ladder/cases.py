@@ -72,12 +72,13 @@ class Case:
         return path
 
     def describe_size(self) -> str:
-        """Return the constants that are given as numbers, and the faults."""
+        """Return the faults and the numeric constants, except for the many of components."""
         with TemporaryDirectory(prefix="bench-") as folder:
             (job,) = (job for job in load(self.write(Path(folder))) if job.name == self.model)
         found = read_configuration(job)
-        numbers = ", ".join(f"{name}={value}" for name, value in found.constants if value.isdigit())
-        return "; ".join([numbers, *found.faults])
+        own_constants = [(name, value) for name, value in found.constants if "." not in name]
+        numbers = ", ".join(f"{name}={value}" for name, value in own_constants if value.isdigit())
+        return "; ".join(filter(None, [numbers, *found.faults]))
 
 
 _LARGER = (

@@ -70,7 +70,7 @@ _PAXOS = Case(
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
 _SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
-_FIRST_RUNS = {"dsmc.search.native.space._MANY_STATES": math.inf}
+_FIRST_RUNS = {"dsmc.search.native.space.NativeSpace._may_take_nearest": lambda *_: False}
 MECHANISMS = (
     Mechanism(
         "lookahead",
@@ -211,7 +211,13 @@ MECHANISMS = (
     Mechanism(
         "omitted variables",
         {"dsmc.backends.c.codegen.unused.select_unused": lambda *_: frozenset()},
-        Case("group_commit", _BENCH / "field/group_commit_fixed.dsm", body="expect all hold"),
+        # A client whose message is lost waits for ever.
+        Case(
+            "group_commit",
+            _BENCH / "field/group_commit_fixed.dsm",
+            body="faults { crash Client, Reader at most 1; lose at most 1 }; "
+            "expect all_or_nothing holds; expect no_deadlock violated",
+        ),
         states=3_000_000,
     ),
     Mechanism(
@@ -251,7 +257,7 @@ MECHANISMS = (
 class Run:
     """What one check decided, and its cost."""
 
-    verdicts: str
+    verdicts: list[str]
     #: The number of decided properties, and whether the report has a smaller instance.
     progress: tuple[int, bool]
     #: The states of its largest search.
@@ -303,7 +309,7 @@ def _check(name: str, seconds: float, folder: Path, is_enabled: bool) -> Run:
     is_wrong = any(not surprise.unknown for surprise in report.surprises)
     decided = sum(result.verdict is not Verdict.UNKNOWN for result in report.results)
     return Run(
-        describe_verdicts(report),
+        list_verdicts(report),
         (decided, bool(report.smaller)),
         report.most_states,
         sum(os.times()[:4]),
@@ -313,10 +319,10 @@ def _check(name: str, seconds: float, folder: Path, is_enabled: bool) -> Run:
     )
 
 
-def describe_verdicts(report: Report) -> str:
+def list_verdicts(report: Report) -> list[str]:
     """Return the decided properties, and those that hold in the first smaller instance of the report."""
     decided = [f"{r.name} {r.word}" for r in report.results if r.verdict is not Verdict.UNKNOWN]
     for instance in report.smaller[:1]:
         holding = (r.name for r in instance.results if r.verdict is Verdict.HOLDS)
         decided += [f"{name} holds with `{instance.flags}`" for name in holding]
-    return ", ".join(decided) or "nothing"
+    return decided

@@ -18,8 +18,8 @@ _COLUMNS = (
     "mechanism",
     "model",
     "limit",
-    "decided with it",
-    "decided without it",
+    "decided only with it",
+    "decided only without it",
     "states with it",
     "states without it",
     "CPU seconds with it",
@@ -33,11 +33,17 @@ _NOTES = f"""\
   the table does not show the average gain.
 * The benchmark fails unless each mechanism decides more, or improves the time, the memory or the states
   within a time limit by a factor of {LEAST_GAIN}.
+* If both cells of verdicts are empty, the two checks decided the same.
 * A row with a limit of states runs on one thread, and only its CPU time depends on the load.
 * The *lookahead* lets the search go on while it is paused for side work. It needs two idle cores, and
   shows in the states that are reached within the time limit.
 * *states* counts the largest search. The CPU time includes start-up and compiling the model; only the
   runtime is cached."""
+
+
+def describe_difference(run: Run, other: Run) -> str:
+    """Return the verdicts of a run that another one lacks. Those of both say nothing about the mechanism."""
+    return ", ".join(verdict for verdict in run.verdicts if verdict not in other.verdicts)
 
 
 def render_row(mechanism: Mechanism, seconds: float, enabled: Run, disabled: Run) -> list[str]:
@@ -47,7 +53,8 @@ def render_row(mechanism: Mechanism, seconds: float, enabled: Run, disabled: Run
         mechanism.name,
         f"{mechanism.case.name}: {mechanism.case.describe_size()}".removesuffix(": "),
         f"{mechanism.states:,} states" if mechanism.states else f"{seconds:g} s",
-        *(run.verdicts for run in runs),
+        describe_difference(enabled, disabled),
+        describe_difference(disabled, enabled),
         *(f"{run.states:,}" for run in runs),
         *(f"{run.cpu_seconds:.1f}" for run in runs),
         *(f"{run.peak_mib:,}" for run in runs),
@@ -57,7 +64,7 @@ def render_row(mechanism: Mechanism, seconds: float, enabled: Run, disabled: Run
 def main() -> None:
     """Write the table, and fail on a wrong verdict or a row without a gain."""
     parser = page_parser("bench.side_work", "Disable one kind of side work at a time.")
-    parser.add_argument("--limit", type=float, default=20, help="the time limit, in seconds")
+    parser.add_argument("--limit", type=float, default=30, help="the time limit, in seconds")
     wanted = parser.parse_args()
     mechanisms = [one for one in MECHANISMS if wanted.only.search(one.name)]
     if not mechanisms:

@@ -5,15 +5,16 @@ from unittest.mock import patch
 
 import pytest
 
-from bench.side_work import MECHANISMS, Run, describe_verdicts, disable, has_gain
+from bench.side_work import MECHANISMS, Run, disable, has_gain, list_verdicts
 from bench.side_work.__main__ import render_row
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.schedule import Kind
+from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.search.native import lookahead, space
 from tests.support.hunts import run_at_once
 
-RUN = Run("safe holds", (1, False), 1_000, 2.0, 100, False)
+RUN = Run(["safe holds", "live holds"], (1, False), 1_000, 2.0, 100, False)
 BY_NAME = {mechanism.name: mechanism for mechanism in MECHANISMS}
 #: `full` needs all 10 ** DIGITS states of the digits, and `easy` none of them.
 DIGITS = """spec digits
@@ -41,12 +42,12 @@ def check_digits(spec):
 
 @pytest.mark.slow
 def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
-    both = "easy holds, full holds with `-D DIGITS=2`"
-    assert describe_verdicts(check_digits(2_000)) == both
+    both = ["easy holds", "full holds with `-D DIGITS=2`"]
+    assert list_verdicts(check_digits(2_000)) == both
     with disable(BY_NAME["smaller instances"]):
-        assert describe_verdicts(check_digits(2_000)) == "easy holds"
+        assert list_verdicts(check_digits(2_000)) == ["easy holds"]
         with disable(BY_NAME["fewer properties"]):
-            assert describe_verdicts(check_digits(2_000)) == "nothing"
+            assert list_verdicts(check_digits(2_000)) == []
 
 
 @pytest.mark.slow
@@ -76,14 +77,31 @@ def test_the_lookahead_can_be_disabled(check_digits, monkeypatch):
         assert count_starts() == 0
 
 
+@pytest.mark.slow
+def test_a_check_works_without_each_mechanism(spec):
+    """The replacements name private parts of dsmc, which change more often than the benchmark runs."""
+    path = spec(DIGITS.replace("= 6", "= 1") + "reachable half { digits[1] == 5 }")
+    options = Options(engine="c", reductions=NO_REDUCTIONS)
+    for mechanism in MECHANISMS:
+        with disable(mechanism):
+            (job,) = load(path)
+            verdicts = list_verdicts(check(job, options))
+        assert verdicts == ["easy holds", "full holds", "half reachable"], mechanism.name
+
+
+def test_a_row_names_the_faults_but_not_the_constants_of_components():
+    _, model, *_ = render_row(BY_NAME["omitted variables"], 30, RUN, RUN)
+    assert model == "group_commit: crash Client, Reader at most 1; lose at most 1"
+
+
 @pytest.mark.parametrize("name", BY_NAME)
 def test_a_row_compares_the_two_runs(name):
     mechanism = BY_NAME[name]
-    runs = RUN, Run("nothing", (0, False), 9_000, 30.0, 200, False)
+    runs = RUN, Run(["live holds"], (0, False), 9_000, 30.0, 200, False)
     _, model, limit, *cells = render_row(mechanism, 30, *runs)
     assert model.startswith(mechanism.case.name)
     assert limit == "30 s" if mechanism.states is None else limit.endswith(",000 states")
-    assert cells == ["safe holds", "nothing", "1,000", "9,000", "2.0", "30.0", "100", "200"]
+    assert cells == ["safe holds", "", "1,000", "9,000", "2.0", "30.0", "100", "200"]
 
 
 @pytest.mark.parametrize(
