@@ -299,6 +299,14 @@ def test_a_planted_fault_beside_the_search_is_caught(option, name):
         assert find_failure(LATE_VIOLATION, way).kind == "verdict of Invariant"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("option", ["solver", "unordered", "finer", "python", "full"])
+def test_the_other_options_of_a_reduced_check_can_compare_a_guarantee(option):
+    text = (ROOT / "specs/guide/write_skew.dsm").read_text(encoding="utf-8")
+    report = Comparison(text).compare(Way("reduced", (option,)))
+    assert "monitors" in find_reductions(report)
+
+
 def test_a_stale_fault_is_an_error():
     with pytest.raises(StaleFault, match="0 occurrences"):
         edit_source("reduce.slice", [Edit("reduce.slice", "no such text", "")])

@@ -222,10 +222,10 @@ def _compare_canonical_forms(system):
         assert all_of(fast) == all_of(slow), "the orbits differ"
 
 
-def _add_finer_monitors(system, wanted, false_alarms):
+def _add_finer_monitors(system, wanted, false_alarms, generation):
     names = {observer.properties[0] for observer in system.observers}
     first = [number for number, prop in enumerate(system.properties) if prop.name in names]
-    return add_monitors(system, wanted, [*first, *false_alarms])
+    return add_monitors(system, wanted, [*first, *false_alarms], generation)
 
 
 def _configure(way):
