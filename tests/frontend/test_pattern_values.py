@@ -164,3 +164,30 @@ def test_the_wildcard_can_be_repeated(checked):
     }
     quiescent counted { R.n == 4 and both(true, false) }"""
     assert checked(text).result("counted").word == "holds"
+
+
+# ---------------------------------------------------------------- misconfigured constants
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "on M(v) { match some(v) { some(K) => { took := true } else => {} } }",
+        "on M(v) { match (some(v), v) { (some(K), _) => { took := true } else => {} } }",
+        "on M(v) { took := match some(v) { some(0 | K) => true, else => false } }",
+        "on M(K) { took := true }",
+        "process { receive { M(K) { took := true } } }",
+    ],
+)
+def test_a_pattern_compares_with_the_value_that_its_node_has_for_a_constant(checked, code):
+    text = f"""const K: 1..2 = 1
+    message M(v: 0..2)
+    role R {{
+      var took: bool = false
+      on start {{ send M(2) to self }}
+      {code}
+    }}
+    faults {{ misconfigure K in 1..2 at most 1 }}
+    reachable taken {{ R.took }}"""
+    assert words(checked(text))["taken"] == "reachable"
+    assert_agrees(text)

@@ -96,7 +96,7 @@ def fits_arm(pattern, value, bound, context):
         case ast.Ident(name):
             found = context.scope.find(name)
             if isinstance(found, scopes.Constant) and name[0].isupper():
-                return are_equal(found.value, value)
+                return are_equal(expressions.read(found, context, name), value)
             if is_plain_member(name, value, context):
                 return has_form(value, name, context)
             return are_equal(bound.setdefault(name, value), value)
