@@ -59,7 +59,7 @@ def test_traces_and_scenarios_go_to_another_drive(windows, second_drive):
     assert list(second_drive.glob("scenarios/*.dsm"))
     replayed = windows.run("test", f"{SECOND_DRIVE}/scenarios")
     assert replayed.returncode == 1, replayed.stderr  # the bug is still there
-    assert "one_leader_regression is possible, in 12 steps" in replayed.stdout
+    assert "one_leader_regression violated in 12 steps" in replayed.stdout
 
 
 def test_a_deep_expression_gets_the_native_answer(windows, native):
