@@ -273,6 +273,26 @@ def test_a_condition_that_no_reachable_state_meets_does_not_pay():
     assert not keep_if_it_pays(useless).discards_leftovers
 
 
+WALL_CLOCK = """const END = 1_000_000_000_000
+var wall: 0..END = 0
+action advance(ms in 1..END) when wall + ms <= END { wall += ms }
+invariant forward { wall + 1 != 0 or S.1.unlocked }"""
+
+
+@pytest.mark.slow
+@pytest.mark.required
+def test_a_choice_that_is_too_wide_for_the_sample_is_no_error(spec, monkeypatch):
+    """The walks that judge the pass enumerate choices, which a symbolic search never does."""
+    run_at_once(monkeypatch, Kind.REANALYSIS)
+    monkeypatch.setattr("dsmc.checker.plan.analyses.LEFTOVERS_STATES", 0)
+    text = locking(clients=3, rest=f"{AT_REST}\n{WALL_CLOCK}")
+    (job,) = load(spec(text))
+    reductions = replace(MESSAGES, after=0, sorting=1e-9)
+    options = Options(threads=1, hunt=False, minimise=False, reductions=reductions)
+    report = check(job, options, on_smaller=None)
+    assert report.result("forward").word == "holds"
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("sorting", [0.0, 1e-9], ids=["at once", "in a pause"])
 def test_a_discarded_message_is_not_reported_as_declined(spec, monkeypatch, sorting):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from itertools import islice
 
+from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.growing import some_of
 from dsmc.engine.machine import State
@@ -28,6 +29,15 @@ def keep_if_it_pays(part: Reduced) -> Reduced:
     if not part.discards_leftovers:
         return part
     plain = part.without_leftovers_pass()
+    try:
+        pays = _changes_many_states(part, plain)
+    except TooManyChoices:  # only the symbolic engine can search it, so there is no sample
+        return plain
+    return part if pays else plain
+
+
+def _changes_many_states(part: Reduced, plain: Reduced) -> bool:
+    """Return whether the pass changes a successor of enough states on random walks."""
     # The two systems have the same variables, so their states can be compared.
     keeping = PythonMachine(plain.system)
     discarding = PythonMachine(part.system)
@@ -41,4 +51,4 @@ def keep_if_it_pays(part: Reduced) -> Reduced:
     walks = repeat_walks(some_of(keeping.initial), list_moves, SplitMix(0, 0), _PERIOD)
     sample = list(dict.fromkeys(islice(walks, _STEPS)))[::_STRIDE]
     affected = sum(map(is_affected, sample))
-    return part if affected > _LEAST_SHARE * len(sample) else plain
+    return affected > _LEAST_SHARE * len(sample)
