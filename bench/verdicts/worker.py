@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 from dsmc import Mistakes, Options, check, load
 
 #: The CPU seconds in which an interrupted check must report what it has decided.
-_GRACE = 3
+_GRACE = 30
 _FIRST = "spec first\nvar x: bool\naction flip { x := not x }\ninvariant off { not x }\n"
 
 
