@@ -72,7 +72,7 @@ class Case:
         return path
 
     def describe_size(self) -> str:
-        """Return the faults and the numeric constants, except for the many of components."""
+        """Return the numeric constants that belong to no component, and the faults."""
         with TemporaryDirectory(prefix="bench-") as folder:
             (job,) = (job for job in load(self.write(Path(folder))) if job.name == self.model)
         found = read_configuration(job)
