@@ -15,7 +15,7 @@ import pytest
 from tests.support.common import ROOT
 
 #: CI runs the commands of this release for every commit, and those of the earlier ones in turn.
-NEWEST = "release_33818787"
+NEWEST = "release_2e621c92"
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
