@@ -30,7 +30,7 @@ def run_law(monkeypatch, tmp_path, capsys):
 
 def test_a_planted_disagreement_fails_and_is_saved(run_law, tmp_path):
     rewrite = keep_verdicts(lambda text, _: text.replace("c := true", "c := false"))
-    code, output = run_law(Law("planted", rewrite))
+    code, output = run_law(Law("planted", "A claim.", rewrite))
     assert code == 1
     assert "holds instead of violated" in output
     (saved,) = tmp_path.glob("*/spec.dsm")
@@ -45,7 +45,9 @@ def test_a_changed_verdict_is_excused_only_by_a_new_warning():
     """
 
     def apply(old, new):
-        law = Law("planted", keep_verdicts(lambda *_: text.replace(old, new), may_reject=True))
+        law = Law(
+            "planted", "A claim.", keep_verdicts(lambda *_: text.replace(old, new), may_reject=True)
+        )
         return run_trial(Spec("planted", text), [law])
 
     (outcome,) = apply("some(noop) => true", "some(put) => false").outcomes["planted"]
@@ -54,13 +56,18 @@ def test_a_changed_verdict_is_excused_only_by_a_new_warning():
 
 
 def test_an_exception_fails(run_law):
-    code, output = run_law(Law("planted", lambda *_: (1 // n for n in [0])))
+    code, output = run_law(Law("planted", "A claim.", lambda *_: (1 // n for n in [0])))
     assert code == 1
     assert "ZeroDivisionError" in output
 
 
 def test_too_many_skips_fail(run_law):
-    law = Law("planted", lambda *_: [AGREES, AGREES, AGREES, skip("undecided")], max_skipped=0.25)
+    law = Law(
+        "planted",
+        "A claim.",
+        lambda *_: [AGREES, AGREES, AGREES, skip("undecided")],
+        max_skipped=0.25,
+    )
     assert run_law(law)[0] == 0
     code, output = run_law(replace(law, max_skipped=0.2))
     assert code == 1
@@ -68,7 +75,7 @@ def test_too_many_skips_fail(run_law):
 
 
 def test_a_law_that_compares_nothing_fails(run_law):
-    code, output = run_law(Law("planted", lambda *_: []))
+    code, output = run_law(Law("planted", "A claim.", lambda *_: []))
     assert code == 1
     assert "planted compared nothing" in output
 
@@ -83,7 +90,7 @@ def test_a_law_that_compares_nothing_fails(run_law):
     ids=["agrees", "skips often", "never applies"],
 )
 def test_a_timed_run_goes_on_for_a_law_that_it_has_not_drawn(outcomes, further_specs, shortfalls):
-    tally = Tally([Law("common", None), Law("rare", None)])
+    tally = Tally([Law("common", "A claim.", None), Law("rare", "A claim.", None)])
 
     def record(name, outcomes):
         tally.add(Trial(Spec("planted", ""), 0, {name: outcomes}, {name: 0.0}))

@@ -41,6 +41,7 @@ def parse_arguments(arguments):
     parser = argparse.ArgumentParser(COMMAND, description=__doc__)
     add = parser.add_argument
     add("files", nargs="*", type=Path, help="instead of the corpus and generated specs")
+    add("--list", action="store_true", help="print what each law claims, and stop")
     add("--law", action="append", choices=LAWS, help="apply only these, but to every spec")
     add("--corpus", default="", metavar="REGEX", help="only the files of the corpus that match")
     add("--no-corpus", dest="corpus", action="store_const", const=None)
@@ -85,6 +86,11 @@ def list_tasks(options, tally):
 
 def main(arguments=None):
     options = parse_arguments(arguments)
+    if options.list:
+        for name, law in sorted(LAWS.items()):
+            print(f"{name:22}{law.claim}")
+        return 0
+
     failed, problems = [], []
     tally = Tally([LAWS[name] for name in options.law or LAWS])
     run = functools.partial(try_task, seed=options.seed)

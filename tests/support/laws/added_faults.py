@@ -84,4 +84,12 @@ def _draw_budget(rng):
     return rng.choice((" at most 1", " at most 1", ""))
 
 
-LAWS = (Law("added-fault", add_faults, max_skipped=0.3, reads_traces=False),)
+LAWS = (
+    Law(
+        "added-fault",
+        "No counterexample or witness disappears when a fault is added.",
+        add_faults,
+        max_skipped=0.3,
+        reads_traces=False,
+    ),
+)

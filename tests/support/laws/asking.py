@@ -148,10 +148,37 @@ def check_smaller_instances(subject, _):
 
 
 LAWS = (
-    Law("needs", check_needs, rate=0.12),
-    Law("property", select_property, rate=0.1),
-    Law("side-check", force_side_checks, rate=0.04),
-    Law("resume", resume_checkpoint, rate=0.02),
-    Law("cache", edit_with_cache, rate=0.08),
-    Law("smaller", check_smaller_instances, rate=0.05),
+    Law(
+        "needs",
+        "An ordinary check gives the plain verdicts, and the faults that it calls needed are.",
+        check_needs,
+        rate=0.12,
+    ),
+    Law(
+        "property", "A property that is checked alone keeps its verdict.", select_property, rate=0.1
+    ),
+    Law(
+        "side-check",
+        "Checking groups of properties on the side changes no verdict.",
+        force_side_checks,
+        rate=0.04,
+    ),
+    Law(
+        "resume",
+        "A check that is stopped and resumed gives the same verdicts.",
+        resume_checkpoint,
+        rate=0.02,
+    ),
+    Law(
+        "edited-cache",
+        "An edited spec gets the same verdicts with the cache of its old text.",
+        edit_with_cache,
+        rate=0.08,
+    ),
+    Law(
+        "smaller",
+        "A verdict on a smaller instance is that of a check with the printed flags.",
+        check_smaller_instances,
+        rate=0.05,
+    ),
 )

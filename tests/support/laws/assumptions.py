@@ -113,7 +113,22 @@ def declare_punctuality(subject, _rng):
 
 
 LAWS = (
-    Law("printed-constants", reproduce_constants, rate=0.3),
-    Law("punctual-budgets", vary_budgets, rate=0.3),
-    Law("declared-punctuality", declare_punctuality, rate=3),
+    Law(
+        "printed-constants",
+        "The constants that a report prints give the same system.",
+        reproduce_constants,
+        rate=0.3,
+    ),
+    Law(
+        "punctual-budgets",
+        "Which threads are punctual does not depend on the fault budgets.",
+        vary_budgets,
+        rate=0.3,
+    ),
+    Law(
+        "declared-punctuality",
+        "Declaring the inferred punctuality changes nothing.",
+        declare_punctuality,
+        rate=3,
+    ),
 )

@@ -138,4 +138,11 @@ def keep_availability(subject, rng):
             yield confirm(_classify(subject, text), known, f"the class after writing: {change}")
 
 
-LAWS = (Law("availability", keep_availability, rate=4.0),)
+LAWS = (
+    Law(
+        "availability",
+        "Availability does not depend on how sends, aborts and waits are written.",
+        keep_availability,
+        rate=4.0,
+    ),
+)

@@ -28,4 +28,13 @@ def check_nonblocking(subject, _rng):
     yield from compare_with_search(compile_job(subject.job))
 
 
-LAWS = (Law("nonblocking", check_nonblocking, max_skipped=0.5, rate=2.0, reads_traces=False),)
+LAWS = (
+    Law(
+        "nonblocking",
+        "A system that is proved free of deadlock without a search has none.",
+        check_nonblocking,
+        max_skipped=0.5,
+        rate=2.0,
+        reads_traces=False,
+    ),
+)

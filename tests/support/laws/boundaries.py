@@ -73,4 +73,12 @@ def check_boundary_values(subject, rng):
             yield AGREES
 
 
-LAWS = (Law("boundary-values", check_boundary_values, max_skipped=0.3, rate=4.0),)
+LAWS = (
+    Law(
+        "boundary-values",
+        "A hunt among boundary values finds only what the full search finds.",
+        check_boundary_values,
+        max_skipped=0.3,
+        rate=4.0,
+    ),
+)

@@ -153,7 +153,19 @@ def check_pins(subject, _):
 
 
 LAWS = (
-    Law("budget", change_budget, rate=0.2),
-    Law("tolerate", tolerate, rate=0.05),
-    Law("pin", check_pins, rate=0.2),
+    Law(
+        "budget",
+        "A counterexample or witness is also one under a larger fault budget.",
+        change_budget,
+        rate=0.2,
+    ),
+    Law(
+        "tolerate",
+        "Each verdict of `dsmc tolerate` is that of a check with those faults.",
+        tolerate,
+        rate=0.05,
+    ),
+    Law(
+        "pin", "A `tolerates` expectation is accepted exactly if it is true.", check_pins, rate=0.2
+    ),
 )

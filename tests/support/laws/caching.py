@@ -97,4 +97,11 @@ def reuse_cache(subject, rng):
     yield from compare_pairs(subject, [pair for pair in dict.fromkeys(orders) if pair in ALL_PAIRS])
 
 
-LAWS = (Law("cache", reuse_cache, rate=0.03),)
+LAWS = (
+    Law(
+        "cache",
+        "A command that follows another reports what it does with an empty cache.",
+        reuse_cache,
+        rate=0.03,
+    ),
+)

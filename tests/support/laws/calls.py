@@ -263,7 +263,22 @@ def compare_budgets(subject, _):
 
 
 LAWS = (
-    Law("slow-timeouts", compare_budgets, rate=4.0),
-    Law("reused-numbers", compare_numberings, rate=4.0),
-    Law("expanded-calls", compare_with_expansion, rate=4.0),
+    Law(
+        "slow-timeouts",
+        "A state that is reached within `SLOW_TIMEOUTS` is reached without it.",
+        compare_budgets,
+        rate=4.0,
+    ),
+    Law(
+        "reused-numbers",
+        "Reused call numbers give the behaviour of fresh ones.",
+        compare_numberings,
+        rate=4.0,
+    ),
+    Law(
+        "expanded-calls",
+        "A timed remote call behaves like its expansion.",
+        compare_with_expansion,
+        rate=4.0,
+    ),
 )

@@ -98,6 +98,17 @@ def compare_verdicts_with_cap(subject, _):
 
 
 LAWS = (
-    Law("capped-steps", follow_steps, rate=4.0),
-    Law("capped-verdicts", compare_verdicts_with_cap, max_skipped=0.5, rate=4.0),
+    Law(
+        "capped-steps",
+        "A program with capped identical messages has every step of the original.",
+        follow_steps,
+        rate=4.0,
+    ),
+    Law(
+        "capped-verdicts",
+        "The proofs and unmarked lassos of a capped program are true.",
+        compare_verdicts_with_cap,
+        max_skipped=0.5,
+        rate=4.0,
+    ),
 )

@@ -589,4 +589,12 @@ def confirm_subject(subject, _):
             yield differ("a picture is false", f"{result.name}: {found}") if found else AGREES
 
 
-LAWS = (Law("causes", confirm_subject, max_skipped=0.05, rate=2.0),)
+LAWS = (
+    Law(
+        "causes",
+        "Each sentence on what would have avoided a violation is true.",
+        confirm_subject,
+        max_skipped=0.05,
+        rate=2.0,
+    ),
+)

@@ -242,9 +242,30 @@ def limit_by_model(subject, rng):
 
 LAWS = (
     # Many specs have no invariant that is found within the law's time limit.
-    Law("prove", prove, max_skipped=0.4, rate=0.015),
-    Law("simulate", simulate, rate=0.03),
-    Law("solve", solve, rate=0.06),
-    Law("mutate", mutate, rate=0.03),
-    Law("model-limit", limit_by_model, rate=0.15),
+    Law(
+        "prove",
+        "The verdicts of `dsmc prove` are those of a plain check.",
+        prove,
+        max_skipped=0.4,
+        rate=0.015,
+    ),
+    Law("simulate", "What `dsmc simulate` finds, a plain check finds too.", simulate, rate=0.03),
+    Law(
+        "solve",
+        "Each row of `dsmc solve` is the result of a check with that value.",
+        solve,
+        rate=0.06,
+    ),
+    Law(
+        "mutate",
+        "A mutant is killed exactly if the edited text gets another result.",
+        mutate,
+        rate=0.03,
+    ),
+    Law(
+        "model-limit",
+        "A state limit in a model has the effect of `--max-states`.",
+        limit_by_model,
+        rate=0.15,
+    ),
 )

@@ -82,4 +82,11 @@ def compare_budgets(subject, use, budget):
         yield skip(describe_rejection(mistakes))
 
 
-LAWS = (Law("component-budget", raise_budget, rate=0.5),)
+LAWS = (
+    Law(
+        "component-budget",
+        "One more failure of a component hides no counterexample or witness.",
+        raise_budget,
+        rate=0.5,
+    ),
+)

@@ -43,4 +43,12 @@ def check_dead_code(subject, rng):
     yield compare_with_coverage(subject.job, rng.choice(["python", "c"]))
 
 
-LAWS = (Law("dead code", check_dead_code, rate=0.2, reads_traces=False),)
+LAWS = (
+    Law(
+        "dead code",
+        "The code that `dsmc test` calls dead is the code that takes no step.",
+        check_dead_code,
+        rate=0.2,
+        reads_traces=False,
+    ),
+)

@@ -106,4 +106,12 @@ def check_delay_step(subject, _rng):
     yield from compare_with_ticks(compile_job(subject.job))
 
 
-LAWS = (Law("delay-step", check_delay_step, max_skipped=0.4, rate=4.0),)
+LAWS = (
+    Law(
+        "delay-step",
+        "The delay step, and the leaps of random runs, agree with single ticks.",
+        check_delay_step,
+        max_skipped=0.4,
+        rate=4.0,
+    ),
+)

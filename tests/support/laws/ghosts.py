@@ -46,4 +46,11 @@ def mark_updates(subject, rng):
         yield confirm(get_verdict(marked, identify(result.prop)), result.verdict.value, result.name)
 
 
-LAWS = (Law("marked-ghosts", mark_updates, rate=4.0),)
+LAWS = (
+    Law(
+        "marked-ghosts",
+        "The warning for an unmarked ghost update says correctly when it takes effect.",
+        mark_updates,
+        rate=4.0,
+    ),
+)

@@ -201,9 +201,23 @@ def _judge_declaration(subject, line, faults=None):
 
 
 LAWS = (
-    Law("implication", check_implications, rate=0.5),
-    Law("clauses", check_clauses),
-    Law("excuses", check_excuses),
-    Law("classify", classify, rate=0.15),
-    Law("cap", cap, rate=0.15),
+    Law(
+        "implication",
+        "If a guarantee holds, none that it implies is violated.",
+        check_implications,
+        rate=0.5,
+    ),
+    Law(
+        "clauses",
+        "Each clause of a guarantee gets the verdict of a check of that clause alone.",
+        check_clauses,
+    ),
+    Law("excuses", "Writing the line that an excuse names gives a violation.", check_excuses),
+    Law(
+        "classify",
+        "Each row of `dsmc classify` agrees with a check under its faults.",
+        classify,
+        rate=0.15,
+    ),
+    Law("cap", "Each cell of `dsmc cap` agrees with a check under its faults.", cap, rate=0.15),
 )

@@ -100,9 +100,37 @@ def paste_lemmas(subject, _):
 
 
 LAWS = (
-    Law("pasted-lemmas", paste_lemmas, max_skipped=0.3, rate=0.02),
-    Law("learnt-invariant", learn_alone, max_skipped=0.3, rate=0.02),
-    Law("claimed-invariant", claim_everything, rate=0.02),
-    Law("breaking-step", show_breaking_steps, rate=0.01),
-    Law("proof-in-pause", prove_in_pause, max_skipped=0.3, rate=0.01),
+    Law(
+        "pasted-lemmas",
+        "The lemmas that `dsmc prove` prints hold when they are pasted into the spec.",
+        paste_lemmas,
+        max_skipped=0.3,
+        rate=0.02,
+    ),
+    Law(
+        "learnt-invariant",
+        "A learnt invariant holds in every reachable state.",
+        learn_alone,
+        max_skipped=0.3,
+        rate=0.02,
+    ),
+    Law(
+        "claimed-invariant",
+        "Z3 rejects the false invariants of a learner that claims them all.",
+        claim_everything,
+        rate=0.02,
+    ),
+    Law(
+        "breaking-step",
+        "A failed proof shows at most one breaking step for each property.",
+        show_breaking_steps,
+        rate=0.01,
+    ),
+    Law(
+        "proof-in-pause",
+        "A proof in the first pause of a search changes no verdict.",
+        prove_in_pause,
+        max_skipped=0.3,
+        rate=0.01,
+    ),
 )

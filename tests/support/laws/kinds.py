@@ -77,4 +77,11 @@ def check_kinds(subject, rng):
         yield differ("other kinds", f"{result.name}: {wrong}") if wrong else AGREES
 
 
-LAWS = (Law("kinds", check_kinds, rate=0.2),)
+LAWS = (
+    Law(
+        "kinds",
+        'A report that says "no further kinds" has missed no kind of violation.',
+        check_kinds,
+        rate=0.2,
+    ),
+)

@@ -12,7 +12,9 @@ AGREES = Outcome()
 
 @dataclass(frozen=True)
 class Law:
-    """`apply(subject, rng)` yields one outcome for each comparison, and none if the law does not apply.
+    """A row of the table of laws. `claim` says in one sentence what must be true of dsmc.
+
+    `apply(subject, rng)` yields one outcome for each comparison, and none if the law does not apply.
 
     An exception counts as a difference. A run fails if the law skips more than the share `max_skipped`
     of its comparisons. `rate` is the chance that a sampled run tries it on a tiny spec. A larger spec
@@ -23,6 +25,7 @@ class Law:
     """
 
     name: str
+    claim: str
     apply: Callable
     max_skipped: float = 0.2
     rate: float = 1.0

@@ -128,4 +128,12 @@ def check_merged_work(subject, rng):
         yield skip("too large for brute force, or a range error")
 
 
-LAWS = (Law("merged-work", check_merged_work, max_skipped=0.5, reads_traces=False),)
+LAWS = (
+    Law(
+        "merged-work",
+        "Merging local steps preserves the stuck states.",
+        check_merged_work,
+        max_skipped=0.5,
+        reads_traces=False,
+    ),
+)

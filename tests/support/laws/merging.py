@@ -92,4 +92,11 @@ def check_merged_steps(subject, _rng):
     yield from compare_with_single_steps(compile_job(subject.job))
 
 
-LAWS = (Law("merged-steps", check_merged_steps, rate=4.0),)
+LAWS = (
+    Law(
+        "merged-steps",
+        "Merging the steps of punctual threads skips only states within an instant.",
+        check_merged_steps,
+        rate=4.0,
+    ),
+)

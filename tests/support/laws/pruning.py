@@ -71,4 +71,12 @@ def compare_sides(subject):
             yield AGREES
 
 
-LAWS = (Law("pruned-sides", check_sides, rate=0.3, reads_traces=False),)
+LAWS = (
+    Law(
+        "pruned-sides",
+        "The reference interpreter never takes a side that was pruned as impossible.",
+        check_sides,
+        rate=0.3,
+        reads_traces=False,
+    ),
+)

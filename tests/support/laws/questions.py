@@ -45,4 +45,11 @@ def ask_condition(subject, rng):
         yield AGREES if fits else differ("--show contradicts the run", f"{item.name.text}: {last}")
 
 
-LAWS = (Law("asked", ask_condition, rate=0.1),)
+LAWS = (
+    Law(
+        "asked",
+        "A condition on the command line gets the verdict of the same property in the file.",
+        ask_condition,
+        rate=0.1,
+    ),
+)

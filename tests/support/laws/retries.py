@@ -117,4 +117,12 @@ def check_retries(subject, rng):
     yield from compare_with_brute_force(subject.job, rng.sample(ways, 3))
 
 
-LAWS = (Law("endless-retries", check_retries, max_skipped=0.3, rate=20.0),)
+LAWS = (
+    Law(
+        "endless-retries",
+        "A brute-force search confirms the temporal verdicts under unbounded channels.",
+        check_retries,
+        max_skipped=0.3,
+        rate=20.0,
+    ),
+)

@@ -86,22 +86,64 @@ def import_by_name(subject, _):
 
 
 LAWS = (
-    Law("unused-member", keep_verdicts(additions.add_plain_member), rate=0.6),
-    Law("unused-variant", keep_verdicts(additions.add_member_with_field), rate=0.6),
-    Law("unused-message", keep_verdicts(additions.add_message), rate=0.04),
-    Law("unused-variable", keep_verdicts(additions.add_variable), rate=0.04),
-    Law("named-import", import_by_name, rate=0.06),
-    Law("order", keep_verdicts(rewrites.shuffle_declarations), rate=0.06),
-    Law("match", keep_verdicts(patterns.rewrite_match, may_reject=True), rate=0.5),
-    Law("pattern", keep_verdicts(patterns.rewrite_pattern, may_reject=True), rate=0.4),
+    Law(
+        "unused-member",
+        "An unused member of an enum changes no verdict.",
+        keep_verdicts(additions.add_plain_member),
+        rate=0.6,
+    ),
+    Law(
+        "unused-variant",
+        "An unused member with a field changes no verdict.",
+        keep_verdicts(additions.add_member_with_field),
+        rate=0.6,
+    ),
+    Law(
+        "unused-message",
+        "An unused message changes no verdict.",
+        keep_verdicts(additions.add_message),
+        rate=0.04,
+    ),
+    Law(
+        "unused-variable",
+        "An unused variable changes no verdict.",
+        keep_verdicts(additions.add_variable),
+        rate=0.04,
+    ),
+    Law(
+        "named-import",
+        "A spec that is imported under a name behaves as it does alone.",
+        import_by_name,
+        rate=0.06,
+    ),
+    Law(
+        "order",
+        "The order of declarations changes no verdict.",
+        keep_verdicts(rewrites.shuffle_declarations),
+        rate=0.06,
+    ),
+    Law(
+        "match",
+        "Another way to write a `match` changes no verdict.",
+        keep_verdicts(patterns.rewrite_match, may_reject=True),
+        rate=0.5,
+    ),
+    Law(
+        "pattern",
+        "Another way to write a pattern changes no verdict.",
+        keep_verdicts(patterns.rewrite_pattern, may_reject=True),
+        rate=0.4,
+    ),
     Law(
         "library-name",
+        "A name that the library also uses changes no verdict.",
         keep_verdicts(patterns.rename_like_library, may_reject=True),
         max_skipped=0.3,
         rate=0.1,
     ),
     Law(
         "library-members",
+        "Enum members that are named like the library's change no verdict.",
         keep_verdicts(patterns.declare_library_members, may_reject=True),
         max_skipped=0.6,
         rate=0.4,

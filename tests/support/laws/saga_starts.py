@@ -52,4 +52,12 @@ def check_saga_starts(subject, _rng):
             yield confirm(claimed, expected, way)
 
 
-LAWS = (Law("saga-starts", check_saga_starts, rate=20.0, reads_traces=False),)
+LAWS = (
+    Law(
+        "saga-starts",
+        "A saga has an excuse exactly if it can get stuck at its first request.",
+        check_saga_starts,
+        rate=20.0,
+        reads_traces=False,
+    ),
+)

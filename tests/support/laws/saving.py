@@ -77,6 +77,16 @@ def recheck_scenario(subject, rng):
 
 
 LAWS = (
-    Law("saved-mismatch", replay_mismatches, rate=0.3),
-    Law("saved-scenario", recheck_scenario, rate=0.3),
+    Law(
+        "saved-mismatch",
+        "The replay of a saved mismatch takes the run that was saved.",
+        replay_mismatches,
+        rate=0.3,
+    ),
+    Law(
+        "saved-scenario",
+        "A saved counterexample still fails after its spec has lost its faults.",
+        recheck_scenario,
+        rate=0.3,
+    ),
 )

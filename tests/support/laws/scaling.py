@@ -40,4 +40,12 @@ def add_node(subject, rng):
                 yield differ("a run is shorter than the shortest", prop.name)
 
 
-LAWS = (Law("scaling", add_node, max_skipped=0.5, rate=0.2),)
+LAWS = (
+    Law(
+        "scaling",
+        "A run that is scaled up to more nodes agrees with a check of that instance.",
+        add_node,
+        max_skipped=0.5,
+        rate=0.2,
+    ),
+)

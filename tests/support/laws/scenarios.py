@@ -134,4 +134,10 @@ def check_scenario_guide(subject, rng):
             yield compare_with_player(machine, scenario, rng.choice((1, NARROW)))
 
 
-LAWS = (Law("scenario-guide", check_scenario_guide),)
+LAWS = (
+    Law(
+        "scenario-guide",
+        "The symbolic search refutes no script that the reference engine can follow.",
+        check_scenario_guide,
+    ),
+)

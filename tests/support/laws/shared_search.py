@@ -79,4 +79,12 @@ def check_shared_search(subject, rng):
     yield from compare_reviews(strip_model(subject.job), options, subject.cache)
 
 
-LAWS = (Law("shared-search", check_shared_search, max_skipped=0.4, rate=0.3),)
+LAWS = (
+    Law(
+        "shared-search",
+        "One search for all reviews reports what their separate searches do.",
+        check_shared_search,
+        max_skipped=0.4,
+        rate=0.3,
+    ),
+)

@@ -92,4 +92,12 @@ def compare_specialised(subject, _rng):
         yield from compare_lowerings(program)
 
 
-LAWS = (Law("specialised", compare_specialised, rate=4, reads_traces=False),)
+LAWS = (
+    Law(
+        "specialised",
+        "Specialising the code of components changes no step.",
+        compare_specialised,
+        rate=4,
+        reads_traces=False,
+    ),
+)

@@ -128,4 +128,11 @@ def respell(subject, rng):
     yield from rng.choice((respell_condition, respell_condition, respell_sleep))(subject, rng)
 
 
-LAWS = (Law("constant-spelling", respell, rate=0.5),)
+LAWS = (
+    Law(
+        "constant-spelling",
+        "Equivalent spellings of a constant condition keep every verdict.",
+        respell,
+        rate=0.5,
+    ),
+)

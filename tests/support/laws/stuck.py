@@ -125,4 +125,12 @@ def check_stuck_states(subject, _rng):
             yield from compare_verdicts(subject.load(text + _BYSTANDER), expected)
 
 
-LAWS = (Law("stuck", check_stuck_states, max_skipped=0.5, reads_traces=False),)
+LAWS = (
+    Law(
+        "stuck",
+        "Both engines decide `never stuck` as a brute-force search does.",
+        check_stuck_states,
+        max_skipped=0.5,
+        reads_traces=False,
+    ),
+)

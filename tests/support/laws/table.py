@@ -1,4 +1,4 @@
-"""All laws."""
+"""The table of laws. Each module has its own rows, and `--list` on the command line prints them all."""
 
 from __future__ import annotations
 
@@ -88,4 +88,6 @@ _MODULES = (
     warnings,
     widths,
 )
-LAWS = {law.name: law for module in _MODULES for law in module.LAWS}
+_ROWS = [law for module in _MODULES for law in module.LAWS]
+LAWS = {law.name: law for law in _ROWS}
+assert len(LAWS) == len(_ROWS), "a law hides another of the same name"

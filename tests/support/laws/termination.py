@@ -56,4 +56,12 @@ def check_termination(subject, _rng):
     yield from compare_with_graph(compile_job(subject.job))
 
 
-LAWS = (Law("termination", check_termination, rate=0.3, reads_traces=False),)
+LAWS = (
+    Law(
+        "termination",
+        "A system whose runs are proved to end has no cycle.",
+        check_termination,
+        rate=0.3,
+        reads_traces=False,
+    ),
+)

@@ -162,7 +162,25 @@ def check_probe_against_reachable(subject, rng):
 
 
 LAWS = (
-    Law("probe-reachable", check_probe_against_reachable, rate=0.2, reads_traces=False),
-    Law("state-machine", check_state_machines, rate=0.2, reads_traces=False),
-    Law("probes", check_probes, rate=0.2, reads_traces=False),
+    Law(
+        "probe-reachable",
+        "Coverage agrees with a `reachable` property on whether a handler runs.",
+        check_probe_against_reachable,
+        rate=0.2,
+        reads_traces=False,
+    ),
+    Law(
+        "state-machine",
+        "The state machine of a variable is the same with and without reductions.",
+        check_state_machines,
+        rate=0.2,
+        reads_traces=False,
+    ),
+    Law(
+        "probes",
+        "The handlers and faults that probes see are those of an unreduced search.",
+        check_probes,
+        rate=0.2,
+        reads_traces=False,
+    ),
 )

@@ -155,4 +155,11 @@ def compare_with_expansion(subject, _):
     yield from compare_with_machine(subject, text)
 
 
-LAWS = (Law("expanded-waits", compare_with_expansion, rate=4.0),)
+LAWS = (
+    Law(
+        "expanded-waits",
+        "`sleep` and `timeout after` behave like their expansion into timers.",
+        compare_with_expansion,
+        rate=4.0,
+    ),
+)

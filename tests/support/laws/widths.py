@@ -123,4 +123,12 @@ def _is_real(system, sampled, number, run):
     return decides(machine, number, Run((machine.encode(sampled.decode(run.states[-1])),)))
 
 
-LAWS = (Law("real-width", check_real_width, max_skipped=0.3, rate=8.0),)
+LAWS = (
+    Law(
+        "real-width",
+        "No run with sampled values contradicts a proof for ranges of a billion values.",
+        check_real_width,
+        max_skipped=0.3,
+        rate=8.0,
+    ),
+)

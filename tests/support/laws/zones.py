@@ -59,4 +59,11 @@ def check_zones(subject, _rng):
     yield from compare_zones(compile_job(subject.job))
 
 
-LAWS = (Law("zones", check_zones, max_skipped=0.4),)
+LAWS = (
+    Law(
+        "zones",
+        "The exact, coarse and incomplete searches of a timed spec agree with the reference.",
+        check_zones,
+        max_skipped=0.4,
+    ),
+)

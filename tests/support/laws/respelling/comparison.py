@@ -133,4 +133,13 @@ def respell(subject: Subject, rng: Random) -> Iterator[Outcome]:
         yield from compare_steps(subject, steps)
 
 
-LAWS = (Law("respelling", respell, rate=0.5, rules=tuple(REWRITES), reads_traces=False),)
+LAWS = (
+    Law(
+        "respelling",
+        "Equivalent spellings get the same verdicts, or dsmc names the cause.",
+        respell,
+        rate=0.5,
+        rules=tuple(REWRITES),
+        reads_traces=False,
+    ),
+)

@@ -74,4 +74,13 @@ def add_any_detail(subject: Subject, rng: Random) -> Iterator[Outcome]:
     yield from compare_proofs(subject, rng.choice(list(REWRITES.values())))
 
 
-LAWS = (Law("respelt-proof", add_any_detail, rate=0.02, rules=tuple(REWRITES), reads_traces=False),)
+LAWS = (
+    Law(
+        "respelt-proof",
+        "A detail on which no property depends costs no proof.",
+        add_any_detail,
+        rate=0.02,
+        rules=tuple(REWRITES),
+        reads_traces=False,
+    ),
+)

@@ -39,4 +39,11 @@ def keep_warnings(subject: Subject, rng: Random) -> Iterator[Outcome]:
             yield compare_warnings(subject, step)
 
 
-LAWS = (Law("respelled-warnings", keep_warnings, reads_traces=False),)
+LAWS = (
+    Law(
+        "respelled-warnings",
+        "Respelling a faulty spec keeps its warnings.",
+        keep_warnings,
+        reads_traces=False,
+    ),
+)
