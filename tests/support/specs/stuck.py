@@ -61,6 +61,21 @@ def _audit(at_start="skip", in_serve="skip"):
     return AUDITED.replace("AT_START", at_start).replace("IN_SERVE", in_serve)
 
 
+#: One lost `Ack` leaves the client waiting. Reductions remove the heartbeat, which is the only loop.
+_UNREAD_LOOP = """message Put
+message Ack
+role Client { var done: bool; on start { send Put to Server }; on Ack { done := true } }
+role Server {
+  var beat: bool
+  var term: 0..9
+  on Put { reply Ack }
+  timeout heartbeat { beat := not beat }
+  timeout elect when term < 9 { term += 1 }
+}
+faults { lose Ack at most 1 }
+never stuck acknowledged { Client.done }
+explore while Server.term < 3
+"""
 #: Specs at the limits of the definition, each with the verdicts that would be true of it.
 LIMITS = {
     "unfair way out": (SPIN + "timeout leave when lit { done := true } }" + GOAL, "holds"),
@@ -113,6 +128,7 @@ LIMITS = {
     "fixed order": (DESIGNS["bug_fixed_order"], "violated"),
     "late copy": (DESIGNS["bug_late_copy"], "violated"),
     "loop at the bound": (DESIGNS["bug_network_bound"], "unknown"),
+    "unread loop at the bound": (_UNREAD_LOOP, "unknown"),
     "cut by the bound": (DESIGNS["ok_explore_while"], "holds"),
     "side heartbeat": (DESIGNS["ok_side_heartbeat"], "holds"),
     "two credits": (DESIGNS["ok_two_credits"], "holds"),

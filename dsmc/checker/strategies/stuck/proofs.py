@@ -14,6 +14,8 @@ KEEPING_WORK = ("symmetry", "dead_values", "slices", "dead_messages")
 #: The reductions that preserve stuck states (see `reduce.protocol.stuck` for local steps).
 #: `any_order` would add ways out, and partial-order reduction would remove some.
 PRESERVING = (*KEEPING_WORK, "local_steps")
+#: These keep the ways out of each state, but may remove a loop, such as that of an unread counter.
+HIDING_LOOPS = tuple(name for name in PRESERVING if name != "symmetry")
 
 
 def prove_work_ends(program: Program, system: y.System) -> bool:
