@@ -74,7 +74,7 @@ def is_plain_violation(unmet: Surprise) -> bool:
 def name_guarantee(job: Job, system: System, name: str) -> str:
     """Return what a headline calls a property.
 
-    An `expect` line for a guarantee does not cover its part, so it makes the part worth naming.
+    An `expect` line can name a guarantee or its part, so a model with one needs to know which has failed.
     """
     guarantee = map_parts(system).get(name, name)
     expected = {line.name for line in job.expectations if isinstance(line, ExpectProperty)}

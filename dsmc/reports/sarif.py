@@ -60,8 +60,8 @@ _RULES = CODES | {
     UNDECIDED: Page("unknown result", "The check stopped before it reached a verdict."),
     UNCOVERED: Page(
         "uncovered violation",
-        "A property is violated, but the model passes because it expects nothing of it. Add an"
-        " `expect` line for the property, or `expect all hold`.",
+        "A property is violated, or the part of a guarantee is unknown, but the model passes because"
+        " it expects nothing of it. Add an `expect` line for the property, or `expect all hold`.",
     ),
 }
 

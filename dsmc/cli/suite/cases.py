@@ -19,7 +19,8 @@ from dsmc.checker import api
 from dsmc.checker.cache.key import key_of
 from dsmc.checker.cache.records import identify_check, load_record, store_record
 from dsmc.checker.comparison.strict.suite import summarise_model
-from dsmc.checker.expectations import list_unmentioned
+from dsmc.checker.expectations import list_undecided_parts, list_unmentioned
+from dsmc.checker.guarantee_parts import map_covered_parts
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Result, Surprise
 from dsmc.checker.review.warnings import find_early_warnings
@@ -166,7 +167,8 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
     failures = FailureTexts(report, settings.detail, has_verdicts=bool(verdict_text))
     findings = [_describe_surprise(report, unmet, settings, failures) for unmet in report.surprises]
     failing = {surprise.property for surprise in report.surprises}
-    for result in list_unmentioned(job, report.results):
+    uncovered = list_unmentioned(job, report.results) + list_undecided_parts(job, report.results)
+    for result in uncovered:
         if result.name not in failing:
             findings.append(_describe_uncovered(report, result, failures))
     findings += [_describe_diagnostic(job, warning) for warning in report.warnings]
@@ -330,9 +332,10 @@ def _find_line(job: Job, surprise: Surprise) -> Span:
     if surprise.span != NOWHERE:
         return surprise.span
     span = _locate(job)
+    subject = map_covered_parts(job).get(surprise.property, surprise.property)
     for expectation in job.expectations:
         match expectation:
-            case ExpectProperty(name) | ExpectTolerance(name) if name == surprise.property:
+            case ExpectProperty(name) | ExpectTolerance(name) if name == subject:
                 return expectation.span
             case ExpectCount(what, number) if surprise.expected == f"{what} {number}":
                 return expectation.span

@@ -19,7 +19,7 @@ from dsmc.base.source import Span
 from dsmc.checker.api import Report
 from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.details.configuration import Configuration, read_configuration
-from dsmc.checker.expectations import is_ruled_out, list_unmentioned
+from dsmc.checker.expectations import is_ruled_out, list_undecided_parts, list_unmentioned
 from dsmc.checker.inputs.unused import describe_unused
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
@@ -558,6 +558,9 @@ def _describe_unmet(report: Report | Simulation | Proof, detail: Detail) -> Iter
         yield Alert(f"help: to accept this, add `model main {{ {lines} }}`", "yellow")
 
     failing = {surprise.property for surprise in report.surprises}
+    for part in list_undecided_parts(report.job, report.results):
+        if part.name not in failing:
+            yield Alert(f"{part.name} is unknown, but no `expect` line covers it", "yellow")
     runless = (result for result in report.results if not is_counterexample(report.job, result))
     yield from dict.fromkeys(f"help: {r.hint}" for r in runless if r.hint and r.name in failing)
 

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from dsmc.base.caveats import CaveatKind
 from dsmc.base.frozen import replace
-from dsmc.checker.expectations import list_accepted_excuses, should_hold
+from dsmc.checker.expectations import demand_holding, list_accepted_excuses, should_hold
 from dsmc.checker.options import Options, Report
-from dsmc.checker.results import Result, Surprise, Vacuous, name_verdict
+from dsmc.checker.results import Result, Surprise, Vacuous
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import RESUMABLE, Cause, cause_of
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptExcuse, AcceptVacuity, ExpectProperty
 
@@ -35,7 +35,7 @@ def add_strict_failures(report: Report, options: Options) -> Report:
             if result.verdict is Verdict.HOLDS:
                 unmet += _refuse_excuses(report, result)
             elif not _has_other_cause(report.job, result):
-                unmet.append(_demand_holding(result))
+                unmet.append(demand_holding(result))
     return replace(report, surprises=tuple(unmet))
 
 
@@ -79,24 +79,6 @@ def _has_other_cause(job: Job, result: Result) -> bool:
         return bool(result.follows_from)
     expected_verdicts = [line.word for line in job.expectations if isinstance(line, ExpectProperty)]
     return "unknown" in expected_verdicts or cause_of(result.note) is Cause.FIRST_FOUND
-
-
-def _demand_holding(result: Result) -> Surprise:
-    """Return the failure for a property that does not hold, with the `expect` line that would accept that.
-
-    No line is suggested if a limit left it unknown, since the remedy is then a higher limit.
-    """
-    expected = f"{result.name} {name_verdict(result.prop, Verdict.HOLDS)}"
-    is_unknown = result.verdict is Verdict.UNKNOWN
-    if is_unknown and cause_of(result.note) in RESUMABLE:
-        return Surprise(expected, result.word, result.name, unknown=True, is_cut_short=True)
-    return Surprise(
-        expected,
-        result.word,
-        result.name,
-        unknown=is_unknown,
-        accepted_by=f"expect {result.name} {name_verdict(result.prop, result.verdict)}",
-    )
 
 
 def _refuse_needless_acceptances(report: Report) -> Iterator[Surprise]:

@@ -12,7 +12,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.comparison.tolerance.lattice import Lattice, Point, build_lattice, is_within
 from dsmc.checker.comparison.tolerance.results import Evidence, Profile, Tolerance
 from dsmc.checker.comparison.tolerance.search import Checker, find_tolerance
-from dsmc.checker.expectations import list_pins, refuse_unknown
+from dsmc.checker.expectations import list_pinned_names, list_pins, refuse_unknown
+from dsmc.checker.guarantee_parts import map_covered_parts
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested.purposes import CheckPurpose
@@ -63,11 +64,13 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
 def compare_pins(found: Tolerance, chosen: tuple[str, ...]) -> Tolerance:
     """Fill in the unmet expectations of the chosen properties, or of all. Raises `Mistakes`."""
     refuse_unknown(found.job, found.system, chosen)
+    profiles = {profile.prop.name: profile for profile in found.profiles}
+    covered = map_covered_parts(found.job)
+    parts = {covered[name]: profiles[name] for name in covered if name in profiles}
+
+    pins = [pin for pin in list_pins(found.job) if pin.name in profiles]
     compared = (
-        _compare_pin(found.job, pin, profile)
-        for pin in list_pins(found.job)
-        for profile in found.profiles
-        if profile.prop.name == pin.name
+        _compare_with_part(found.job, pin, profiles[pin.name], parts.get(pin.name)) for pin in pins
     )
     return replace(found, surprises=tuple(filter(None, compared)))
 
@@ -77,7 +80,7 @@ def compare_pins_with(job: Job, results: Iterable[Result]) -> tuple[Surprise, ..
 
     No further check runs, so most outcomes are unknown. Raises `Mistakes`.
     """
-    names = {pin.name for pin in list_pins(job)}
+    names = list_pinned_names(job)
     pinned = [result for result in results if result.name in names]
     if not pinned:
         return ()
@@ -103,6 +106,16 @@ def describe_pin(profile: Profile) -> str:
 def _join_blocks(blocks: Iterable[str]) -> str:
     text = " or ".join(blocks)
     return f"tolerates {text}" if text else "never holds"
+
+
+def _compare_with_part(
+    job: Job, pin: ExpectTolerance, profile: Profile, part: Profile | None
+) -> Surprise | None:
+    """Compare an expectation with a property, together with the part that the line covers, if any."""
+    if part is None:
+        return _compare_pin(job, pin, profile)
+    unmet = _compare_pin(job, pin, profile.conjoin(part))
+    return unmet and replace(unmet, found=f"{unmet.found}, together with `{part.prop.name}`")
 
 
 def _compare_pin(job: Job, pin: ExpectTolerance, profile: Profile) -> Surprise | None:

@@ -27,6 +27,10 @@ def _is_stopped(result: Result) -> bool:
     return result.verdict is Verdict.UNKNOWN and result.note not in (CUT_OFF, CUT_SHORT)
 
 
+def _rank_worst_first(evidence: Evidence) -> int:
+    return (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS).index(evidence.result.verdict)
+
+
 class Profile:
     """The verdicts of one property. Its boundary may be read only after the last `record`."""
 
@@ -58,6 +62,14 @@ class Profile:
                 if known is None or _is_stopped(known.result):
                     self.evidence[implied] = unconfirmed
             self._unconfirmed.clear()
+
+    def conjoin(self, other: Profile) -> Profile:
+        """Return the profile of this property and another together: at each budget, the worse verdict."""
+        both = Profile(self.lattice, self.prop)
+        for point in self.lattice.points:
+            candidates = (self.evidence[point], other.evidence[point])
+            both.evidence[point] = min(candidates, key=_rank_worst_first)
+        return both
 
     @cached_property
     def largest(self) -> tuple[Point, ...]:

@@ -1,0 +1,55 @@
+"""Which `expect` line speaks for the second property of a guarantee.
+
+A guarantee such as `all_or_compensated` becomes two properties: one with its own name, and a *part*, such
+as `all_or_compensated_at_rest`. A line that names the guarantee usually concerns only the first.
+
+A saga that records `begin` is the exception, because its whole promise to end lies in the part. There,
+`expect all_or_compensated holds` and `expect all_or_compensated tolerates …` *cover* the part, unless
+another line names it.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import find_history, list_properties
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import ExpectProperty, ExpectTolerance
+
+
+class GuaranteePart(NamedTuple):
+    """The second property of a guarantee, and the name of the first."""
+
+    name: str
+    guarantee: str
+    is_of_begun_saga: bool
+
+
+def list_parts(job: Job) -> list[GuaranteePart]:
+    """Return the part of each guarantee that has two properties."""
+    program = unchosen(job)
+    parts = []
+    for promise in program.promises:
+        has_begin = find_history(program, promise).has_saga_begin
+        for name in list_properties(program, promise):
+            if name != promise.property:
+                parts.append(GuaranteePart(name, promise.property, has_begin))
+    return parts
+
+
+def list_implied_parts(job: Job) -> list[GuaranteePart]:
+    """Return the parts that no line names, although a line expects their guarantee to hold or tolerate."""
+    lines = [e for e in job.expectations if isinstance(e, ExpectProperty | ExpectTolerance)]
+    passing = {e.name for e in lines if isinstance(e, ExpectTolerance) or e.outcome == "holds"}
+    if not passing:
+        return []
+    named = {line.name for line in lines}
+    parts = list_parts(job)
+    return [part for part in parts if part.guarantee in passing and part.name not in named]
+
+
+def map_covered_parts(job: Job) -> dict[str, str]:
+    """Map each part that the lines about its guarantee cover to the name of that guarantee."""
+    parts = list_implied_parts(job)
+    return {part.name: part.guarantee for part in parts if part.is_of_begun_saga}
