@@ -27,17 +27,19 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
 9. `record_invariant`: Z3 has `Confirmed` that some lemmas are initially true, that every step preserves
    them, and that they imply the property. It also shows that no step exceeds a bound of the encoding.
    Only `search.invariants` issues these certificates, and `run.invariants` audits them first.
+10. `record_fresh_proof`: in a complete graph without range errors, fresh messages lead from every saturated
+    state to the goals of a `never stuck` property (`stuck.fresh`). `stuck.search` audits that first.
 
 A proof that was made earlier, or for another system, arrives in three ways:
 
-10. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
+11. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
     (`checkpoints.journal`). Only the latter's reductions are audited again. For the journals of release
     246d402c, it is inferred from a complete search. `checkpoints.inherited` takes it from the system that
     another version built from the same inputs. `checkpoints.corrections` voids those of corrected specs.
-11. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
+12. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
     from a check of fewer properties (`strategies.side_checks`, `plan.variants.cut_off`).
     A proof that may depend on the merging of identical messages is withdrawn first.
-12. It was announced as final before a stop (`run.announcing`), and `strategies.explicit` fills it in.
+13. It was announced as final before a stop (`run.announcing`), and `strategies.explicit` fills it in.
     A check that is abandoned has no final ledger, and repeats the announced results (`limited`).
 
 A proof is not enough for "holds" if a range error may have cut runs short (`is_cut_off`), or if an
@@ -46,8 +48,9 @@ retracted if its audit, a random test, does not finish (`plan.auditing`), or if 
 another doubt touches it (`plan.retry`). The searches for required faults and for bug hunts are not
 audited; they decide no property by a proof.
 
-These proofs judge `never stuck` only at rest. `stuck.verdicts` withdraws one unless no other state is stuck.
-They also let a mirror lag forever. `stuck.mirrors` withdraws one unless each mirror can catch up.
+All proofs but 10 judge `never stuck` only at rest, so `stuck.verdicts` withdraws one unless no other
+state is stuck. They also let a mirror lag forever. `stuck.mirrors` withdraws one unless each mirror can
+catch up.
 
 A run of a smaller instance enters the ledger if it replays (`smaller.confirming`). Their proofs never do.
 
@@ -489,6 +492,11 @@ def record_quiescence(restated: Ledger, error: int, numbers: Sequence[int]) -> L
     """
     proofs = {} if error in restated.runs else restated.proofs
     return Ledger({numbers[n]: replace(p, reductions=("quiescence",)) for n, p in proofs.items()})
+
+
+def record_fresh_proof(numbers: Iterable[int]) -> Ledger:
+    """Record what the proof by fresh messages shows without a complete search at rest."""
+    return Ledger(dict.fromkeys(numbers, Proved(("saturation",))))
 
 
 def record_law(counterexample: str | None, note: str = "") -> Entry:

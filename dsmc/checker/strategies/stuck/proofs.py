@@ -31,12 +31,17 @@ def prove_work_ends(program: Program, system: y.System) -> bool:
         return prove_termination(Network(system), only_work=True)
 
 
-def reduce_labelled(system: y.System, allowed: Reductions) -> Reduced:
-    """Apply the reductions that preserve stuck states. Raises `ReductionError`."""
+def reduce_labelled(
+    system: y.System, allowed: Reductions, *, keeps_errors: bool = False
+) -> Reduced:
+    """Apply the reductions that preserve stuck states. Raises `ReductionError`.
+
+    Unless it `keeps_errors`, the result may lack range errors, which the check at rest has looked for.
+    """
     from dsmc.reduce.passes import reduce_system
 
-    # Range errors are left out, because the check at rest has looked for them.
-    names = list_names(prop for prop in system.properties if isinstance(prop, y.Temporal))
+    kinds = (y.Temporal, y.NoError) if keeps_errors else (y.Temporal,)
+    names = list_names(prop for prop in system.properties if isinstance(prop, kinds))
     preserving = allowed.without(name for name in SWITCHES if name not in PRESERVING)
     goal = Goal(names, traced=names, allowed=preserving, temporal=True, seeks_stuck_states=True)
     (part,) = reduce_system(system, goal)
