@@ -99,16 +99,26 @@ guarantee serializable(h)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("asked_by", ["model", "flag"])
+@pytest.mark.parametrize("asked_by", ["model", "flag", "a proof"])
 def test_the_observer_of_a_violated_guarantee_can_fail(monkeypatch, asked_by):
     monkeypatch.setattr("dsmc.checker.plan.variants.STATES_IN_QUEUES", 10)
     text = SPEC + SAFE + VIOLATED_EARLY
     options = Options(hunt=False, minimise=False, reductions=at_once(Reductions()))
     if asked_by == "model":
         text += "model m { expect no_range_error holds }"
-    else:
+    elif asked_by == "flag":
         options = replace(options, properties=("safe", "no_range_error"))
     report = check(load_text(text), options)
+    assert any(entry.variant == "unordered network" for entry in report.attempts)
+    assert words(report)["no_range_error"] == "violated"
+
+
+@pytest.mark.slow
+def test_an_observer_can_fail_after_a_violation_that_only_the_last_search_finds(monkeypatch):
+    monkeypatch.setattr("dsmc.checker.plan.variants.STATES_IN_QUEUES", 2)
+    late = VIOLATED_EARLY.replace("misread when n == 0", "misread when n == 2")
+    options = Options(hunt=False, minimise=False, reductions=at_once(Reductions()))
+    report = check(load_text(SPEC + SAFE + late), options)
     assert any(entry.variant == "unordered network" for entry in report.attempts)
     assert words(report)["no_range_error"] == "violated"
 
