@@ -6,8 +6,10 @@ import pytest
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, check, load
+from dsmc.checker.cache.findings import as_data
 from dsmc.checker.cache.key import UNKEYED, key_of
 from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.strategies import memory
 from dsmc.checker.strategies.memory import UNKEYED_OPTIONS
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import compile_job
@@ -104,6 +106,51 @@ def test_no_result_depends_on_comments_or_positions(run):
     cached = run(edited)
     assert cached.cached
     assert cached.results == run(edited, cached=False).results
+
+
+THREADS = """
+var total: 0..2 = 0
+role Writer[2] {
+  process {
+    let seen = total
+    assert seen < 2
+    assert seen < 1
+    total := seen + 1
+  }
+}
+"""
+
+
+def test_a_comment_may_rename_points_and_assertions(run):
+    run(THREADS)
+    cached = run("# A comment.\n" + THREADS)
+    assert cached.cached
+    assert cached.result("assert_line_8").word == "violated"
+    assert cached.results == run("# A comment.\n" + THREADS, cached=False).results
+
+
+def test_a_selected_line_may_have_another_assertion_after_a_comment(run):
+    selected = ("assert_line_7",)
+    assert run(THREADS, properties=selected).result("assert_line_7").word == "violated"
+    moved = run("# A comment.\n" + THREADS, properties=selected)
+    assert moved.result("assert_line_7").word == "holds"
+
+
+def test_a_name_of_the_user_is_no_line(run):
+    text = (
+        "enum Belt { line_1, line_2 }\nvar belt: Belt = line_1\ninvariant first { belt == line_1 }"
+    )
+    run(text)
+    assert not run(text.replace("line_2", "line_3")).cached
+
+
+def test_a_note_that_names_a_line_is_not_reused_after_a_comment(run, monkeypatch):
+    monkeypatch.setattr(
+        memory, "as_data", lambda *args: as_data(*args) | {"graph_note": "at line 5"}
+    )
+    run(THREADS)
+    assert run(THREADS).cached
+    assert not run("# A comment.\n" + THREADS).cached
 
 
 @pytest.mark.slow
