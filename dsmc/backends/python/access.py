@@ -12,6 +12,7 @@ from dsmc.ir.width import WideChoices
 
 if TYPE_CHECKING:
     from dsmc.backends.python.iterations import IterationCounter
+    from dsmc.engine.sampling import ValueBudget
 
 #: Returns the values to try for a wide choice, given its name, its type, and the ends of a range.
 ValueLister: TypeAlias = Callable[..., Iterable[Register]]
@@ -47,12 +48,22 @@ class Pool:
         self.is_step_wide = False
         #: Receives the number of values of each choice in such a step, before they are tried.
         self.on_wide_choice: Callable[[int], None] | None = None
+        #: While a sample is taken, the values that such steps may still try.
+        self.budget: ValueBudget | None = None
 
     def announce(self, values: Sequence[Register]) -> Sequence[Register]:
-        """Pass on the number of values of a wide choice, and return them. Generated code calls this."""
+        """Count the values of a narrow choice in a wide step, and return them. Generated code calls this."""
         if self.on_wide_choice:
             self.on_wide_choice(len(values))
+        if self.budget:
+            self.budget.values_left -= len(values)
         return values
+
+    def announce_wide(self, values: Sequence[Register]) -> Iterable[Register]:
+        """Count the values of a wide choice, and return those that the budget allows."""
+        if self.on_wide_choice:
+            self.on_wide_choice(len(values))
+        return self.budget.take(values) if self.budget else values
 
     def name(self, prefix: str, value: object, key: object = None) -> str:
         """The name of an object; objects of one key are the same."""

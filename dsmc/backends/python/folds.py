@@ -78,9 +78,10 @@ def _announced(emit: Expressions, domain: x.Expr) -> str:
     is_wide, count = is_wide_domain(domain), count_elements(domain)
     if not (is_wide or (emit.pool.is_step_wide and count > 1)):
         return items(emit, domain, distinct=True)
-    announce = emit.pool.name("announce", emit.pool.announce)
     if not is_wide:
+        announce = emit.pool.name("announce", emit.pool.announce)
         return f"({announce}(range({min(count, MAX_CHOICES)})) and {items(emit, domain, distinct=True)})"
+    announce = emit.pool.name("announce", emit.pool.announce_wide)
     with emit.unnamed():
         return f"polled({announce}({_items(emit, domain)}))"
 

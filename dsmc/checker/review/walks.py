@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from dsmc.backends.python.machine import PythonMachine
-from dsmc.engine.growing import some_of
+from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
-from dsmc.engine.sampling import repeat_walks
+from dsmc.engine.sampling import repeat_walks, sample_initial, sample_steps
 from dsmc.engine.splitmix import SplitMix
 
 _WALK_LENGTH = 100
@@ -20,12 +19,15 @@ def walk_by_action(machine: PythonMachine, actions: Iterable[int]) -> Iterator[S
     allowed = [compiled[number] for number in actions]
     random = SplitMix(0)
 
+    def list_successors(state: State, action: ByAction) -> list[State]:
+        return sample_steps(machine, lambda found: action(state, found, []))
+
     def choose_action(state: State) -> list[State]:
         """Return the successors by one random enabled action."""
         if not is_within(machine, state):
             return []
-        by_action = (some_of(lambda out: run(state, out, [])) for run in allowed)  # noqa: B023
+        by_action = (list_successors(state, action) for action in allowed)
         enabled = [successors for successors in by_action if successors]
         return random.choice(enabled) if enabled else []
 
-    return repeat_walks(some_of(machine.initial), choose_action, random, _WALK_LENGTH)
+    return repeat_walks(sample_initial(machine), choose_action, random, _WALK_LENGTH)

@@ -37,6 +37,7 @@ from dsmc.search.invariants.budget import (
     describe_unsupported,
     limit_memory,
     require_within,
+    spend,
 )
 from dsmc.search.invariants.preparation import Prepared, list_error_names, prepare
 from dsmc.search.invariants.rounds import AlarmError, Proof, Round
@@ -49,6 +50,8 @@ from dsmc.smt.workspace import new_workspace
 __all__ = ["Invariant", "Learnt", "Task", "enter_workspace", "learn_invariant"]
 __getattr__ = forward(__name__, "dsmc.search.invariants.rounds", "FIRST_STEPS")
 
+#: The work of trying one value of a wide choice.
+_VALUE_WORK = 2e-7
 _NO_MONITOR = "no monitor follows its history"
 _UNMONITORED_ERROR = "a history without a monitor may have a range error"
 _ALARM = "a random run raises the alarm of its monitor, which may be too coarse"
@@ -175,9 +178,16 @@ def _list_out_of_monitors(
 
 
 def _try_bounds(attempt: Attempt, prepared: Prepared) -> Proof:
+    """Look for a proof, and charge for each value that the random runs try in a wide choice."""
+    machine = PythonMachine(prepared.system)
+    with machine.report_choices(lambda values: spend(_VALUE_WORK * values)):
+        return _widen_until_proved(attempt, prepared, machine)
+
+
+def _widen_until_proved(attempt: Attempt, prepared: Prepared, machine: PythonMachine) -> Proof:
     """Look for a proof within sampled bounds, and start again with wider ones if a sample exceeds them."""
     with require_within(attempt.work_left, NO_INVARIANT):
-        stepper = Stepper(PythonMachine(prepared.system), attempt.task.seed)
+        stepper = Stepper(machine, attempt.task.seed)
         if not stepper.initial:
             raise DeclinedError("there is no initial state")
         survey = Survey(stepper, prepared.group)

@@ -9,11 +9,10 @@ from __future__ import annotations
 from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.engine.growing import some_of
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.engine.sampling import sample_successors, walk
+from dsmc.engine.sampling import sample_initial, sample_successors, walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir import types as t
 
@@ -31,7 +30,7 @@ def find_filling_run(machine: PythonMachine) -> Run | None:
     """
     system = machine.system
     unbounded = [v for v in system.variables if not (t.fixed(v.type) or v.name in system.channels)]
-    initial = some_of(machine.initial) if unbounded else []
+    initial = sample_initial(machine) if unbounded else []
     if not initial:
         return None
 

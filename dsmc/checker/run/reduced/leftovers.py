@@ -9,10 +9,10 @@ from __future__ import annotations
 from itertools import islice
 
 from dsmc.backends.choices import TooManyChoices
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.engine.growing import some_of
 from dsmc.engine.machine import State
-from dsmc.engine.sampling import repeat_walks, sample_successors
+from dsmc.engine.sampling import repeat_walks, sample_initial, sample_successors
 from dsmc.engine.splitmix import SplitMix
 from dsmc.reduce.interface import Reduced
 
@@ -29,9 +29,11 @@ def keep_if_it_pays(part: Reduced) -> Reduced:
     if not part.discards_leftovers:
         return part
     plain = part.without_leftovers_pass()
+    if is_too_wide(plain.system):  # only the symbolic engine can search it, so a sample says little
+        return plain
     try:
         pays = _changes_many_states(part, plain)
-    except TooManyChoices:  # only the symbolic engine can search it, so there is no sample
+    except TooManyChoices:  # a range has turned out to be wide in some state
         return plain
     return part if pays else plain
 
@@ -48,7 +50,7 @@ def _changes_many_states(part: Reduced, plain: Reduced) -> bool:
     def is_affected(state: State) -> bool:
         return sample_successors(keeping, state) != sample_successors(discarding, state)
 
-    walks = repeat_walks(some_of(keeping.initial), list_moves, SplitMix(0, 0), _PERIOD)
+    walks = repeat_walks(sample_initial(keeping), list_moves, SplitMix(0, 0), _PERIOD)
     sample = list(dict.fromkeys(islice(walks, _STEPS)))[::_STRIDE]
     affected = sum(map(is_affected, sample))
     return affected > _LEAST_SHARE * len(sample)

@@ -11,7 +11,13 @@ from dsmc.base.source import NOWHERE
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.growing import some_of
 from dsmc.engine.machine import State
-from dsmc.engine.sampling import list_nearest, repeat_walks, sample_successors
+from dsmc.engine.sampling import (
+    ValueBudget,
+    list_nearest,
+    repeat_walks,
+    sample_initial,
+    sample_successors,
+)
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.expr import TRUE
 from dsmc.reduce.declined import Remedy, decline
@@ -23,6 +29,8 @@ from dsmc.reduce.partial_order.sets import StubbornSets
 _SMALL = 3_000
 #: Stubborn sets that leave fewer states pay, whatever share of the transitions they retain.
 _TINY = 300
+#: The most values of wide choices that are tried in counting those states.
+_MOST_VALUES = 1 << 22
 #: The steps of random walks, the steps after which they restart, and the states that are sampled.
 _STEPS = 3_000
 _PERIOD = 100
@@ -106,8 +114,14 @@ def _choose_sets(
 
 def _has_fewer_states(machine: PythonMachine, count: int) -> bool:
     """Return whether a breadth-first search runs out of states before it has found `count`."""
-    expand = partial(sample_successors, machine)
-    return len(list_nearest(some_of(machine.initial), expand, count)) < count
+
+    def expand(state: State) -> list[State]:
+        return some_of(lambda found: machine.expand(state, found, []))
+
+    budget = ValueBudget(_MOST_VALUES)
+    with machine.limit_values(budget):
+        states = list_nearest(some_of(machine.initial), expand, count)
+    return len(states) < count and budget.values_left > 0
 
 
 def _sample_states(machine: PythonMachine) -> list[State]:
@@ -117,7 +131,7 @@ def _sample_states(machine: PythonMachine) -> list[State]:
     def list_moves(state: State) -> list[State]:
         return [other for other in expand(state) if other != state]
 
-    walks = repeat_walks(some_of(machine.initial), list_moves, SplitMix(0, 0), _PERIOD)
+    walks = repeat_walks(sample_initial(machine), list_moves, SplitMix(0, 0), _PERIOD)
     found = list(dict.fromkeys(islice(walks, _STEPS)))
     stride = max(1, len(found) // _SAMPLE)
     return found[::stride]
