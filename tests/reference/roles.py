@@ -304,8 +304,14 @@ def name_server_step(action, node):
     """
     if not action.node.is_shared:
         return None
-    own = {one.node.name.text for one in node.group.variables}
-    parts = list_effective_parts(action, node.group)
+    if node.group not in action.server_steps:
+        action.server_steps[node.group] = compute_server_step(action, node.group)
+    return action.server_steps[node.group]
+
+
+def compute_server_step(action, role):
+    own = {one.node.name.text for one in role.variables}
+    parts = list_effective_parts(action, role)
     if any(
         isinstance(part, ast.OwnNode | ast.OtherNodes | ast.Send | ast.Broadcast)
         or (isinstance(part, ast.Name) and part.ident.text in own)

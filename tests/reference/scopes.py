@@ -388,6 +388,8 @@ class Routine:
         self.threads = []
         #: All syntax that it may run, including that of procedures.
         self.parts = []
+        #: The answer of `name_server_step` for each role, which every state asks for.
+        self.server_steps = {}
 
 
 # ---------------------------------------------------------------- type expressions
