@@ -36,6 +36,10 @@ class ExplanationBudget:
         left = budget - self.spent
         return min(most, share * left)
 
+    def limit(self, work: float) -> Supervisor:
+        """Return a supervisor that abandons searches once the check has done some more `work` in all."""
+        return _TotalLimit(self, self.total + work)
+
     @contextmanager
     def spend(self, work: float) -> Iterator[Supervisor]:
         """Count the work done in a `with` block as spent on explanations.
@@ -43,7 +47,7 @@ class ExplanationBudget:
         Yield a supervisor for the block's searches, which abandons them once the block has done `work`.
         """
         before = self.total
-        yield _TotalLimit(self, before + work)
+        yield self.limit(work)
         self.spent += self.total - before
 
 

@@ -20,6 +20,12 @@ from dsmc.checker.options import Report
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Excuse, Result, Vacuous
+from dsmc.checker.review.antecedents import (
+    OUT_OF_BUDGET,
+    has_premise,
+    replace_vacuity,
+    revise_vacuity,
+)
 from dsmc.checker.review.excuses.half_transactions import find_half_transaction
 from dsmc.checker.review.excuses.questions import BreaksReading, GetsStuck, StaysBusy
 from dsmc.checker.review.excuses.saga_steps import require_all_steps, write_requirement
@@ -84,7 +90,7 @@ def add_excuses(check: Check, report: Report) -> Report:
     if system.observers or Purpose.PROGRESS.select(system.variables):
         review.check_guarantees()
     review.adopt_warnings()
-    report = add_details(report, tuple(map(review.complete, review.results)))
+    report = add_details(review.report, tuple(map(review.complete, review.results)))
     return replace(
         report,
         warnings=tuple(sorted(review.warnings, key=lambda warning: warning.order)),
@@ -115,7 +121,7 @@ class _Review:
         self._check = check
         self._job = report.job
         self.results = report.results
-        self._report = report
+        self.report = report
         self.warnings = list(report.warnings)
 
         work = report.cached_work + sum(entry.work for entry in report.attempts)
@@ -151,7 +157,9 @@ class _Review:
             [result.name for result in holding], is_full=is_full
         )
 
-        for result in holding:
+        self._finish_vacuity(readings)
+
+        for result in filter(needs_reading, self.results):
             reading = readings[result.name]
             statement = write_never_stuck(self._program, result.name)
             if reading.run:
@@ -167,6 +175,30 @@ class _Review:
                 self._never_stuck.append(result.name)
             if _never_rests(result) and not reading.doubt:
                 self._run_limited(result, STUCK, partial(self._revise_vacuity, result))
+
+    def _finish_vacuity(self, readings: dict[str, StuckReading]) -> None:
+        """Settle the doubts that the test for vacuity has left, because it made way for these `readings`.
+
+        A property without a premise is vacuous only if no run comes to rest. That does not matter once it is
+        known to be never stuck. For any other doubt, the test is repeated without a budget.
+        """
+        cleared = []
+        for result in filter(needs_reading, self.results):
+            is_decided = not readings[result.name].doubt
+            if is_decided and result.vacuity_doubt == OUT_OF_BUDGET and not has_premise(result):
+                cleared.append(replace(result, vacuity_doubt=""))
+        self.report = replace_vacuity(self.report, cleared)
+
+        if any(result.vacuity_doubt == OUT_OF_BUDGET for result in self.report.results):
+            runner = self._check.runner
+            with (
+                catch_stop(runner.notice),
+                enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
+                phase("checking for vacuity"),
+            ):
+                runner.raise_if_stopped()
+                self.report = revise_vacuity(self._check, self.report)
+        self.results = self.report.results
 
     def list_notes(self) -> list[Caveat]:
         """Return the assumptions behind the properties whose work may go on forever, but is never stuck."""
@@ -229,7 +261,7 @@ class _Review:
         These searches share one budget of work, unless this one `is_full` or `has_own_budget`. A limit leaves
         a doubt.
         """
-        report = self._report
+        report = self.report
         runner = self._check.runner
         names = variant.properties or ()
         work_spent = 0.0
