@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import multiprocessing
 import sys
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Sequence
+from contextlib import suppress
 
 import pytest
 
@@ -18,8 +19,10 @@ from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
 from bench.planted import verified
 from bench.planted.conditions import collect_uncaught
+from bench.planted.edits import Fault
 from bench.planted.faults import FAULTS
-from bench.planted.planting import plant
+from bench.planted.planting import plant, prepare_forks
+from dsmc.backends.c.toolchain import build, selftest
 from dsmc.cli.watch.preload import preload
 
 #: The exit code of a process whose test has failed. A stale fault or a crash gives another one.
@@ -43,9 +46,14 @@ class _Runner:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
         preload()
+        with suppress(build.CompileError):
+            selftest.require_tinycc(build.search_text())
+        prepare_forks(edit for name in self._names for edit in FAULTS[name].edits)
+        items = _group_items(session.items)
+
         for name in self._names:
             child = multiprocessing.get_context("fork").Process(
-                target=self._run_with_fault, args=(session, name)
+                target=self._run_with_fault, args=(FAULTS[name], items[FAULTS[name].test])
             )
             child.start()
             child.join()
@@ -57,14 +65,21 @@ class _Runner:
         if report.when == "call" and report.failed:
             self._has_failed = True
 
-    def _run_with_fault(self, session: pytest.Session, name: str) -> None:
-        fault = FAULTS[name]
+    def _run_with_fault(self, fault: Fault, items: Sequence[pytest.Item]) -> None:
         with plant(fault.edits):
-            for item in session.items:
-                if item.nodeid == fault.test or item.nodeid.startswith(f"{fault.test}["):
-                    item.ihook.pytest_runtest_protocol(item=item, nextitem=None)
+            for item in items:
+                item.ihook.pytest_runtest_protocol(item=item, nextitem=None)
                 if self._has_failed:
                     sys.exit(_CAUGHT)
+
+
+def _group_items(items: Sequence[pytest.Item]) -> dict[str, list[pytest.Item]]:
+    """Return the tests that each name stands for. A name without parameters stands for all cases."""
+    groups = defaultdict(list)
+    for item in items:
+        for name in {item.nodeid, item.nodeid.partition("[")[0]}:
+            groups[name].append(item)
+    return groups
 
 
 def list_caught(names: Sequence[str]) -> list[str]:

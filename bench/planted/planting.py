@@ -65,6 +65,15 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
             function.__code__ = code
 
 
+def prepare_forks(edits: Iterable[Edit | Skip]) -> None:
+    """Find the functions that some edits may change, so that no forked process searches its whole heap."""
+    for edit in edits:
+        if not edit.module.startswith(_RUNTIME_PREFIX):
+            importlib.import_module(f"dsmc.{edit.module}")
+    _index_functions()
+    gc.freeze()
+
+
 def edit_source(module: str, edits: Iterable[Edit | Skip]) -> tuple[str, str, str]:
     """Return the path of a module, its text, and the edited text. Raises `StaleFault`."""
     if module.startswith(_RUNTIME_PREFIX):
@@ -106,8 +115,17 @@ def _index(code: CodeType) -> dict[str, CodeType]:
 
 
 def _find_functions(path: str) -> list[FunctionType]:
-    """Decorators hide functions from their module, but not from the garbage collector."""
+    if path not in _index_functions():
+        _index_functions.cache_clear()  # the module was imported later
+    return _index_functions()[path]
+
+
+@functools.cache
+def _index_functions() -> dict[str, list[FunctionType]]:
+    """Return all functions by their file. Decorators hide some from their module, but not from `gc`."""
     gc.unfreeze()  # frozen objects are not searched
-    return [
-        f for f in gc.get_objects() if type(f) is FunctionType and f.__code__.co_filename == path
-    ]
+    by_file = defaultdict(list)
+    for candidate in gc.get_objects():
+        if type(candidate) is FunctionType:
+            by_file[candidate.__code__.co_filename].append(candidate)
+    return by_file
