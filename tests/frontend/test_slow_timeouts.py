@@ -57,6 +57,36 @@ WAITS = {
     "require in one step": "require is_open",
     "synchronous": "send Hello to Backup",
 }
+#: The server cannot start, or go on, until the backup has done something.
+BLOCKED = """import "std/rpc.dsm"
+use rpc: RemoteCall<Client, Server, bool, bool> {{ const SLOW_TIMEOUTS = 0 }}
+message Hello synchronous
+var is_open: bool = false
+role Client {{
+  var failed: bool = false
+  on Hello when is_open {{ skip }}
+  process ask[{threads}] {{ failed := rpc.call(Server, ask == 0) == none }}
+}}
+role Server {{
+  var a: mutex
+  var b: mutex
+  on start {{ {start} }}
+  on rpc.serve(_, is_first) {{ {serve}; return true }}
+}}
+role Backup {{ on start {{ is_open := true }} }}
+reachable fails {{ Client.failed }}
+"""
+LOCKS_IN_ORDER = "lock a { lock b { skip } }"
+LOCKS_CROSSED = f"if is_first {{ {LOCKS_IN_ORDER} }} else {{ lock b {{ lock a {{ skip }} }} }}"
+#: Each with the code of `on start` and of `serve`, and whether a fault can then free the timeout.
+BLOCKS = {
+    "require in `on start`": ("require is_open", "skip", True),
+    "synchronous send in `on start`": ("send Hello to Client", "skip", True),
+    "`on start` that cannot block": ("is_open := true", "skip", False),
+    "crossed locks": ("skip", LOCKS_CROSSED, True),
+    "one lock twice": ("skip", "lock a { lock a { skip } }", True),
+    "locks in order": ("skip", LOCKS_IN_ORDER, False),
+}
 #: A client calls until it has an answer. Abandoned runs of `serve` compete with the current one.
 CALL_LOOP = """import "std/rpc.dsm"
 import "std/database.dsm"
@@ -66,6 +96,11 @@ role Client {{ var done: bool; process {{ while not done {{ done := rpc.call(Ser
 role Server {{ var m: mutex; var n: 0..1; on rpc.serve(_, _) {{ {serve}; return true }} }}
 eventually finishes {{ Client.done }}
 """
+
+
+def write_blocked(block):
+    start, serve, _ = BLOCKS[block]
+    return BLOCKED.format(start=start, serve=serve, threads=2 if "lock b" in serve else 1)
 
 
 def count_failures(checked, constants, faults=None):
@@ -88,6 +123,7 @@ def test_the_budget_limits_the_timeouts(checked, more, budget, failures):
         ("crash Server", 2),
         ("restart Server", 2),
         ("pause Server", 2),
+        ("byzantine Server", 2),
         ("partition", 2),
         ("partition asymmetric", 2),
         ("duplicate", 0),
@@ -145,6 +181,32 @@ def test_any_fault_may_hold_up_a_wait(checked, fault):
 def test_a_timeout_is_free_only_after_a_fault_and_during_a_wait(checked, serve, faults):
     report = checked(WAITING.format(serve=serve), faults)
     assert report.result("fails").word == "unreachable"
+
+
+@pytest.mark.parametrize("block", BLOCKS)
+def test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled(checked, block):
+    *_, is_freed = BLOCKS[block]
+    report = checked(write_blocked(block), "crash Backup at most 1")
+    assert (report.result("fails").word == "reachable") == is_freed
+    assert checked(write_blocked(block)).result("fails").word == "unreachable"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "text",
+    [
+        *(pytest.param(write_blocked(block), id=block) for block in BLOCKS if "start" in block),
+        pytest.param(write_blocked("one lock twice"), id="one lock twice"),
+        *(
+            pytest.param(WAITING.format(serve=WAITS[wait]), id=wait)
+            for wait in ("receive", "await", "lock", "poll", "require in one step")
+        ),
+    ],
+)
+def test_the_interpreter_agrees_on_a_blocked_server(text):
+    with open_text(text + "faults { crash Backup at most 1 }") as sample:
+        outcome = compare(sample, 20_000)
+    assert outcome.agrees, str(outcome)
 
 
 @pytest.mark.parametrize("serve", ["lock m { n := 1 }", "db.write(true, true)"])

@@ -2,8 +2,11 @@
 
 from dsmc.frontend.syntax import ast
 from tests.reference import declarations, scopes
-from tests.reference.dispatch import Unsupported, walk
+from tests.reference.dispatch import Unsupported
 from tests.reference.expressions import evaluate
+from tests.reference.state import FAULT, WORK
+
+_WAITS = ast.Receive | ast.AwaitStatement | ast.Require | ast.Lock
 
 
 def is_renumbering(call):
@@ -61,6 +64,17 @@ def is_timeout(statement):
     return is_call and scopes.spell(call.function) == "count_timeout"
 
 
+def has_budget(timeout, scope):
+    return scope.compute(timeout.call.arguments[2]) >= 0
+
+
+def note_fault(spec, step):
+    """Record in the next state that a fault has occurred, if a budget of timeouts depends on that."""
+    if spec.limits_timeouts and step.kind == FAULT and step.state:
+        return step._replace(state=step.state._replace(has_had_fault=True))
+    return step
+
+
 def count_timeout(run, call, context):
     """Spend the budget if the call is only slow. Without any left, the step is impossible."""
     number, budget = (evaluate(argument, context) for argument in call.arguments[1:])
@@ -88,27 +102,68 @@ def _is_only_slow(run, request, reply, number):
     for server in servers:
         if any(server.group in run.spec.senders[form] for form in requests):
             raise Unsupported("`SLOW_TIMEOUTS` for a server that makes remote calls")
-        if run.spec.fault_blocks and _may_wait(server.group):
-            raise Unsupported("`SLOW_TIMEOUTS` under faults, for a server that waits")
         is_linked = state.cut.isdisjoint({(client, server), (server, client)})
-        if is_linked and state.of(server).is_running and not state.of(server).is_slow:
+        is_running = state.of(server).is_running and not state.of(server).is_slow
+        if is_linked and is_running and _can_go_on(run, server, request):
             return True
     return False
 
 
-def _may_wait(role):
-    waits = (
-        ast.Receive | ast.AwaitStatement | ast.Require | ast.Lock | ast.WhileStatement | ast.Sleep
-    )
-    return any(isinstance(node, waits) for node in walk(role.node))
+def _can_go_on(run, server, request):
+    """Is the next step of a call enabled at its server? Before the first fault, it need not be."""
+    from tests.reference import processes, roles  # they import this module
+
+    state = run.state
+    has_traitor = any(node.status == "byzantine" for node in state.nodes)
+    if not (state.has_had_fault or has_traitor):
+        return True
+    if not state.of(server).has_started:
+        return _has_work(roles.list_node_runs(run.spec, state, server))
+
+    (handler,) = _list_handlers(server, request)
+    own_parts = [part for part in handler.parts if not declarations.is_standard(part)]
+    waits = [part for part in own_parts if isinstance(part, _WAITS)]
+    busy = [thread for thread in handler.threads if state.of(server).threads[thread]]
+    if any(isinstance(part, ast.Sleep | ast.TimeoutArm) for part in own_parts):
+        raise Unsupported("`SLOW_TIMEOUTS` after a fault, for a `serve` that waits for some time")
+    if not handler.threads:
+        return not waits
+    if any(isinstance(part, ast.WhileStatement | ast.Loop) for part in own_parts):
+        return not busy
+
+    # A run at a `receive` counts as waiting, so it is tried without any message in flight.
+    alone = processes.Run(run.spec, state.set_network(()), server)
+    can_step = [_has_work(processes.resume(alone.fork(), thread)) for thread in busy]
+    if waits and all(_is_private_lock(wait, handler, server) for wait in waits):
+        return any(can_step) or not busy
+    return all(can_step)
+
+
+def _has_work(runs):
+    return any(run.make_step().classify().kind == WORK for run in runs)
+
+
+def _is_private_lock(wait, handler, server):
+    """Does a statement take a mutex of the node that only `serve` takes?"""
+    if not isinstance(wait, ast.Lock):
+        return False
+    name = scopes.spell(wait.mutex)
+    others = [routine for routine in server.group.routines if routine is not handler]
+    locks = (part for routine in others for part in routine.parts if isinstance(part, ast.Lock))
+    is_of_node = any(variable.node.name.text == name for variable in server.group.variables)
+    return is_of_node and all(scopes.spell(lock.mutex) != name for lock in locks)
+
+
+def _list_handlers(server, request):
+    handlers = server.group.list_routines(ast.Handler)
+    return [one for one in handlers if one.scope.find(one.node.pattern.message) is request]
 
 
 def _list_handling_servers(run, request, number):
     """A thread handles the call if renumbering would change it."""
     for server in run.spec.nodes:
-        for handler in server.group.list_routines(ast.Handler):
-            if handler.scope.find(handler.node.pattern.message) is request:
-                for thread in handler.threads:
-                    continuation = run.state.of(server).threads[thread]
-                    if _change_thread(continuation, handler.node, run.node, number) != continuation:
-                        yield server
+        for handler in _list_handlers(server, request):
+            for thread in handler.threads:
+                continuation = run.state.of(server).threads[thread]
+                if _change_thread(continuation, handler.node, run.node, number) != continuation:
+                    yield server

@@ -9,6 +9,7 @@ from itertools import count
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import (
+    calls,
     declarations,
     disks,
     expressions,
@@ -32,6 +33,7 @@ _BLOCKING = ast.AwaitStatement | ast.Lock | ast.Receive | ast.Sleep
 def prepare(spec):
     """Work out everything about a spec that does not depend on the state."""
     spec.senders, spec.replying, spec.misconfigured = defaultdict(set), set(), set()
+    spec.limits_timeouts = False
     spec.receivers, slots = defaultdict(set), count()
     for variable in spec.variables:
         variable.slots[None] = next(slots)
@@ -59,6 +61,8 @@ def prepare_routine(spec, role, routine):
                     spec.senders[form].add(role)
             elif isinstance(part, ast.MessageArm | ast.Collect):
                 spec.receivers[messages.find_form(part, body.scope)].add(role)
+            elif calls.is_timeout(part):
+                spec.limits_timeouts |= calls.has_budget(part, body.scope)
     if isinstance(routine.node, ast.Handler | ast.QuorumHandler):
         spec.receivers[messages.find_form(routine.node, routine.scope)].add(role)
     if any(isinstance(part, ast.Reply) for part in routine.parts):
@@ -357,4 +361,5 @@ def list_steps(spec, state):
         runs += list_action_runs(Run(spec, state, node), action)
     steps = [*list_outcomes(runs), *faults.list_steps(spec, state)]
     steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
-    return list(dict.fromkeys(histories.record_fault(spec, step).classify() for step in steps))
+    steps = [histories.record_fault(spec, step).classify() for step in steps]
+    return list(dict.fromkeys(calls.note_fault(spec, step) for step in steps))

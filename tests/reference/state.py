@@ -66,6 +66,8 @@ class State(NamedTuple):
     deferred: frozenset = frozenset()
     #: The name of the request for each timeout that has spent `SLOW_TIMEOUTS`, in sorted order.
     slow_timeouts: tuple = ()
+    #: Whether a fault has occurred in the run. Only a spec that sets `SLOW_TIMEOUTS` records it.
+    has_had_fault: bool = False
 
     def of(self, node):
         return self.nodes[node.position]

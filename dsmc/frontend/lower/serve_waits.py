@@ -71,7 +71,15 @@ class _WaitAnalysis:
             return ServeWaits.NEVER
         if self._may_others_hold(locks, code, process):
             return ServeWaits.WHEN_BLOCKED
+        if self._nests_mutexes(process.body):
+            return ServeWaits.FOR_NESTED_LOCKS
         return ServeWaits.FOR_OWN_LOCKS
+
+    def _nests_mutexes(self, block: s.Block) -> bool:
+        return any(self._list_locks(outer.body) for outer in self._list_locks(block))
+
+    def _list_locks(self, block: s.Block) -> list[s.Lock]:
+        return [st for st in walk_with_calls(block, self._procs) if isinstance(st, s.Lock)]
 
     def _may_block(self, statement: s.Statement) -> bool:
         match statement:
@@ -85,8 +93,7 @@ class _WaitAnalysis:
 
     def _find_locks(self, process: Process) -> set[str]:
         """Return the mutexes of a thread, and the instances of the library whose operations may block it."""
-        statements = walk_with_calls(process.body, self._procs)
-        locks = {st.mutex.base.name for st in statements if isinstance(st, s.Lock)}
+        locks = {lock.mutex.base.name for lock in self._list_locks(process.body)}
         for proc in self._list_called(process.body):
             source = proc.span.source
             is_operation = is_prelude(source) and source.name != REMOTE_CALL.source_name

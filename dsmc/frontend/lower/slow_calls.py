@@ -3,14 +3,15 @@
 Example: with a budget of 0, a client waits while its request is on the way to a running server. If the
 request is lost, the client still times out.
 
-A call is *only slow* while its answer needs no retry and no recovery from a fault. That is so if:
+A call is *only slow* while its answer needs no retry and no recovery from a fault. Its request or reply must
+be in flight, or a run of `serve` must be handling it. **After a fault, its next step must also be enabled.**
+Before the first one, a call that waits forever is still only slow, since its timeout would hide that bug.
 
-1. a reply is in flight, and no partition holds it up; or
-2. the request is in flight or being handled, no partition separates the two nodes, and the server *works*.
+A call may wait for other work of its server, whose next step then counts in its place: for `on start`, for a
+worker, for a lock that only `serve` takes, or for a remote call that `serve` makes.
 
-A server works unless it is down, paused or `slow`, or waits for a call of its own that is not only slow.
-Once any fault has occurred, it also does not work while a run of `serve` waits for anything else, since
-that fault may be the reason (see `serve_waits`).
+The conditions are read from the lowered steps. Where that is not exact, as for a `serve` that polls, they
+err towards a free timeout (see `serve_waits`).
 
 Every other timeout is free. The budget only disables steps, so each run with it is a run without it.
 
@@ -32,16 +33,18 @@ from dsmc.frontend.lower.enabled import Precondition, block_faults
 from dsmc.frontend.lower.faults.occurred import FAULT_OCCURRED
 from dsmc.frontend.lower.faults.unforced import can_reach_emit
 from dsmc.frontend.lower.remote_calls import get_bag
+from dsmc.frontend.lower.scheduling import starting_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.build import any_of, apply, assign, conj, fields_of, internal, read
 from dsmc.ir.fresh import Fresh, code_of
-from dsmc.ir.names import own
+from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import CallInstance, HandledMessage, Program, ServeWaits
-from dsmc.ir.system import Action, Pace, Purpose, Variable
+from dsmc.ir.simplify import simplify
+from dsmc.ir.system import Action, Construct, Pace, Purpose, Variable
 from dsmc.ir.traversal import rewrite_block
 
 #: What selects a thread: its node, and its number if the node has several.
@@ -97,6 +100,16 @@ def _find_start(action: Action, counter: Variable) -> x.Lit | None:
     return None
 
 
+def _get_role(node: x.Local) -> t.Role:
+    assert isinstance(node.type, t.Role)
+    return node.type
+
+
+def _is_busy(handled: HandledMessage, keys: _Keys) -> x.Expr:
+    point = read(handled.counter, *keys)
+    return x.negation(x.equal(point, x.Lit(handled.idle, point.type)))
+
+
 class _SlownessTests:
     """Builds the conditions, and collects the channels that they read in `inspected`."""
 
@@ -104,6 +117,7 @@ class _SlownessTests:
         self._program = program
         self._fresh = Fresh(code_of(program))
         self._numbers = count(1)
+        self._can_component_fail = any(can_reach_emit(action.body) for action in program.actions)
         self.inspected: set[str] = set()
         self.reads_flag = False
 
@@ -132,7 +146,8 @@ class _SlownessTests:
                 any_of(has_request),
                 self._is_linked(client, server),
                 self._is_linked(server, client),
-                self._works(server, (*chain, instance.name)),
+                self._is_running(instance, server),
+                self._has_no_failed_calls(server, (*chain, instance.name)),
                 x.negation(self._may_be_held_up(instance, server)),
             )
 
@@ -168,15 +183,31 @@ class _SlownessTests:
         points = (x.equal(point, x.Lit(live, point.type)) for live in store.live_at)
         return conj(is_held, any_of(points))
 
-    def _works(self, server: x.Local, chain: tuple[str, ...]) -> x.Expr:
-        """Return the condition that no fault holds up a server, or one of its own calls."""
-        conditions = []
-        for status in Purpose.STATUS.select(self._program.variables).values():
-            if status.owner == server.type and status.subject == "up":
-                conditions.append(read(status, server))
-            elif status.owner == server.type and status.subject in ("paused", "slow"):
-                conditions.append(x.negation(read(status, server)))
+    def _is_running(self, instance: CallInstance, server: x.Local) -> x.Expr:
+        """Return the condition that no fault keeps a server from taking requests, such as a crash.
 
+        It is what the step that takes a request demands of the node's status, so no fault is forgotten.
+        """
+        receipts = [a for a in self._list_work(server) if a.origin.receives == instance.request]
+        if not receipts:
+            return x.FALSE
+        statuses = set(Purpose.STATUS.select(self._program.variables))
+        statuses.discard(starting_of(_get_role(server)).name)
+
+        tests = []
+        for test in x.conjuncts(receipts[0].guard):
+            if x.free_names(test) == {SELF} and variables_in([test]) <= statuses:
+                tests.append(x.substitute(test, {SELF: server}))
+        return conj(*tests)
+
+    def _list_work(self, node: x.Local) -> list[Action]:
+        """Return the actions of a node's role that are work, and so need no fault."""
+        role = _get_role(node).name
+        return [a for a in self._program.actions if a.origin.role == role and a.origin.kind.is_work]
+
+    def _has_no_failed_calls(self, server: x.Local, chain: tuple[str, ...]) -> x.Expr:
+        """Return the condition that a server's own calls are only slow, for every instance."""
+        conditions = []
         for instance in self._program.call_instances:
             for pending in instance.select("pending", self._program.variables):
                 if pending.owner == server.type:
@@ -184,35 +215,59 @@ class _SlownessTests:
         return conj(*conditions)
 
     def _may_be_held_up(self, instance: CallInstance, server: x.Local) -> x.Expr:
-        """Return the condition that a run of `serve` waits, and that a fault may be the reason."""
-        if not self._can_hold_up(instance.serve_waits):
-            return x.FALSE
-        self.reads_flag = True
-        handlers = self._list_handlers(instance, server)
-        if not handlers:
-            return read(FAULT_OCCURRED)
-
-        def is_waiting(handled: HandledMessage, keys: _Keys) -> x.Expr:
-            point = read(handled.counter, *keys)
-            is_busy = x.negation(x.equal(point, x.Lit(handled.idle, point.type)))
-            if instance.serve_waits is ServeWaits.AT_ANY_TIME:
-                return is_busy
-            return conj(is_busy, x.negation(self._can_go_on(handled.counter, keys)))
-
-        waits = (self._has_thread(one, server, partial(is_waiting, one)) for one in handlers)
-        return conj(read(FAULT_OCCURRED), any_of(waits))
-
-    def _can_hold_up(self, waits: ServeWaits) -> bool:
-        """Does the program have a fault that may matter to such waits?"""
-        if waits is ServeWaits.NEVER:
-            return False
+        """Return the condition that a fault has occurred, and that a running server cannot go on."""
         program = self._program
-        has_faults = program.faults or any(message.lossy for message in program.messages)
-        if has_faults and waits is not ServeWaits.FOR_OWN_LOCKS:
-            return True
-        return any(can_reach_emit(action.body) for action in program.actions)
+        has_lossy_messages = any(message.lossy for message in program.messages)
+        if not (program.faults or has_lossy_messages or self._can_component_fail):
+            return x.FALSE
+        is_blocked = any_of((self._cannot_start(server), self._waits_in_serve(instance, server)))
+        if is_blocked == x.FALSE:
+            return x.FALSE  # the flag would only add states
+        self.reads_flag = True
+        return conj(read(FAULT_OCCURRED), is_blocked)
 
-    def _can_go_on(self, counter: Variable, keys: _Keys) -> x.Expr:
+    def _cannot_start(self, server: x.Local) -> x.Expr:
+        """Return the condition that a server has yet to run `on start`, and that this step is blocked."""
+        starts = [a for a in self._list_work(server) if a.origin.construct is Construct.START]
+        passes = [self._can_complete(step, if_unsure=x.FALSE) for step in starts]
+        if not starts or x.TRUE in passes:
+            return x.FALSE
+        can_start = any_of(
+            conj(step.guard, test) for step, test in zip(starts, passes, strict=True)
+        )
+        is_starting = read(starting_of(_get_role(server)), server)
+        return conj(is_starting, x.negation(x.substitute(can_start, {SELF: server})))
+
+    def _waits_in_serve(self, instance: CallInstance, server: x.Local) -> x.Expr:
+        """Return the condition that `serve` waits for something other than its own progress."""
+        waits = instance.serve_waits
+        if waits is ServeWaits.NEVER:
+            return x.FALSE
+        handlers = self._list_handlers(instance, server)
+        counts_any_wait = waits >= ServeWaits.WHEN_BLOCKED or self._can_component_fail
+        if counts_any_wait and not handlers:
+            return x.TRUE  # it is one step that can block
+
+        def has_run(test: Callable[[HandledMessage, _Keys], x.Expr]) -> x.Expr:
+            return any_of(self._has_thread(one, server, partial(test, one)) for one in handlers)
+
+        def is_blocked(handled: HandledMessage, keys: _Keys) -> x.Expr:
+            can_go_on = self._can_go_on(handled.counter, keys, if_unsure=x.FALSE)
+            return conj(_is_busy(handled, keys), x.negation(can_go_on))
+
+        def may_go_on(handled: HandledMessage, keys: _Keys) -> x.Expr:
+            return self._can_go_on(handled.counter, keys, if_unsure=x.TRUE)
+
+        if waits is ServeWaits.AT_ANY_TIME:
+            return has_run(_is_busy)
+        if counts_any_wait:
+            return has_run(is_blocked)
+        if waits is ServeWaits.FOR_NESTED_LOCKS:
+            # Only the runs themselves hold the locks, so they are stuck only if all of them are.
+            return conj(has_run(_is_busy), x.negation(has_run(may_go_on)))
+        return x.FALSE
+
+    def _can_go_on(self, counter: Variable, keys: _Keys, *, if_unsure: x.Expr) -> x.Expr:
         """Return the condition that a thread waits for a remote call, or can take a step by itself.
 
         A step that needs a message, a plain timeout or a fault does not count.
@@ -227,21 +282,21 @@ class _SlownessTests:
                 conditions.append(x.equal(read(counter, *keys), point))
             elif action.origin.kind.is_work and action.origin.pace is not Pace.FREE:
                 thread = {param.name: key for param, key in zip(action.params, keys, strict=True)}
-                conditions.append(x.substitute(self._is_enabled(action), thread))
+                is_enabled = conj(action.guard, self._can_complete(action, if_unsure=if_unsure))
+                conditions.append(x.substitute(is_enabled, thread))
         return any_of(conditions)
 
-    def _is_enabled(self, step: Action) -> x.Expr:
-        """Return a condition under which a step can run without a fault. In doubt, it is false."""
+    def _can_complete(self, step: Action, *, if_unsure: x.Expr) -> x.Expr:
+        """Return the condition that the body of a step passes every `require` and `pick` without a fault."""
         statements = list(s.walk(step.body))
         if not any(isinstance(statement, s.Require | s.Pick) for statement in statements):
-            return step.guard
+            return x.TRUE
         if any(isinstance(statement, s.SetLocal) for statement in statements):
-            return x.FALSE  # `Precondition` cannot follow a mutable local
+            return if_unsure  # `Precondition` cannot follow a mutable local
         try:
-            passes = Precondition(step.span, self._numbers).of_body(block_faults(step.body))
+            return simplify(Precondition(step.span, self._numbers).of_body(block_faults(step.body)))
         except Mistakes:
-            return x.FALSE
-        return conj(step.guard, passes)
+            return if_unsure
 
     def _has_no_failed_call(
         self, instance: CallInstance, pending: Variable, node: x.Local, chain: tuple[str, ...]
