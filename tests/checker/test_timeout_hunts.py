@@ -1,4 +1,4 @@
-"""Hunts with one and then two slow timeouts find deep bugs, as runs of the spec as it is written."""
+"""Hunts with no, one and then two slow timeouts find deep bugs, as runs of the spec as it is written."""
 
 import pytest
 
@@ -40,7 +40,7 @@ def list_instances(report):
 @pytest.mark.parametrize("needed", [1, 2])
 def test_the_budgets_come_first_and_in_order(run, needed):
     report = run(needed)
-    assert list_instances(report)[:2] == ["-D api.SLOW_TIMEOUTS=1", "-D api.SLOW_TIMEOUTS=2"]
+    assert list_instances(report)[:3] == [f"-D api.SLOW_TIMEOUTS={budget}" for budget in range(3)]
     assert report.results[0].word == "violated"
 
 
@@ -63,6 +63,25 @@ def test_a_long_search_pauses_for_them(run, monkeypatch):
     assert report.results[0].word == "violated"
     assert list_instances(report)[0] == "-D api.SLOW_TIMEOUTS=1"
     assert report.most_states < 500_000
+
+
+@pytest.mark.slow
+def test_a_long_search_first_tries_no_timeouts_with_the_faults(spec, monkeypatch):
+    run_at_once(monkeypatch, Kind.NO_TIMEOUTS)
+    text = CLIENT.replace("NEEDED", "1").replace("SETTINGS", "") + "faults { lose at most 1 }"
+    options = Options(threads=1, first=True, minimise=False, limits=Limits(states=500_000))
+    report = check(*load(spec(text)), options)
+    assert list_instances(report) == ["-D api.SLOW_TIMEOUTS=0"]
+    assert report.results[0].word == "violated"  # a timeout after a loss is free
+
+
+@pytest.mark.slow
+def test_a_witness_without_a_trace_is_kept(spec):
+    text = (
+        CLIENT.replace("NEEDED", "3").replace("SETTINGS", "") + "reachable ends { Client.finished }"
+    )
+    report = check(*load(spec(text)), replace(LIMITED, traces_witnesses=False))
+    assert report.result("ends").word == "reachable"
 
 
 @pytest.mark.slow

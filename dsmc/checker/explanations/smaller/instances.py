@@ -10,6 +10,7 @@ from dsmc.checker.options import SmallerInstance
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, Stop, cause_of
+from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir.system import Fires, NoError, Reachable
@@ -18,6 +19,7 @@ from dsmc.traces.model import Trace
 #: An instance, as the position of its value in each dimension.
 Point: TypeAlias = tuple[int, ...]
 _OWN_ERROR = "it has a range error that the same steps do not show in the requested instance"
+_OUT_OF_NUMBERS = "its clients run out of numbers for their calls"
 _DEGENERATE = "the instance is too small for a `reachable` property"
 
 
@@ -52,8 +54,13 @@ def retract_artefacts(
     """Return an instance without the results that come from its being too small, if it has any.
 
     Lowering a constant can narrow a type, so a range error counts only if the requested instance
-    `has_error` too. Proofs do not count if a state is unreachable, unless the model expects that.
+    `has_error` too. Proofs do not count if a state is unreachable, unless the model expects that. Nothing
+    counts if the numbers for calls ran out, since later calls then share one.
     """
+    if exceeds_calls(found):
+        withdrawn = (Result(r.prop, Verdict.UNKNOWN, note=_OUT_OF_NUMBERS) for r in found.results)
+        return _with_results(found, withdrawn)
+
     expected = (e for e in requested.expectations if isinstance(e, ExpectProperty))
     excused = {e.name for e in expected if e.outcome == Verdict.VIOLATED.value}
     notes: dict[str, str] = {}
@@ -69,6 +76,11 @@ def retract_artefacts(
         for r in found.results
     )
     return _with_results(found, results) if notes else None
+
+
+def exceeds_calls(instance: SmallerInstance) -> bool:
+    """Return whether a client has made more remote calls than `CALLS` allows."""
+    return any(limits_calls(result.prop) for result in instance.violations)
 
 
 def omit_decided(found: SmallerInstance, decided: Container[str]) -> SmallerInstance:
