@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import Span
 from dsmc.ir.stmt import Assign
 from dsmc.traces.record.data import AnyTrace
 from dsmc.traces.record.findings import Alternative
@@ -27,3 +28,17 @@ class StaleWrite(Frozen):
     assignment: Assign
     reader: int
     alternative: Alternative
+
+
+class Outdated(Frozen):
+    """A finding in pickled traces of earlier releases: a step that acts on a message which is out of date."""
+
+    step: int
+    code: Span
+    since: int
+    request: int | None
+    ticks: int
+    receipts: tuple[int, ...]
+    leading: tuple[int, ...]
+    alternative: Alternative
+    is_abandoned: bool = False

@@ -11,10 +11,12 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import Assertion, Construct, Kind
 from dsmc.reports.cases import Cause
 from dsmc.reports.library_places import find_use
+from dsmc.traces.explanation import origins
 from dsmc.traces.explanation.unexecuted import is_stated_write
 from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.code import is_inside, quote_code
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.findings import Obstacle, Outdated, Reversal
+from dsmc.traces.record.findings import Obstacle, Reversal
 from dsmc.traces.record.graph import NEAR
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import Code, select
@@ -56,16 +58,40 @@ def _list_tested_causes(trace: TraceData) -> Iterator[Cause]:
         if isinstance(finding, Reversal):
             text = "A replay in which this condition has the opposite value avoids the violation."
             yield Cause(finding.switch.operand.span, text)
-        elif isinstance(finding, Outdated):
-            yield Cause(finding.code, f"Step {finding.step} runs this on an outdated message.")
 
 
 def _list_loop_test(trace: TraceData) -> Iterator[Cause]:
     """Yield the condition that has the same outcome in each round of a loop."""
     if step := find_testing_step(trace):
-        text = f"Step {step.number} tests this in each round of the loop."
+        text = f"Step {step.number} tests this in each round of the loop"
         for code in select(find_last_test(trace, step), Code)[:1]:
-            yield Cause(code.span, text)
+            last_write = _describe_last_write(trace, step, code.span)
+            yield Cause(code.span, f"{text}{last_write}.", is_label=bool(last_write))
+
+
+def _describe_last_write(trace: TraceData, step: Step, test: Span) -> str:
+    """Return a clause on the latest assignment whose value a step's test reads, if there is one."""
+    assert trace.execution is not None
+    read: set[Location] = set()
+    for access in trace.execution.get_graph().accesses.get(step.number, ()):
+        evaluation = access.evaluation
+        if evaluation and evaluation.controls and is_inside(test, evaluation.expr.span):
+            read |= {source for source in access.sources if source.variable}
+    if any(target.overlaps(place) for target in _list_last_writes(trace, step) for place in read):
+        return ""  # the test may read a write of its own step
+
+    changes = []
+    for place in sorted(read, key=repr):
+        if origin := origins.find_origin(trace, place, step.number):
+            changes.append((origin, place))
+    if not changes:
+        return ""
+    origin, place = max(changes, key=lambda pair: pair[0].step)
+    if origin.cause is not origins.Cause.WRITE:
+        return ""
+    writes = _list_last_writes(trace, trace.steps[origin.step])
+    spans = [span for target, span in writes.items() if target.overlaps(place)]
+    return f", after step {origin.step} ran {quote_code(spans[-1])}" if spans else ""
 
 
 def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
@@ -80,10 +106,6 @@ def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
             node = trace.lanes[absence.lane].name
             text = f"{node} crashes in step {absence.step}, before it runs this."
             yield Cause(absence.code, text)
-
-    for step in trace.steps:
-        if step.erases and (write := _find_volatile_write(trace, step)):
-            yield Cause(write, f"The crash in step {step.number} erases this volatile write.")
 
 
 def _list_last_writes(trace: TraceData, step: Step) -> dict[Location, Span]:
@@ -112,18 +134,6 @@ def _find_unsynced_write(trace: TraceData, crash: Step) -> Span | None:
     return _choose_nearest(trace, crash, writes)
 
 
-def _find_volatile_write(trace: TraceData, crash: Step) -> Span | None:
-    """Return an assignment of a step to a variable that its crash resets."""
-    assert trace.execution is not None
-    system = trace.execution.system
-    writes = {
-        target: span
-        for target, span in _list_last_writes(trace, crash).items()
-        if system.variable(target.variable).short_name in crash.erases
-    }
-    return _choose_nearest(trace, crash, writes)
-
-
 def _choose_nearest(trace: TraceData, step: Step, writes: Mapping[Location, Span]) -> Span | None:
     """Of some assignments of a step, return the one that bears most on the violation."""
     assert trace.execution is not None
@@ -147,7 +157,7 @@ def _list_culprits(trace: TraceData) -> Iterator[Cause]:
 
 
 def _list_deciding_steps(trace: TraceData) -> Iterator[Cause]:
-    """Yield the code that a crash interrupts, and then the steps from the decisive one backwards."""
+    """Yield the code that a crash interrupts, and then the steps from the point of no return backwards."""
     if trace.execution is None:
         return
     last = trace.length if trace.decisive is None else trace.decisive

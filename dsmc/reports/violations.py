@@ -1,4 +1,4 @@
-"""Tells a violation as a compiler tells an error: headline, source line, run, cause and usual fix.
+"""Tells a violation as a compiler tells an error: headline, source line, run and causes.
 
 Example:
     FIFO violation: Receiver delivered 2 before 1, although Sender had sent 1 before it sent 2.
@@ -9,8 +9,8 @@ Example:
 
        (the steps)
 
-    cause: needs no fault
-    help: the usual fix is to number the messages, and to hold each back until …
+    needs no fault
+    help: for a design without this anomaly, see `dsmc examples fifo_broadcast_guarantees`
 
 """
 
@@ -26,11 +26,12 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import Quiescent, System
 from dsmc.reports.cases import Cause
 from dsmc.reports.cause_places import locate_cause
-from dsmc.reports.fixes import find_usual_fix
+from dsmc.reports.example_designs import find_example
 from dsmc.reports.guarantees import is_excused_run, map_parts, name_guarantee, name_subject
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
 from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.phrases import Phrase
 from dsmc.traces.wording import words
 
 
@@ -93,8 +94,8 @@ def _describe(job: Job, system: System, result: Result, name: str, subject: str)
         cause = locate_cause(job, result)
 
     helps = [result.hint] if result.hint else []
-    if fix := find_usual_fix(result.prop, trace):
-        helps.append(fix.describe())
+    if example := find_example(result.prop, trace):
+        helps.append(f"for a design without this anomaly, see `dsmc examples {example}`")
     if subject != trace.name:
         trace = _rename(trace, system, map_parts(system).get(name, name), subject)
     advice = tuple(f"help: {text}" for text in helps)
@@ -151,7 +152,10 @@ def render_violation(
         causes = []
 
     opening = _list_headlines(violation, has_heading=has_heading)
-    run = [*text.render_run(trace, detail, earlier), *_list_final_facts(trace, detail)]
+    run = [
+        *text.render_run(trace, detail, earlier),
+        *text.shorten(_list_final_facts(trace, detail), detail),
+    ]
     while run and not run[-1]:
         run.pop()
     blocks = ([*opening, *excerpt], run, [*causes, *violation.advice])
@@ -159,17 +163,19 @@ def render_violation(
 
 
 def list_cause_lines(trace: TraceData, detail: Detail = Detail.NORMAL) -> list[str]:
-    """Return what the violation depends on. Only the full level has more than two causes."""
+    """Return what is known about the violation. Only the full level has more than two such lines."""
+    from dsmc.traces.render.text import shorten
     from dsmc.traces.wording import causes
 
     if detail is Detail.FULL:
-        sentences = causes.list_all_causes(trace)
+        claims = causes.list_all_claims(trace)
         needs = [need.text for need in trace.needs]
     else:
-        sentences = causes.list_main_causes(trace)
+        claims = causes.list_main_claims(trace)
         needs = [causes.summarise_needs(trace)] if trace.needs else []
     rules = [f"note: {rule}" for rule in causes.TIME_RULES if rule in trace.causes]
-    return [*(f"cause: {sentence}" for sentence in sentences), *needs, *rules]
+    labelled = [causes.label_claim(trace, claim) for claim in claims]
+    return shorten([*labelled, *needs, *rules], detail)
 
 
 def _list_headlines(violation: Violation, *, has_heading: bool) -> list[str]:
@@ -192,13 +198,14 @@ def _list_final_facts(trace: Trace, detail: Detail) -> list[str]:
         is_retelling = trace.loop is None or diagnosis.sentence in facts
         if is_retelling and detail is not Detail.FULL:
             facts = []
+        facts += words.describe_buffers(trace)
         facts += [fact for fact in diagnosis.details if fact not in facts]
         facts = [fact for fact in facts if fact != diagnosis.sentence]
     elif trace.witness and facts == [words.describe_witness(trace)]:
         facts = []  # such as the message of a range error
     if not facts:
         return []
-    return [f"  {words.outcome(trace)}:", *(f"    {fact}" for fact in facts)]
+    return [f"  {words.outcome(trace)}:", *(Phrase("    ", fact) for fact in facts)]
 
 
 def _join(lines: Iterable[str]) -> str:

@@ -25,8 +25,15 @@ from tests.support.released_names import list_names
 pytestmark = pytest.mark.required
 
 GRID = ("grid.dsm", "-D", "N=5")
-#: Internal modules of release 84564059, which ran parts of a check in a forked process.
-REMOVED_MODULES = {"dsmc.base.background", "dsmc.checker.review.foresight"}
+#: Internal modules of earlier releases that no longer exist.
+REMOVED_MODULES = {
+    "dsmc.reports.fixes",
+    "dsmc.reports.wrapping",
+    "dsmc.traces.explanation.outdated",
+    "dsmc.traces.explanation.resends",
+    "dsmc.base.background",
+    "dsmc.checker.review.foresight",
+}
 
 
 @pytest.fixture(autouse=True)

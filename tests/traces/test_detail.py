@@ -11,7 +11,7 @@ import pytest
 
 from dsmc.checker.api import Options, check, load
 from dsmc.cli.detail import get_text_options
-from dsmc.reports.wrapping import wrap_lines
+from dsmc.traces.wrapping import wrap_lines
 from dsmc.traces.formats import Detail
 from dsmc.traces.story.build import build_story
 from tests.support.common import ROOT

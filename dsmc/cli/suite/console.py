@@ -28,8 +28,8 @@ from dsmc.reports.cases import Case, Skipped, Status, list_remarks, summarise
 from dsmc.reports.failures import list_failures, omit_repeated_runs
 from dsmc.reports.json import FORMAT, mistakes_as_data
 from dsmc.reports.shared_settings import extract_shared_settings
-from dsmc.reports.wrapping import wrap_lines
 from dsmc.traces.formats import Detail
+from dsmc.traces.wrapping import wrap_lines
 
 #: The width that is assumed without a terminal, and the least to which lines are wrapped.
 _PIPED = 100

@@ -1,7 +1,7 @@
 """Adds to the findings of a failed model the text that people read.
 
 A finding's `message` is for programs, and compares verdicts: `expected: p holds; found: violated`. People
-get a heading, the source line, the run, its causes and the usual fix instead.
+get a heading, the source line, the run and its causes instead.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from dsmc.reports.violations import (
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
 from dsmc.traces.wording import words
+from dsmc.traces.wrapping import LONGEST_LINE, wrap_lines
 
 
 class FailureTexts:
@@ -110,8 +111,8 @@ class FailureTexts:
                 text = render_violation(other, self._detail)
                 alone += f"\n{text}"
                 body += f"\n{text}"
-        run = summarise_run(self._report, finding, first.trace, alone)
-        return replace(finding, heading=heading, body=body, run=run)
+        run = summarise_run(self._report, finding, first.trace, wrap_lines(alone, LONGEST_LINE))
+        return replace(finding, heading=heading, body=wrap_lines(body, LONGEST_LINE), run=run)
 
 
 def add_comparison(finding: Finding, unmet: Surprise, helps: Sequence[str] = ()) -> Finding:

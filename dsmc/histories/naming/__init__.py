@@ -25,8 +25,11 @@ class Breach(Frozen):
     absent: tuple[Value, str] | None = None
     awaited: tuple[Value, ...] = ()
     is_specific: bool = True
+    #: What people read, where the `name`, which programs rely on, claims more than this history shows.
+    heading: str = ""
 
     @property
     def sentence(self) -> str:
-        """The name, then the clause."""
-        return f"{self.name[0].upper()}{self.name[1:]}: {self.clause}."
+        """The heading or the name, then the clause."""
+        heading = self.heading or self.name
+        return f"{heading[0].upper()}{heading[1:]}: {self.clause}."

@@ -300,7 +300,9 @@ def _find_in_queue(
             waiting = (
                 f"{words.value(op.arg)}, enqueued earlier by {_name_client(op)}, was still queued"
             )
-            yield Breach(name, f"{_describe(last)} while {waiting}", (op.id, last.id))
+            heading = "missed element" if last.result is None else ""
+            clause = f"{_describe(last)} while {waiting}"
+            yield Breach(name, clause, (op.id, last.id), heading=heading)
 
 
 def _find_in_lock(

@@ -277,6 +277,7 @@ def _report_loss(traffic: Traffic, log: NodeLog, message: Value) -> Breach:
         ((None, "send", message), (None, "deliver", message)),
         (log.node, f"{text} never delivered"),
         (message,),
+        heading="undelivered message",
     )
 
 

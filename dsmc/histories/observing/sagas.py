@@ -39,6 +39,9 @@ _BEGIN = "begin_saga"
 _UNDOING = ("compensate", "cancel")
 _AFTER_SUCCESS = "compensation after success"
 _MISSING = "missing compensation"
+_UNFINISHED = "unfinished saga"
+#: The heading for a saga that ends without some steps, although it has not failed.
+_INCOMPLETE = "incomplete saga"
 _OUT_OF_ORDER = "out-of-order compensation"
 _DURING_COMPENSATION = "step during compensation"
 _STATE_OUTCOME = "state success with `end(true, required_steps)` and failure with `end(false)`."
@@ -150,16 +153,19 @@ class AllOrCompensated:
         assert isinstance(state, frozenset)
         for saga in sorted(state, key=lambda saga: repr((saga.orchestrator, saga.number))):
             if saga.active and not saga.has_ended:
-                missing_event = (saga.orchestrator, "never compensates")
                 cited = saga.cite("step", *saga.active)
-                return Breach(_MISSING, self._describe_unfinished(saga), cited, missing_event)
+                clause = self._describe_unfinished(saga)
+                if saga.has_failed:
+                    return Breach(_MISSING, clause, cited, (saga.orchestrator, "never compensates"))
+                missing_event = (saga.orchestrator, "never ends")
+                return Breach(_MISSING, clause, cited, missing_event, heading=_UNFINISHED)
             if saga.is_underway:
                 clause = f"{saga.name} has begun, but can never end"
                 missing_event = (saga.orchestrator, "never ends")
-                return Breach("unfinished saga", clause, saga.cite(_BEGIN, None), missing_event)
+                return Breach(_UNFINISHED, clause, saga.cite(_BEGIN, None), missing_event)
             if self._ending.must_end and not saga.has_ended:
                 cited = saga.cite("compensate", *saga.undone)
-                return Breach("unfinished saga", f"{saga.name} has failed, but never ends", cited)
+                return Breach(_UNFINISHED, f"{saga.name} has failed, but never ends", cited)
         return None
 
     def describe_repetition(self, state: ObserverState, event: HistoryEvent) -> str:
@@ -248,7 +254,7 @@ class AllOrCompensated:
                     f"{node} ended its saga without {_name_steps(*missing)}, but with"
                     f" {_name_steps(*saga.active)} still in effect"
                 )
-                return Breach(_MISSING, clause, (*step_events, *this_event))
+                return Breach(_MISSING, clause, (*step_events, *this_event), heading=_INCOMPLETE)
             case _:
                 return None
 
@@ -368,6 +374,7 @@ class SagaEffects(AllOrCompensated):
             _MISSING,
             f"{saga.name} ended {how}, but with {_name_steps(*saga.active)} still in effect",
             (*saga.cite("step", *saga.active), *saga.cite("end", None)),
+            heading="" if saga.has_failed else _INCOMPLETE,
         )
 
     def _describe_disorder(self, saga: Saga, step: Value) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import textwrap
+from collections import Counter
 from collections.abc import Container, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import PurePath
@@ -281,7 +282,7 @@ def _traces(
         early = (printed or {}).get(trace.property_name)
         if early is None:
             yield violation
-        elif _is_printed(trace, early):
+        elif _is_printed(trace, early) or _is_equivalent(trace, early):
             if trace.needs and not early.needs:
                 needs = (f"  {need.text}\n" for need in violation.trace.needs)
                 yield "".join([f"{name}:\n", *needs])
@@ -303,6 +304,17 @@ def _is_printed(trace: Trace, early: Trace) -> bool:
     with contain_defect("printing a trace"):
         return trace == early or render_for_terminal(trace) == render_for_terminal(early)
     return False
+
+
+def _is_equivalent(trace: Trace, early: Trace) -> bool:
+    """Is a trace only another order of the steps of an `early` one, which is explained as well?"""
+    if trace.steps == early.steps or (trace.causes and not early.causes):
+        return False
+    if (trace.headline, trace.constants) != (early.headline, early.constants):
+        return False
+    return Counter(step.title for step in trace.steps) == Counter(
+        step.title for step in early.steps
+    )
 
 
 def _measure(trace: Trace) -> tuple[int, int]:

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.backends.python.events import Described
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
@@ -27,6 +28,7 @@ from dsmc.traces.explanation.unexecuted import (
     list_threads_ahead,
 )
 from dsmc.traces.record.accesses import Location, Values
+from dsmc.traces.record.components import describe_operations, list_operations
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Absence, Obstacle
 from dsmc.traces.record.graph import NEAR, Dependence, Edge, Graph, Vertex
@@ -80,7 +82,7 @@ class Absences:
         return None
 
     def _is_violating_write(self, location: Location) -> bool:
-        """Does the decisive step change a location?"""
+        """Does the violating step change a location?"""
         if self._trace.decisive is None:
             return False
         changes = self._trace.steps[self._trace.decisive].changes
@@ -97,7 +99,21 @@ class Absences:
         """Add what the nodes of a crash were about to do: the rest of the step, or of their threads."""
         for lane, effect in self._list_prevented(crash):
             absence = Absence(Obstacle.CRASH, crash.number, lane, effect.code, unsent=effect.sent)
+            if effect.operation:
+                title = self._describe_operation(crash, effect.operation)
+                if not title:
+                    continue
+                absence = replace(absence, operation=effect.operation, step_title=title)
             self._graph.add(crash.number, absence, self._list_edges(effect, crash))
+
+    def _describe_operation(self, crash: Step, event: Described) -> str:
+        """Return the title of an operation that a crash prevents, or nothing for mere bookkeeping."""
+        assert self._trace.execution is not None
+        interrupted = self._trace.execution.steps[crash.number - 1]
+        whole = next(a for a in self._system.actions if a.name == interrupted.action.origin.whole)
+        step = replace(interrupted, action=whole, events=(event,))
+        operations = list_operations(self._system, step, self._trace.states[crash.number - 1], None)
+        return describe_operations(op for op in operations if not op.is_bookkeeping)
 
     def _list_prevented(self, crash: Step) -> Iterator[tuple[int, Effect]]:
         """Yield the effects that a crash prevents, each with the lane of its node."""
@@ -114,7 +130,7 @@ class Absences:
     def _list_edges(self, effect: Effect, crash: Step) -> list[Edge]:
         """Return the edges from whatever would have noticed an effect that a crash prevents."""
         root = self._graph.root
-        if effect.sent:
+        if effect.sent or effect.operation:
             return [link_withheld(self._trace, self._graph)]
         if effect.target is None:  # an event of a history
             return [root.link(Dependence.WOULD_REPLACE)] if self._criterion.has_history else []

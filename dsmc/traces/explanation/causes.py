@@ -18,10 +18,8 @@ from dsmc.traces.explanation.crashes import mark_interrupted
 from dsmc.traces.explanation.culprits import find_culprits
 from dsmc.traces.explanation.later_crashes import add_confirmed_losses
 from dsmc.traces.explanation.neglect import find_neglect
-from dsmc.traces.explanation.outdated import find_outdated
 from dsmc.traces.explanation.races import overtakes
 from dsmc.traces.explanation.replays import Replays, can_replay
-from dsmc.traces.explanation.resends import add_skipped_resends
 from dsmc.traces.explanation.reversals import find_decisions
 from dsmc.traces.explanation.slow_threads import add_unreached_write
 from dsmc.traces.minimal.budget import Spent
@@ -68,7 +66,7 @@ def add_causes(
         if not replays.is_livelock:
             trace = _add(trace, find_neglect(trace, machine, replays))
     is_out_of_budget |= replays.is_out_of_budget
-    trace = mark_interrupted(trace, replays)
+    trace = mark_interrupted(trace)
     trace = mark_certain_causes(trace, machine, property_number, replays)
 
     # Changes to the code.
@@ -78,9 +76,8 @@ def add_causes(
         except Spent:
             is_out_of_budget = True
 
-    # Outdated messages and unreached writes give way to the findings above, so they come last.
+    # Unreached writes give way to the findings above, so they come last.
     if can_test and not replays.is_livelock:
-        trace = _add(trace, find_outdated(trace, replays))
         add_unreached_write(trace, replays)
         is_out_of_budget |= replays.is_out_of_budget
         try:
@@ -89,7 +86,6 @@ def add_causes(
             is_out_of_budget = True
 
     trace = _rank(trace, ties)
-    add_skipped_resends(trace)
     bystanders = confirm_bystanders(trace, replays, prop)
     return replace(trace, bystanders=bystanders, has_untested_causes=is_out_of_budget)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
@@ -15,7 +14,6 @@ from dsmc.ir import system as y
 from dsmc.ir.names import split_qualified
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.steps import Test
-from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.accesses import Access, Location
 from dsmc.traces.record.changes import Values
 from dsmc.traces.record.code import write_span, write_statement, write_title
@@ -25,22 +23,9 @@ from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.threads import find_thread, name_node
 
 
-def mark_interrupted(trace: AnyTrace, replays: Replays) -> AnyTrace:
-    """Return the trace with what each crash cuts short.
-
-    A crash inside a step erases that step's volatile and unsynced writes. Any other crash prevents the
-    statements that the threads of its node were about to run.
-    """
-    steps = []
-    for step in trace.recorded[1:]:
-        if step.is_interrupted:
-            steps.append(_mark_lost_writes(trace, step))
-        elif step.crashed:
-            with suppress(Spent):
-                prevented = list_prevented_steps(trace, replays, step)
-                titles = [describe_pending(trace, pending, step.number) for pending in prevented]
-                distinct = dict.fromkeys(title for title in titles if title)
-                steps.append(replace(step, prevents=tuple(distinct)))
+def mark_interrupted(trace: AnyTrace) -> AnyTrace:
+    """Return the trace with the volatile and unsynced writes that each crash inside a step erases."""
+    steps = [_mark_lost_writes(trace, step) for step in trace.recorded[1:] if step.is_interrupted]
     return trace.with_steps(steps) if steps else trace
 
 

@@ -16,12 +16,14 @@ from collections import Counter, defaultdict
 from dsmc.backends.python.events import Event, Received, Recorded, Sent
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
+from dsmc.base.source import NOWHERE
 from dsmc.engine.machine import State
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.explanation.continuation import has_failure
 from dsmc.traces.explanation.crashes import describe_pending, list_prevented_steps
 from dsmc.traces.explanation.replays import Replays, find_actor
 from dsmc.traces.explanation.slow_threads import find_executed, run_thread
+from dsmc.traces.record.code import find_written
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Absence, Obstacle
 from dsmc.traces.record.graph import UNRELATED, Dependence
@@ -71,7 +73,8 @@ class _Delays:
         executed = find_executed(self._system, self._replays, state, step)
 
         def is_performed(suspect: Absence) -> bool:
-            return suspect.unsent in step.events if suspect.unsent else suspect.code in executed
+            event = suspect.unsent or suspect.operation
+            return event in step.events if event else suspect.code in executed
 
         return tuple(filter(is_performed, self._suspects))
 
@@ -105,7 +108,9 @@ class _Delays:
         title = describe_pending(self._trace, pending, number)
         if len(work) > 1 or not title:
             return None
-        loss = Absence(Obstacle.CRASH, number, self._crash.crashed[0], step_title=title)
+        span = pending.action.origin.span
+        code = span if find_written(span) else NOWHERE  # a component's own step has no statement
+        loss = Absence(Obstacle.CRASH, number, self._crash.crashed[0], code, step_title=title)
         return replace(loss, alternative=confirmed.alternative)
 
     # ------------------------------------------------------------ a crash inside a step

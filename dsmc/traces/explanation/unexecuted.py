@@ -10,7 +10,7 @@ from collections import Counter, deque
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from dsmc.backends.python.events import Event, Recorded, Sent, Stopped
+from dsmc.backends.python.events import Described, Event, Recorded, Sent, Stopped
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
@@ -38,7 +38,7 @@ from dsmc.traces.record.locations import read_entry
 
 
 class Effect(NamedTuple):
-    """A write to a `target`, a message that is `sent`, or else an event of a history.
+    """A write to a `target`, a message that is `sent`, a component's `operation`, or else a history event.
 
     Lowering keeps no `code` for a message.
     """
@@ -46,6 +46,7 @@ class Effect(NamedTuple):
     code: Span = NOWHERE
     target: Location | None = None
     sent: Sent | None = None
+    operation: Described | None = None
 
 
 def list_effects(system: y.System, step: TracedStep, before: Values, after: Values) -> list[Effect]:
@@ -108,7 +109,9 @@ def list_interrupted(trace: TraceData, step: Step, accesses: Sequence[Access]) -
     picked = run.get_picked(step.number)
     for path in Tracer(system).list_paths(whole.body, before, names, picked):
         has_same_branches = done_code <= {access.span for access in path.accesses}
-        if has_same_branches and set(done_events) <= set(path.events):
+        further_operations = Described.among(e for e in path.events if e not in done_events)
+        fails = any(s.is_failure(operation.instance.type) for operation in further_operations)
+        if has_same_branches and not fails and set(done_events) <= set(path.events):
             rest = _list_unwritten(system, path, at_stop.state, trace.states[step.number])
             rest |= _list_further_events(system, path.accesses, done_events)
             remainders.append([rest[position] for position in sorted(rest)])
@@ -133,7 +136,7 @@ def _has_names(step: TracedStep, action: y.Action) -> bool:
 
 
 def _index_events(system: y.System, accesses: Sequence[Access]) -> dict[int, Event]:
-    """Return the sends, history events and stops among some accesses, by their positions."""
+    """Return the sends, operations, history events and stops among some accesses, by their positions."""
     events: dict[int, Event] = {}
     for position, access in enumerate(accesses):
         evaluation = access.evaluation
@@ -146,7 +149,7 @@ def _index_events(system: y.System, accesses: Sequence[Access]) -> dict[int, Eve
             world = make_step_world(system.functions_by_name, evaluation.state)
             values = tuple(evaluate(arg, world, evaluation.names) for arg in mark.args)
             event = Event(mark.kind, values, tuple(arg.type for arg in mark.args), mark.text)
-            if isinstance(event, Sent | Recorded | Stopped):
+            if isinstance(event, Sent | Described | Recorded | Stopped):
                 events[position] = event
     return events
 
@@ -154,7 +157,7 @@ def _index_events(system: y.System, accesses: Sequence[Access]) -> dict[int, Eve
 def _list_further_events(
     system: y.System, accesses: Sequence[Access], done: Sequence[Event]
 ) -> dict[int, Effect]:
-    """Return the sends and history events among some accesses that are not `done`, by their positions."""
+    """Return the sends, operations and history events that are not `done`, by their positions."""
     further = {}
     unmatched = Counter(done)
     for position, event in _index_events(system, accesses).items():
@@ -163,6 +166,8 @@ def _list_further_events(
             unmatched[event] -= 1
         elif isinstance(event, Sent):
             further[position] = Effect(sent=event)
+        elif isinstance(event, Described):
+            further[position] = Effect(operation=event)
         elif evaluation and evaluation.statement and is_written(evaluation.statement.span):
             further[position] = Effect(evaluation.statement.span)
     return further

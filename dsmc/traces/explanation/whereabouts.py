@@ -4,7 +4,7 @@ Example: after `b.send(1); send Publish(1) to Broker`, the broker stores the 1 a
 `Dispatch(1)`. That message may still be in flight, or its receiver may have put the 1 into a buffer.
 
 The broadcast is recognised by its value. A coincidence can therefore add a message or a variable to a
-picture, which is harmless: the picture only states their contents.
+report, which therefore only states their contents.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def find_whereabouts(trace: TraceData, send: Entry, destination: int | None) -> 
     in_flight = [message.number for message in last_hop if message.ended is None]
     buffers: list[Change] = []
     for message in last_hop:
-        if message.fate == "received":
+        if message.fate == "received" and not in_flight:
             buffers += _list_buffers(trace, message, payload)
     return Whereabouts(tuple(in_flight), tuple(dict.fromkeys(buffers)))
 

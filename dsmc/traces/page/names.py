@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from dsmc.ir import names
-from dsmc.ir.system import Purpose, Storage, Variable
+from dsmc.ir.stmt import assigned
+from dsmc.ir.system import Kind, Purpose, Storage, System, Variable
 
 #: What follows the subject of a generated variable.
 _SUFFIXES = {Purpose.BUDGET: "", Purpose.QUORUM: "collected"}
@@ -42,3 +43,15 @@ def name_variable(variable: Variable) -> str | None:
     is_shown = variable.owner or purpose is Purpose.SIGNATURES
     is_bookkeeping = not is_shown or purpose in (Purpose.SCRATCH, Purpose.LOCK)
     return None if is_bookkeeping else name.replace(".", " ")
+
+
+def name_shared_budget(system: System, variable: Variable) -> str:
+    """Return `restart Shop, Bank` for the budget of a fault line with several targets, or else nothing."""
+    if variable.purpose is not Purpose.BUDGET:
+        return ""
+    faults = (action for action in system.actions if not action.origin.is_interrupted)
+    spending = (fault for fault in faults if variable.name in assigned(fault.body))
+    # The span of each target reaches from the start of the line to that target.
+    spans = {fault.origin.span for fault in spending if fault.origin.kind is Kind.FAULT}
+    is_one_line = len(spans) > 1 and len({span.start for span in spans}) == 1
+    return max(spans, key=lambda span: span.end).text if is_one_line else ""

@@ -16,7 +16,7 @@ from dsmc.ir.types import Type, Value
 from dsmc.traces.formats import Detail
 from dsmc.traces.page.differences import Element, find_difference, join_elements
 from dsmc.traces.page.document import Data
-from dsmc.traces.page.names import name_variable
+from dsmc.traces.page.names import name_shared_budget, name_variable
 from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.threads import count_threads, name_thread
@@ -49,7 +49,7 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     variables = {}
     for variable in system.variables:
         if not variable.shown_at and (name := name_variable(variable)):
-            variables[variable] = name
+            variables[variable] = name_shared_budget(system, variable) or name
     declared = (v.span for v in variables if v.span.source.name and not v.is_in_component)
     spans = [next(declared, NOWHERE), *map(where, trace.execution.steps)]
     steps = [
@@ -147,6 +147,7 @@ def view_step(trace: TraceData, step: Step) -> Data:
         *step.said,
         *words.marks(trace, step),
         *(words.brief(trace, change, step.lane) for change in step.changes),
+        *(words.describe_repeated_write(trace, write, step.lane) for write in step.repeated_writes),
         *words.sends(trace, step),
         *words.drops(trace, step),
         *step.absences,

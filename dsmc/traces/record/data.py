@@ -57,6 +57,13 @@ class Change(Frozen):
         return next(iter(select(self.name, Place)), None)
 
 
+class RepeatedWrite(Frozen):
+    """A variable that one step assigns several times: its net `change`, and its values `between`."""
+
+    change: Change
+    between: tuple[str, ...]
+
+
 class Message(Frozen):
     """A message and what became of it.
 
@@ -283,7 +290,7 @@ class StepFaults(Frozen):
     interrupted_in: str = ""
     #: Of an interrupted step: the volatile variables that it assigns before the crash resets them.
     erases: tuple[str, ...] = ()
-    #: Of a crash: the statements that the node's threads were about to run.
+    #: Always empty; earlier releases have this field.
     prevents: tuple[str, ...] = ()
     #: Of a crash with torn writes: each unsynced value, and what the disk has in its place.
     #: Of another interrupted step: the same for its own writes that are lost, and are read later.
@@ -330,6 +337,8 @@ class StepExplanation(Frozen):
     wraps_or_caps: bool = False
     #: Sentences on the writes and messages that are missing at this point of the run.
     absences: tuple[str, ...] = ()
+    #: The values that a comparison of the states before and after it does not show.
+    repeated_writes: tuple[RepeatedWrite, ...] = ()
 
 
 class Step(StepExplanation, StepRelevance, StepFaults, StepEvents, StepCode, StepBasics):
@@ -343,6 +352,7 @@ class Step(StepExplanation, StepRelevance, StepFaults, StepEvents, StepCode, Ste
         "is_merged", "thread", "starts_thread", "operations", "branches", "is_branch", "is_summary",
         "code", "prevents", "erases", "picks", "calculations", "wraps_or_caps", "leap", "is_routine",
         "sources", "distance", "distances", "absences", "is_server_step", "unsynced", "deciding",
+        "repeated_writes",
     )  # fmt: skip
     _defaults = (
         StepCode._defaults
@@ -497,7 +507,7 @@ class TraceData(Frozen):
     copies: bool = False
     #: The initial and final values of the variables that the property reads.
     relevant: tuple[Change, ...] = ()
-    #: The step that decides the property.
+    #: The step that violates the property, or else the point of no return.
     decisive: int | None = None
     anomaly: Anomaly | None = None
     execution: Execution | None = None

@@ -15,11 +15,11 @@ from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
 
 if TYPE_CHECKING:
-    from dsmc.backends.python.events import Sent
+    from dsmc.backends.python.events import Described, Sent
     from dsmc.backends.python.machine import TracedStep
     from dsmc.engine.machine import State
 
-__getattr__ = forward(__name__, "dsmc.released.traces", "StaleWrite")
+__getattr__ = forward(__name__, "dsmc.released.traces", "StaleWrite", "Outdated")
 
 
 class Alternative(Frozen):
@@ -131,25 +131,6 @@ class Reversal(Frozen):
         return self.alternative.start > self.step
 
 
-class Outdated(Frozen):
-    """A step that runs some `code` on a message which has been out of date `since` an earlier step.
-
-    That step has replaced the `request` which the message answers, or is the first of some `ticks`. There
-    is no violation if all such `receipts` come before it, with the steps that are `leading` to them.
-    """
-
-    step: int
-    code: Span
-    since: int
-    request: int | None
-    ticks: int
-    receipts: tuple[int, ...]
-    leading: tuple[int, ...]
-    alternative: Alternative
-    #: Whether a thread had stopped waiting for the message. The alternative delivers it to that wait.
-    is_abandoned: bool = False
-
-
 class Neglect(Frozen):
     """The first of some `ticks` beside which the first of the `nodes` could run `code`. The violation
     does not occur if time waits for all of them.
@@ -183,14 +164,15 @@ class Obstacle(enum.Enum):
     LATE = enum.auto()
     #: Its thread has not come that far.
     UNREACHED = enum.auto()
-    #: Its message is lost, and a test keeps the sender from repeating it. The `code` is that test.
+    #: Only the pickled traces of earlier releases have it.
     TEST = enum.auto()
 
 
 class Absence(Frozen):
     """A write that is missing at a step. The node of the `lane` would have made it, by some `code`.
 
-    A crash may also leave a message `unsent`. The handler of a `message` may have no write to name.
+    A crash may also leave a message `unsent`, or prevent the `operation` of a component.
+    The handler of a `message` may have no write to name.
     """
 
     obstacle: Obstacle
@@ -203,7 +185,8 @@ class Absence(Frozen):
     alternative: Alternative | None = None
     #: The title of the step that a crash prevents, if that step has no write to name.
     step_title: str = ""
+    operation: Described | None = None
 
 
-Cause: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | Outdated | Neglect
+Cause: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | Neglect
 Finding: TypeAlias = Cause | TurningPoint

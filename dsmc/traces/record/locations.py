@@ -63,7 +63,10 @@ def describe_value(trace: TraceData, location: Location, number: int) -> Change:
 
 
 def describe_location(
-    variable: Variable, keys: Sequence[Value], before: Values, after: Values
+    variable: Variable,
+    keys: Sequence[Value],
+    before: Mapping[str, Value],
+    after: Mapping[str, Value],
 ) -> Change:
     """Return the values of a variable at some map keys. A node's variable needs at least the node."""
     place = Place(variable.name, variable.short_name)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Sequence
 
 from dsmc.backends.python.events import Event, MessageEvent, Purged, Received, Renumbered, Sent
 from dsmc.backends.python.machine import TracedStep
@@ -172,3 +172,30 @@ def arrives_in_cycle(message: Message, messages: Iterable[Message], loop: int | 
         if is_taken and is_alike and (other.sender, other.receiver) == route:
             return True
     return False
+
+
+def is_spare_answer(message: Message, messages: Sequence[Message]) -> bool:
+    """Has the receiver of a message taken another node's answer to the same request?
+
+    A quorum leaves such answers behind in a correct run too, so they explain nothing.
+    """
+    request = _find_request(message, messages)
+    if request is None:
+        return False
+    taken = (
+        other for other in messages if other.fate == "received" and other.sender != message.sender
+    )
+    rivals = (
+        other for other in taken if (other.kind, other.receiver) == (message.kind, message.receiver)
+    )
+    return any(_find_request(rival, messages) == request for rival in rivals)
+
+
+def _find_request(answer: Message, messages: Sequence[Message]) -> str | None:
+    """Return the text of the last message that the sender of an answer had taken from its receiver."""
+    texts_by_step = {}
+    for message in messages:
+        is_opposite = (message.sender, message.receiver) == (answer.receiver, answer.sender)
+        if is_opposite and message.fate == "received" and (message.ended or 0) <= answer.sent:
+            texts_by_step[message.ended or 0] = message.text
+    return texts_by_step[max(texts_by_step)] if texts_by_step else None

@@ -56,7 +56,9 @@ def _list_entries(body: Drawing, story: Story) -> Iterator[_Entry]:
     steps = [step for row in story.rows for step in row.steps]
     if any(step.mark == "decisive" for step in steps):
         meaning = "violation" if story.colour == RED else "last step"
-        yield _Entry("decisive step" if story.has_turning_point else meaning, _dot(story.colour))
+        yield _Entry(
+            "point of no return" if story.has_turning_point else meaning, _dot(story.colour)
+        )
     if any(step.is_faulty and step.mark != "decisive" and step.lane is not None for step in steps):
         yield _Entry("fault", _dot(ORANGE))
     if "cited" in kinds:

@@ -8,6 +8,8 @@ from operator import attrgetter
 from dsmc.base.frozen import replace
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.phrases import Phrase, join
+from dsmc.traces.record.timers import counts_down
 from dsmc.traces.render.shown_values import list_shown_lines
 from dsmc.traces.selection.picture import list_kept, select_lines
 from dsmc.traces.story.decisions import add_arithmetic_lines
@@ -19,6 +21,8 @@ from dsmc.traces.story.repetitions import (
 )
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
+from dsmc.traces.wording.values import describe_spelling, shorten_records
+from dsmc.traces.wrapping import LONGEST_LINE, wrap_lines
 
 #: On a terminal, more consecutive ticks than this share one entry.
 _TICKS = 5
@@ -33,8 +37,8 @@ def render(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
     if detail is Detail.BRIEF:
         from dsmc.traces.render.brief_text import render_brief
 
-        return render_brief(trace)
-    return _frame(trace, _list_run(trace, trace.steps, detail))
+        return wrap_lines(render_brief(trace), LONGEST_LINE)
+    return wrap_lines(_frame(trace, _list_run(trace, trace.steps, detail), detail), LONGEST_LINE)
 
 
 def render_for_terminal(
@@ -43,7 +47,7 @@ def render_for_terminal(
     """The same, with the run as `render_run` gives it."""
     if detail is Detail.BRIEF:
         return render(trace, detail)
-    return _frame(trace, render_run(trace, detail, earlier))
+    return _frame(trace, render_run(trace, detail, earlier), detail)
 
 
 def render_run(trace: TraceData, detail: Detail, earlier: TraceData | None = None) -> list[str]:
@@ -73,23 +77,19 @@ def _fold_steps(trace: TraceData) -> list[Step]:
 
 
 def find_same_run(trace: TraceData, printed: Iterable[TraceData]) -> TraceData | None:
-    """Return the trace of another property that has `printed` the same run, if there is one."""
-    for earlier in printed:
-        if earlier.property_name != trace.property_name and _is_same_run(trace, earlier):
-            return earlier
-    return None
+    """Return a trace that has `printed` the same run, if there is one."""
+    return next((earlier for earlier in printed if _is_same_run(trace, earlier)), None)
 
 
 def cite_repeated_anomaly(trace: TraceData, printed: Iterable[TraceData]) -> str:
-    """Return only a reference if another guarantee has `printed` the same anomaly and run, else nothing.
+    """Return only a reference if the same anomaly and run are `printed` already, else nothing.
 
     The same run is not enough at the brief level, where each property selects its own steps.
     """
     if trace.diagnosis is None:
         return ""
     for earlier in printed:
-        is_other = earlier.property_name != trace.property_name
-        if is_other and words.title(earlier) == words.title(trace) and _is_same_run(trace, earlier):
+        if words.title(earlier) == words.title(trace) and _is_same_run(trace, earlier):
             return f"{trace.headline}\n{_refer_to(earlier)}\n"
     return ""
 
@@ -103,7 +103,7 @@ def _list_other_absences(trace: TraceData, earlier: TraceData) -> Iterator[str]:
     for step, printed in zip(trace.steps, earlier.steps, strict=True):
         for absence in step.absences:
             if absence not in printed.absences:
-                yield f"    at step {step.number}, {absence}"
+                yield f"    at step {step.number}, {shorten_records(absence)}"
 
 
 def _is_same_run(trace: TraceData, other: TraceData) -> bool:
@@ -133,27 +133,35 @@ def _fold(ticks: Sequence[Step]) -> Step:
 
 
 def _list_run(trace: TraceData, steps: Sequence[Step], detail: Detail) -> list[str]:
-    run = [*render_steps(trace, steps, detail), ""]
+    run = render_steps(trace, steps, detail)
+    ending: list[str] = []
     if waiting := words.in_flight(trace):
-        run += ["  still in flight:", *(f"    {line}" for line in waiting)]
-    return run
+        ending += ["  still in flight:", *(Phrase("    ", line) for line in waiting)]
+    if detail is not Detail.FULL and (patterns := describe_spelling([*run, *ending])):
+        ending.insert(0, f"  order of values: {', '.join(patterns)}")
+    return shorten([*run, "", *ending], detail)
 
 
-def _frame(trace: TraceData, run: Sequence[str]) -> str:
+def shorten(lines: Iterable[str], detail: Detail) -> list[str]:
+    """Return lines with their records in the short form, except at the full level."""
+    return list(lines if detail is Detail.FULL else map(shorten_records, lines))
+
+
+def _frame(trace: TraceData, run: Sequence[str], detail: Detail) -> str:
     """Put the heading above the lines of a run, and the explanation below them."""
     lines = [trace.diagnosis.sentence] if trace.diagnosis else []
     lines.append(trace.headline)
     if trace.doc:
         lines += [f"  ({words.summarise(trace.doc)})"]
     lines.append("")
-    lines += [*run, *_end(trace)]
+    lines += [*run, *shorten(_end(trace), detail)]
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 
 def render_steps(
     trace: TraceData, steps: Sequence[Step], detail: Detail = Detail.NORMAL
 ) -> list[str]:
-    """Return the lines of some of a trace's steps."""
+    """Return the lines of some of a trace's steps, with their records spelled out."""
     lines: list[str] = []
     lanes = ThreadLanes(trace, trace.steps)
     decisions = list_kept(select_lines(trace))
@@ -176,36 +184,38 @@ def _step(trace: TraceData, step: Step, name: str, width: int, decisions: list[s
     title = step.title if name == words.who(trace, step.lane) else step.plain_title
     mark = "!" if step.fault else " "
     place = f"   [{step.place}]" if step.place else ""
-    head = f"{step.number:>4} {mark} {name:<{width}}  {title}{place}"
+    head = Phrase(f"{step.number:>4} {mark} {name:<{width}}  ", title, place)
     if step.is_merged and not (step.changes or step.abstract):  # most of a long wait
         return [head]
     inside = [*add_arithmetic_lines(step, decisions), *step.said, *words.marks(trace, step)]
-    inside += [*_changes(trace, step), *words.sends(trace, step), *words.drops(trace, step)]
+    inside += [*_list_changes(trace, step), *words.sends(trace, step), *words.drops(trace, step)]
     inside = [effect for effect in inside if effect not in step.stated]
     inside += step.absences
     if step.error:
         inside.append(f"error: {step.error}")
     abstract = words.describe_abstract(step)
-    inside += [f"{'|  ' if n else '|'} {line}" for n, line in enumerate(abstract)]
+    inside += [Phrase("|   " if n else "| ", line) for n, line in enumerate(abstract)]
     return [head, *_indent(inside, width)]
 
 
 def _indent(lines: Iterable[str], width: int) -> list[str]:
     """Put lines below the title of a step, given the width of the column of nodes."""
-    return [f"{'':>{width + 9}}{line}" for line in lines]
+    return [Phrase(" " * (width + 9), line) for line in lines]
 
 
-def _changes(trace: TraceData, step: Step) -> list[str]:
-    return [
-        words.change(trace, one, step.lane) + (" (ghost)" if one.ghost else "")
-        for one in step.changes
-    ]
+def _list_changes(trace: TraceData, step: Step) -> list[str]:
+    """Return the lines of a step's changes. The timers of a tick share one."""
+    lines = words.list_changes(trace, step)
+    is_tick = (
+        trace.execution and step.number and counts_down(trace.execution.steps[step.number - 1])
+    )
+    return [join("; ", lines)] if is_tick and lines else lines
 
 
 def _end(trace: TraceData) -> list[str]:
     details = trace.diagnosis.details if trace.diagnosis else ()
-    reasons = [
-        f"    {one}" for one in (*trace.reasons, *(d for d in details if d not in trace.reasons))
-    ]
+    facts = [*trace.reasons, *words.describe_buffers(trace)]
+    facts += [detail for detail in details if detail not in trace.reasons]
+    reasons = [Phrase("    ", fact) for fact in facts]
     outcome = f"  {words.outcome(trace)}" + (":" if reasons else ".")
-    return [outcome, *reasons, *(f"  {cause}" for cause in words.list_causes(trace))]
+    return [outcome, *reasons, *(Phrase("  ", cause) for cause in words.list_causes(trace))]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.traces.record.code import is_inside
 from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.findings import Absence, Missed, Obstacle, Race, Reversal, Unfinished
+from dsmc.traces.record.findings import Absence, Missed, Obstacle, Race, Unfinished
 from dsmc.traces.record.graph import UNRELATED
 
 
@@ -18,13 +18,15 @@ def select_absences(trace: TraceData) -> list[Absence]:
     for absence, distance in distances.items():
         if absence.obstacle is Obstacle.LATE and distance >= UNRELATED:
             continue  # it names no write, so the caption of its race says it all
-        if is_confirmed(trace, absence) or _is_skipped_resend(trace, absence):
+        if is_confirmed(trace, absence):
             selected.append(absence)
 
-    # The first unsent message shows where a crash interrupts its step.
+    # The first unsent message, or else operation, shows where a crash interrupts its step.
     explained_crashes = {absence.step for absence in selected if absence.obstacle is Obstacle.CRASH}
-    for absence in distances:
-        if absence.unsent and absence.step not in explained_crashes:
+    unsent = [absence for absence in distances if absence.unsent]
+    prevented = [absence for absence in distances if absence.operation]
+    for absence in (*unsent, *prevented):
+        if absence.step not in explained_crashes:
             explained_crashes.add(absence.step)
             selected.append(absence)
     return selected
@@ -43,13 +45,3 @@ def is_confirmed(trace: TraceData, absence: Absence) -> bool:
                 if absence.lane == lane and is_inside(absence.code, code.span):
                     return True
     return absence.alternative is not None
-
-
-def _is_skipped_resend(trace: TraceData, absence: Absence) -> bool:
-    """Does a test keep a node from sending a missed message again?"""
-    if absence.obstacle is not Obstacle.TEST:
-        return False
-    if any(isinstance(finding, Reversal) for finding in trace.findings):
-        return False  # a reversed constant has a line of its own
-    missed = [finding.message for finding in trace.findings if isinstance(finding, Missed)]
-    return absence.message in missed

@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Message, TraceData
-from dsmc.traces.record.findings import Outdated
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import join
 from dsmc.traces.selection.retries import list_tested_messages
@@ -98,19 +97,11 @@ def _emphasise(trace: TraceData, message: Message) -> str:
 
 
 def _is_late(trace: TraceData, message: Message) -> bool:
-    """Does a message lose a race, or is it outdated when it arrives?"""
+    """Does a message lose a race?"""
     if message.fate != "received" or message.sent == message.ended:
         return False
     losers = {culprit.step for culprit in trace.culprits if culprit.overtaken_by is not None}
-    if message.ended in losers:
-        return True
-    for finding in trace.findings:
-        if isinstance(finding, Outdated):
-            is_at_culprit = message.receiver == trace.steps[finding.step].lane
-            leads_to_it = is_at_culprit and message.ended in finding.leading
-            if leads_to_it or message.ended in finding.receipts:
-                return True
-    return False
+    return message.ended in losers
 
 
 def _colour(trace: TraceData, m: Message) -> str:

@@ -66,11 +66,11 @@ def describe_omitted(
     return tuple(notes)
 
 
-def list_changes(texts: Texts, step: Step) -> list[Change]:
+def list_changes(texts: Texts, step: Step, *, shows_all: bool = False) -> list[Change]:
     """Return the changes of a step that matter, unless a timer's bar states them. Those that its title
     names are always shown, and so is the only change of a handler.
     """
-    shows_all = step.is_summary or (step.received and len(step.changes) == 1)
+    shows_all |= step.is_summary or bool(step.received and len(step.changes) == 1)
     barred = [timer.change for timer in texts.countdowns if timer.begun == step.number]
     changes = []
     for change in dict.fromkeys(step.changes):
@@ -105,6 +105,7 @@ def describe_step(
         yield from describe_state(trace, final=False, with_zeros=not texts.is_picture)
     yield from _describe_reads(trace, texts, step)
     yield from _describe_changes(trace, texts, step, [*tagged, *stated])
+    yield from _describe_undone_writes(trace, step)
     yield from _describe_causes(trace, step)
     if not step.is_interrupted:  # a crash inside a step comes after its messages
         yield from describe_absences(texts, step)
@@ -250,7 +251,9 @@ def _describe_changes(
     def rank_owner(change: Change) -> int:
         return -1 if change.owner is None or change.owner == step.lane else change.owner
 
-    for change in sorted(list_changes(texts, step), key=rank_owner):
+    # A mark says that the step matters, so its row must show what it does.
+    shows_all = step.number in texts.marked and not (stated or has_event_label(trace, step))
+    for change in sorted(list_changes(texts, step, shows_all=shows_all), key=rank_owner):
         quorums = select(change.name, Quorum)
         is_local_name = not (change.was or change.place or quorums or change in step.picks)
         is_in_initial_state = not step.number and is_relevant(trace, change)
@@ -261,8 +264,17 @@ def _describe_changes(
             words.brief(trace, change, step.lane),
             replace(DETAIL, italic=change.ghost),
             topic=Topic.REPEAT if counts_arrows else Topic.CHANGE,
-            distance=rank_change(trace, step, change),
+            distance=min(rank_change(trace, step, change), REMOTE if shows_all else inf),
         )
+
+
+def _describe_undone_writes(trace: TraceData, step: Step) -> Iterator[Caption]:
+    """Yield the variables that a step assigns and then restores. They have no change to show."""
+    for write in step.repeated_writes:
+        if write.change.was == write.change.now:
+            text = abbreviate(words.describe_repeated_write(trace, write, step.lane))
+            distance = measure_change(trace, step, write.change)
+            yield Caption(text, DETAIL, topic=Topic.CHANGE, distance=distance)
 
 
 def rank_change(trace: TraceData, step: Step, change: Change) -> float:

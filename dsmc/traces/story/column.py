@@ -1,7 +1,7 @@
 """Selects the text beside the lanes at the normal level of detail.
 
 The column says only what the drawing does not, and a row has at most four lines. Tested claims get
-their lines first, and then whatever is nearest to the violation.
+their lines first, and then whatever is nearest to the violation. A marked row has two more for its writes.
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ from dsmc.traces.story.wrapping import COLUMNS, wrap_caption
 from dsmc.traces.wording.values import abbreviate_term
 
 MOST_LINES = 4
+#: A marked row may exceed that, so that its claims and tests do not crowd out what it writes.
+MOST_MARKED_LINES = 6
 #: These topics get their lines in this order. The others follow by their distance.
 _FIRST = (
     Topic.VIOLATION,
@@ -82,9 +84,9 @@ def _fit_step(row: Row) -> Row:
 
     chosen = [replace(detail, text="") for detail in details]
 
-    def try_caption(place: int, caption: Caption) -> bool:
+    def try_caption(place: int, caption: Caption, most_lines: int = MOST_LINES) -> bool:
         trial = [*chosen[:place], caption, *chosen[place + 1 :]]
-        fits = _count_lines([title, *_share_lines(trial)]) <= MOST_LINES
+        fits = _count_lines([title, *_share_lines(trial)]) <= most_lines
         if fits:
             chosen[place] = caption
         return fits
@@ -99,6 +101,10 @@ def _fit_step(row: Row) -> Row:
     for place in places:
         if details[place].short_text:
             try_caption(place, details[place])
+    if any(step.mark for step in row.steps):
+        for place in places:
+            if details[place].topic is Topic.CHANGE and not chosen[place].text:
+                try_caption(place, details[place], MOST_MARKED_LINES)
     return Row(row.steps, (title, *_share_lines(chosen)))
 
 

@@ -43,15 +43,14 @@ def _describe(trace: TraceData, absence: Absence) -> str:
     if write:
         write = fill("{} ({})", write, place(absence.code, trace.execution.system.file))
     if absence.obstacle is Obstacle.CRASH:
-        return Phrase(node, " ", CRASHES, write or quote(absence.step_title))
+        return Phrase(
+            node, " ", CRASHES, quote(absence.step_title) if absence.step_title else write
+        )
     if absence.obstacle is Obstacle.UNREACHED:
         return fill("{} has not reached {}", node, write)
 
     assert absence.message is not None
     message = trace.message(absence.message)
-    if absence.obstacle is Obstacle.TEST:
-        _, kind = split_qualified(message.kind)
-        return fill("{} does not send {} again, because of the test {}", node, Name(kind), write)
     subject = fill("{} from {}", message.label, who(trace, message.source))
     if absence.obstacle is Obstacle.LATE:
         return fill("{} comes too late for {}", subject, write)

@@ -12,28 +12,30 @@ from typing import NamedTuple
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import variables_in
+from dsmc.ir.access import looked_at, variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import FROM, MESSAGE, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Kind, Param, Purpose, System, Variant
 from dsmc.ir.types import Value
 from dsmc.ir.width import NARROW
-from dsmc.traces.explanation.why import Names, Why, is_bound
+from dsmc.traces.explanation.why import Names, is_bound
 from dsmc.traces.record.accesses import Tracer
 from dsmc.traces.record.code import write_title
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, equate, join, quote
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.conditions import describe_inline, join_clauses
-from dsmc.traces.wording.impossible import list_obstacles
+from dsmc.traces.wording.actions import find_instance
+from dsmc.traces.wording.impossible import explain_blocked
 from dsmc.traces.wording.titles import place
 
 #: So many sentences are told; how many more there are is told as well.
 _MOST = 12
 #: The steps whose guards the user wrote. Processes are explained separately.
 _TOLD = (Kind.ACTION, Kind.HANDLER, Kind.TIMEOUT, Kind.REQUEST)
+#: The steps that have to run, and need no message.
+_SPONTANEOUS_WORK = (Kind.ACTION, Kind.TIMEOUT)
 
 
 class _Blocked(NamedTuple):
@@ -43,21 +45,36 @@ class _Blocked(NamedTuple):
     step: str
     reason: str
     is_optional: bool
+    kind: Kind
 
 
-def blocked(system: System, world: World, node: str | None = None) -> list[str]:
-    """A sentence for each action of no process, and each message that a handler does not take.
+def blocked(system: System, world: World) -> list[str]:
+    """A sentence for each action of no process, and each message that a handler does not take."""
+    return _describe(_list_blocked(system, world))
 
-    With the name of a `node`, only its own sentences among those.
+
+def describe_idle_node(system: System, world: World, node: str) -> list[str]:
+    """Return why a node's timeouts are disabled, and name the steps that it could take but need not.
+
+    A disabled `action` is left out, since it would not have to run anyway.
     """
+    own = [step for step in _list_blocked(system, world) if step.node == node]
+    return _describe([step for step in own if step.is_optional or step.kind in _SPONTANEOUS_WORK])
+
+
+def _list_blocked(system: System, world: World) -> list[_Blocked]:
+    """Return the steps that the user wrote outside processes, and that are not taken."""
     counters = set(Purpose.COUNTER.select(system.variables))
     found: list[_Blocked] = []
-    for action in system.actions:
+    for action in (action for action in system.actions if action.origin.kind in _TOLD):
         is_hidden = is_internal(system, x.conjuncts(action.guard), action.origin.span)
-        if action.origin.kind in _TOLD and not (
-            is_hidden or counters & variables_in([action.guard])
-        ):
-            found += (one for one in _explain(system, world, action) if node in (None, one.node))
+        is_in_process = counters & variables_in([action.guard])
+        if not (is_hidden or is_in_process or find_instance(action.origin)):
+            found += _explain(system, world, action)
+    return found
+
+
+def _describe(found: list[_Blocked]) -> list[str]:
     # A step that can run may have a copy for other faults that cannot.
     optional = {one.step for one in found if one.is_optional}
     kept = (one for one in found if one.is_optional or one.step not in optional)
@@ -116,7 +133,9 @@ def _explain(system: System, world: World, action: Action) -> Iterator[_Blocked]
     for names in choices(world, action):
         with suppress(RangeError):
             if wrong := [e for e in x.conjuncts(action.guard) if is_false(e, world, names)]:
-                optional, reason = "", describe_inline(Why(world).explain(wrong[0], names))
+                if any(_selects_node(system, condition, origin.node) for condition in wrong):
+                    continue
+                optional, reason = "", explain_blocked(system, world, action, names, wrong)
             else:
                 optional = explain_optional(system, world, action, names)
                 reason = optional or _explain_enabled(system, world, action, names)
@@ -126,7 +145,13 @@ def _explain(system: System, world: World, action: Action) -> Iterator[_Blocked]
             params = (p for p in action.params if p.name in names and p.name != origin.node)
             arguments = join(", ", [_describe_argument(p, names[p.name]) for p in params])
             what = join(" ", [quote(write_title(origin)), arguments, where and f"({where})"])
-            yield _Blocked(node, join(": ", [node, what]), reason, bool(optional))
+            yield _Blocked(node, join(": ", [node, what]), reason, bool(optional), origin.kind)
+
+
+def _selects_node(system: System, condition: x.Expr, node: str) -> bool:
+    """Does a condition only say whose step it is, as `self == Site.1` does?"""
+    reads_state = looked_at([condition], system.functions_by_name)
+    return not reads_state and set(x.free_names(condition)) == {node}
 
 
 def _explain_enabled(system: System, world: World, action: Action, names: Names) -> str:
@@ -136,7 +161,7 @@ def _explain_enabled(system: System, world: World, action: Action, names: Names)
     if wide := [quote(written(p.name)) for p in action.params if p.name not in names]:
         return Phrase("no value of ", join(", ", wide), " lets it run and change the state")
     if any(isinstance(st, s.Require | s.Pick) for st in s.walk(action.body)):
-        return join_clauses(list_obstacles(system, world, action, names))
+        return explain_blocked(system, world, action, names)
     return "it would not change the state"
 
 

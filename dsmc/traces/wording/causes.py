@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
-from dsmc.ir.names import split_qualified
-from dsmc.traces.record.code import is_inside, quote_code, write_statement
+from dsmc.traces.record.code import is_inside, write_statement
 from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
 from dsmc.traces.record.findings import (
     Cause,
@@ -13,7 +12,6 @@ from dsmc.traces.record.findings import (
     Finding,
     Missed,
     Neglect,
-    Outdated,
     Race,
     Reversal,
     TurningPoint,
@@ -22,7 +20,6 @@ from dsmc.traces.record.findings import (
 from dsmc.traces.record.locations import describe_value
 from dsmc.traces.record.phrases import (
     Code,
-    Name,
     Phrase,
     StepRef,
     equate,
@@ -34,12 +31,17 @@ from dsmc.traces.record.phrases import (
 )
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.selection.picture import list_required
-from dsmc.traces.selection.retries import find_last_test, find_testing_step
 from dsmc.traces.wording.absences import state_absences
 from dsmc.traces.wording.evaluations import describe_reversal
 from dsmc.traces.wording.titles import list_arguments
 from dsmc.traces.wording.values import abbreviate
-from dsmc.traces.wording.words import list_causes, name_change, who
+from dsmc.traces.wording.words import (
+    UNTESTED,
+    describe_turning_point,
+    list_causes,
+    name_change,
+    who,
+)
 
 _THREAD_RULE = (
     "time passes while a thread is enabled, unless it is `punctual` (the default with `sleep n`)"
@@ -47,8 +49,8 @@ _THREAD_RULE = (
 _TIMEOUT_RULE = "time does not wait for `timeout when`, unlike `timeout after n` and `deadline`"
 #: These stand among the `causes` of a trace in which time passes although a node has work to do.
 TIME_RULES = (_THREAD_RULE, _TIMEOUT_RULE)
-#: A short report states this many causes.
-_MAIN_CAUSES = 2
+#: A short report states this many claims.
+_MAIN_CLAIMS = 2
 #: A sentence counts the steps that move along in a race, if there are more.
 _MOST_LISTED = 3
 
@@ -72,9 +74,6 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
                 culprits.append(Culprit(one.step, sentence, pending=_name_work(trace, one)))
             case Reversal():
                 culprits.append(Culprit(one.step, sentence, decision=_describe_effect(one)))
-            case Outdated():
-                decision = _describe_outdated(trace, one)
-                culprits.append(Culprit(one.step, sentence, decision=decision))
             case Neglect():
                 sentences.insert(-1, _describe_neglect(one))
                 sentences.append(_TIMEOUT_RULE if one.code.pace is y.Pace.FREE else _THREAD_RULE)
@@ -82,27 +81,37 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
     return state_absences(trace)
 
 
-def list_main_causes(trace: TraceData) -> list[str]:
-    """Return the most telling causes, the code to blame first. They leave room for `summarise_needs`."""
+def list_main_claims(trace: TraceData) -> list[str]:
+    """Return the most telling claims, the code to blame first. They leave room for `summarise_needs`."""
     reversals = [finding for finding in trace.findings if isinstance(finding, Reversal)]
     sentences = [_describe_decision(reversal) for reversal in reversals]
     omitted = {write_sentence(trace, reversal) for reversal in reversals}
-    others = [cause for cause in list_all_causes(trace) if cause not in omitted]
+    others = [claim for claim in list_all_claims(trace) if claim not in omitted]
     # A change that avoids the violation says more than the step after which it is certain.
-    sentences += sorted(others, key=lambda cause: cause not in trace.causes)
-    if step := find_testing_step(trace):
-        test = fill("in {} of the loop, {}", StepRef(step.number), find_last_test(trace, step))
-        # That the run is stuck from the start says less than the test does.
-        position = 0 if trace.decisive == 0 and not trace.causes else len(sentences)
-        sentences.insert(position, test)
-    room = _MAIN_CAUSES - 1 if trace.needs else _MAIN_CAUSES
+    sentences += sorted(others, key=lambda claim: claim not in trace.causes)
+    room = _MAIN_CLAIMS - 1 if trace.needs else _MAIN_CLAIMS
     return sentences[:room]
 
 
-def list_all_causes(trace: TraceData) -> list[str]:
+def list_all_claims(trace: TraceData) -> list[str]:
     """Return the tested claims, without the required faults and the `TIME_RULES`."""
-    causes = list_causes(replace(trace, needs=()))
-    return [cause for cause in causes if cause not in TIME_RULES]
+    claims = list_causes(replace(trace, needs=()))
+    return [claim for claim in claims if claim not in TIME_RULES]
+
+
+def label_claim(trace: TraceData, claim: str) -> str:
+    """Return a claim after the word that says what it is.
+
+    A race is no cause, since the design may have to tolerate both orders. Nor is the point of no
+    return, which is often only the last chance to hide earlier damage.
+    """
+    for finding in trace.findings:
+        if isinstance(finding, Race) and claim == write_sentence(trace, finding):
+            return claim  # it begins with `race on`
+        if isinstance(finding, Unfinished) and claim == write_sentence(trace, finding):
+            return Phrase("race: ", claim)
+    is_remark = claim == UNTESTED or claim in describe_turning_point(trace)
+    return Phrase("note: " if is_remark else "cause: ", claim)
 
 
 def summarise_needs(trace: TraceData) -> str:
@@ -150,16 +159,6 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
             change = fill("if {} had come before {}", _name_work(trace, one), StepRef(one.step))
         case Reversal():
             change = Phrase(_describe_decision(one), "; with that decision reversed from there on")
-        case Outdated():
-            receipts = join_with_and([Phrase(StepRef(number)) for number in one.receipts])
-            if one.is_abandoned:
-                receipts = fill("the message of {} delivered", receipts)
-            order = fill(
-                "{} before {}{}", receipts, StepRef(one.alternative.start), _list_moved(one)
-            )
-            change = fill(
-                "{} {}; with {}", StepRef(one.step), _describe_outdated(trace, one), order
-            )
         case Neglect():
             change = Phrase("if time had waited for ", join(" and ", one.nodes))
     if waiting := one.alternative.waiting:
@@ -189,20 +188,7 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
         case Reversal(step) if step == number:
             opening = "after this step, " if one.is_after_end else ""
             return Phrase(opening, _describe_effect(one))
-        case Outdated(step) if step == number:
-            return Phrase("race: ", _describe_outdated(trace, one))
     return ""
-
-
-def _describe_outdated(trace: TraceData, one: Outdated) -> str:
-    code = quote_code(one.code)
-    if one.request is None:
-        age = "1 tick" if one.ticks == 1 else f"{one.ticks} ticks"
-        return fill("runs {} on a message that is already {} old", code, age)
-    request = trace.message(one.request)
-    _, kind = split_qualified(request.kind)
-    answer = fill("runs {} on an answer to {}", code, StepRef(request.sent))
-    return fill("{}, although {} has sent a newer {}", answer, StepRef(one.since), Name(kind))
 
 
 def _is_stated_as_absence(trace: TraceData, work: Unfinished) -> bool:
@@ -220,7 +206,7 @@ def _describe_access(trace: TraceData, race: Race) -> str:
     return Phrase("writes ", name)
 
 
-def _list_moved(race: Race | Outdated) -> str:
+def _list_moved(race: Race) -> str:
     """Return the steps that must come earlier too, because they lead to the late step of a race."""
     if len(race.leading) > _MOST_LISTED:
         return f" (along with the {len(race.leading)} steps that lead to it)"

@@ -18,7 +18,7 @@ from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.record.code import write_statement
 from dsmc.traces.record.cuts import omit_kept_links
 from dsmc.traces.record.data import Lane, Message
-from dsmc.traces.record.messages import arrives_in_cycle, takes_message
+from dsmc.traces.record.messages import arrives_in_cycle, is_spare_answer, takes_message
 from dsmc.traces.record.phrases import Part, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import name_node
@@ -209,13 +209,13 @@ def describe_undelivered(
     for message in told.messages:
         if arrives_in_cycle(message, told.messages, told.run.start):
             continue
-        if message.fate == "in flight" and message.sent <= (told.run.start or 0):
-            why = _why_not(machine, told, message, round_)
+        is_waiting = message.fate == "in flight" and message.sent <= (told.run.start or 0)
+        if is_waiting and (why := _why_not(machine, told, message, round_)):
             yield fill("{} is never delivered: {}", describe_route(told.lanes, message), why)
 
 
 def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, round_: States) -> str:
-    """What is so all the way round; else what comes between."""
+    """What is so all the way round; else what comes between. A spare answer needs no reason."""
     from dsmc.traces.wording.untaken import untaken
 
     sender, receiver = told.lanes[message.sender], told.lanes[message.receiver]
@@ -232,6 +232,8 @@ def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, roun
     if any(takes_message(step, message) for step in _possible(machine, told.run)):
         instead = "always takes another step" if _acts(told, receiver) else "is not required to"
         return fill("{} could receive it, but {}", receiver.name, instead)
+    if is_spare_answer(message, told.messages):
+        return ""
     worlds = (make_world(machine.system, state) for state in round_)
     places = dict(zip(_places(told.run), worlds, strict=True))
     return untaken(machine.system, places, message, sender.name)

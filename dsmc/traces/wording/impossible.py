@@ -1,9 +1,9 @@
-"""Why a step that may begin cannot be taken to its end: which of the conditions in its code is false."""
+"""Why a step cannot be taken: which condition of its guard, or of its body, is false."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import takewhile
 
@@ -23,7 +23,7 @@ from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, fill, quote
 from dsmc.traces.record.receivers import name_receivers
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.conditions import describe_fact, flatten, join_clauses
+from dsmc.traces.wording.conditions import describe_fact, describe_inline, flatten, join_clauses
 
 #: The obstacle of a step that blocks only in code which the spec does not show.
 CANNOT_COMPLETE = "its body cannot complete"
@@ -49,6 +49,15 @@ class _Blocks(Tracer):
 def impossible(system: System, world: World, action: Action, names: Names) -> list[str]:
     """Return a sentence for each obstacle of an action."""
     return list(map(describe_fact, list_obstacles(system, world, action, names)))
+
+
+def explain_blocked(
+    system: System, world: World, action: Action, names: Names, false: Sequence[x.Expr] = ()
+) -> str:
+    """Say why a step is not taken: by the first `false` part of its guard, or else by its body."""
+    if false:
+        return describe_inline(Why(world).explain(false[0], names))
+    return join_clauses(list_obstacles(system, world, action, names))
 
 
 def list_obstacles(system: System, world: World, action: Action, names: Names) -> list[Fact | str]:

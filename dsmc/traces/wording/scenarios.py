@@ -37,9 +37,9 @@ from dsmc.traces.scenarios.matching import (
     may_fit,
 )
 from dsmc.traces.wording.blocked import choices
-from dsmc.traces.wording.conditions import describe_inline, join_clauses
+from dsmc.traces.wording.conditions import describe_inline
 from dsmc.traces.wording.forever import are_apart
-from dsmc.traces.wording.impossible import list_obstacles
+from dsmc.traces.wording.impossible import explain_blocked
 from dsmc.traces.wording.titles import place
 from dsmc.traces.wording.untaken import is_about_message, untaken
 from dsmc.traces.wording.waiting import describe_wait
@@ -237,8 +237,8 @@ class _StuckStep:
         elif y.Purpose.COUNTER in purposes:
             yield from self._explain_threads()
         elif not false and all(param.name in names for param in action.params):
-            obstacles = list_obstacles(self._system, self._world, action, names)
-            yield self._describe_disabled(action, names, join_clauses(obstacles))
+            reason = explain_blocked(self._system, self._world, action, names)
+            yield self._describe_disabled(action, names, reason)
 
     def _describe_disabled(self, action: y.Action, names: Names, reason: str) -> str:
         """Name the arguments that the line leaves open, and the reason."""

@@ -21,6 +21,17 @@ def omit_some(term: Term) -> Term:
     return term if inner.form is Form.NONE else inner
 
 
+def shorten_records(text: str) -> str:
+    """Return a text without the field names of records and the keys of vectors, as in pictures."""
+    return map_values(text, _shorten_record)
+
+
+def _shorten_record(term: Term) -> Term:
+    term = _map_items(term, _shorten_record)
+    is_ordered = term.form is Form.RECORD or is_vector(term)
+    return _omit_labels(term) if is_ordered else _omit_type_names(term)
+
+
 def spell(text: str) -> str:
     """Return a text with its values as pictures spell them. A message keeps its field names."""
     return map_values(text, _spell_term)
@@ -36,9 +47,13 @@ def _spell_term(term: Term) -> Term:
         return _omit_labels(term)
     if term.form is Form.MAP:
         return _merge_zeros(term)
+    return _omit_type_names(term)
 
+
+def _omit_type_names(term: Term) -> Term:
+    """Omit the name of a field that is named after its type, as in `Post(comment: Comment(…))`."""
     items = []
-    for item in term.items:  # a field that is named after its type needs no name
+    for item in term.items:
         repeats = item.term.items and item.name.lower() == item.term.head.lower()
         items.append(item._replace(name="") if repeats else item)
     return term._replace(items=tuple(items))

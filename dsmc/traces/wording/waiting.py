@@ -20,9 +20,9 @@ from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import name_holders
-from dsmc.traces.wording.blocked import blocked, explain_optional
-from dsmc.traces.wording.conditions import describe_inline, join_clauses
-from dsmc.traces.wording.impossible import list_obstacles
+from dsmc.traces.wording.blocked import blocked, describe_idle_node, explain_optional
+from dsmc.traces.wording.conditions import describe_inline
+from dsmc.traces.wording.impossible import explain_blocked
 from dsmc.traces.wording.titles import place
 
 
@@ -43,7 +43,7 @@ def explain_standstill(system: System, world: World, node: str) -> list[str]:
     """Return the sentences on the threads that wait at a statement, and on one node's actions."""
     waits = list_waits(system, world)
     lines = [describe_wait(system, world, wait) for wait in waits if wait.attempts]
-    return [*lines, *_describe_cycle(system, waits), *blocked(system, world, node)]
+    return [*lines, *_describe_cycle(system, waits), *describe_idle_node(system, world, node)]
 
 
 def summarise_deadlock(system: System, world: World) -> str:
@@ -134,7 +134,7 @@ def _list_reasons(system: System, world: World, wait: Wait, attempt: Attempt) ->
         holders = join(" and ", dict.fromkeys(list_holders(world, action.body, names)))
         return [Phrase("the lock is held by ", holders)] if holders else []
     if not attempt.false:
-        return [join_clauses(list_obstacles(system, world, action, names))]
+        return [explain_blocked(system, world, action, names)]
     reasons: list[str] = []
     for condition in attempt.false:
         if (lock := find_lock(condition)) is None:

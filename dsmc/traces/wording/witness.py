@@ -22,6 +22,7 @@ from dsmc.traces.explanation.why import Condition, Operand, Why, make_world
 from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.code import list_names, reads_old_state, replace_spans, write_span
 from dsmc.traces.record.data import TraceData, Witness
+from dsmc.traces.record.messages import is_spare_answer
 from dsmc.traces.record.phrases import (
     Contrast,
     Name,
@@ -113,7 +114,7 @@ def _describe_rest(trace: TraceData, system: y.System) -> str:
     slow = read_status(system, trace.states[-1], SLOW)
     stuck = []
     for message in trace.messages:
-        if message.fate == "in flight":
+        if message.fate == "in flight" and not is_spare_answer(message, trace.messages):
             receiver = trace.lanes[message.receiver].name
             verb = "is slow and need not" if slow.get(message.receiver) else "cannot"
             stuck.append(fill("{} {} receive {}", receiver, verb, message.kind))

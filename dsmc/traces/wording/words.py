@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dsmc.base.frozen import replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import FIRST_ASKED
-from dsmc.traces.record.data import Change, Lane, Message, Step, TraceData
+from dsmc.traces.record.data import Change, Lane, Message, RepeatedWrite, Step, TraceData
 from dsmc.traces.record.phrases import (
     Contrast,
     Phrase,
@@ -116,6 +116,24 @@ def change(trace: TraceData, one: Change, lane: int | None) -> str:
     return fill("{}: {} → {}", name, one.was, one.now) if one.was else equate(name, one.now)
 
 
+def describe_repeated_write(trace: TraceData, write: RepeatedWrite, lane: int | None) -> str:
+    """Return all the values that a variable has in a step: `redo: none → some(1) → none`."""
+    values = [write.change.was, *write.between, write.change.now]
+    return fill("{}: {}", name_change(trace, write.change, lane), join(f" {ARROW} ", values))
+
+
+def list_changes(trace: TraceData, step: Step) -> list[str]:
+    """Return a line for each variable that a step changes, or assigns and then restores."""
+    repeated = {write.change: write for write in step.repeated_writes}
+    lines: list[str] = []
+    for net in (*step.changes, *(net for net in repeated if net not in step.changes)):
+        if net in repeated:
+            lines.append(describe_repeated_write(trace, repeated[net], step.lane))
+        else:
+            lines.append(Phrase(change(trace, net, step.lane), " (ghost)" if net.ghost else ""))
+    return lines
+
+
 def brief(trace: TraceData, one: Change, lane: int | None) -> str:
     """A change as short as it can be: of a long value only the parts that differ."""
     if find_value(one.was) is None or one.was == one.now:
@@ -197,6 +215,12 @@ def in_flight(trace: TraceData) -> list[str]:
     return [describe_route(trace.lanes, m) for m in trace.messages if m.fate == "in flight"]
 
 
+def describe_buffers(trace: TraceData) -> list[str]:
+    """Return the final values that a picture labels, because they hold an undelivered message."""
+    values = (equate(name_change(trace, buffer, None), buffer.now) for buffer in trace.buffers)
+    return [fill("In the end, {}.", value) for value in values]
+
+
 def title(trace: TraceData) -> str:
     """Return the heading of a picture: the anomaly, or the doc comment with the refuting values."""
     where = "In a smaller instance: " if trace.is_in_smaller_instance else ""
@@ -230,18 +254,19 @@ def why(trace: TraceData) -> list[str]:
 
 
 def list_causes(trace: TraceData) -> list[str]:
-    """Return the tested claims: the decisive step, the missed messages and the required faults."""
+    """Return the tested claims: the point of no return, the missed messages and the required faults."""
     untested = [UNTESTED] * (trace.has_untested_causes and not trace.causes)
     needs = [need.text for need in trace.needs]
-    return [*_describe_decisive(trace), *trace.causes, *untested, *needs]
+    return [*describe_turning_point(trace), *trace.causes, *untested, *needs]
 
 
 def list_captioned(trace: TraceData) -> list[str]:
     """Return the claims that a diagram states beside their steps."""
-    return [*_describe_decisive(trace), *(one.sentence for one in trace.culprits)]
+    return [*describe_turning_point(trace), *(one.sentence for one in trace.culprits)]
 
 
-def _describe_decisive(trace: TraceData) -> list[str]:
+def describe_turning_point(trace: TraceData) -> list[str]:
+    """Return the sentence on the point of no return, if the trace has one."""
     if not trace.turning_point:
         return []
     if trace.decisive == 0:

@@ -18,11 +18,20 @@ from dsmc.ir.system import Observer
 from dsmc.traces.explanation.whereabouts import find_whereabouts
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.causality import find_chain, find_future
-from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
+from dsmc.traces.record.data import (
+    CITED,
+    CULPRIT,
+    AnyTrace,
+    Diagnosis,
+    Message,
+    Tag,
+    TraceData,
+)
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.diagnosis.observed import Observation, list_events, observe
 from dsmc.traces.wording.diagnosis.sagas import describe_obstacle, explain_early_begin
+from dsmc.traces.wording.untaken import list_refusals
 from dsmc.traces.wording.waiting import explain_standstill
 
 #: The observers that can name a wrong event, and those that can name a missing one.
@@ -140,7 +149,9 @@ def _explain_rest(trace: TraceData, node: str) -> list[str]:
     assert trace.execution is not None
     system = trace.execution.system
     world = make_world(system, trace.states[-1])
-    lines = [Phrase("  ", line) for line in explain_standstill(system, world, node)]
+    refusals = list_refusals(system, world, trace.messages, trace.lanes)
+    reasons = [*refusals, *explain_standstill(system, world, node)]
+    lines = [Phrase("  ", reason) for reason in reasons]
     return ["No further step has to run:", *lines] if lines else []
 
 

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.evaluate import World
@@ -37,13 +39,15 @@ def describe_obstacle(trace: TraceData, lane: int | None) -> str:
     if all(lane in list_down(system, state) for state in _list_final_states(trace)):
         return fill("{} is down", node)
 
-    awaited = _quote_some(_list_awaited(trace, lane), " or ")
+    statements = _quote_some(_list_blocked_statements(system, last, node), " and ")
+    deliveries = [] if statements else _list_awaited_deliveries(trace, lane)
+    awaited = _quote_some([*_list_awaited(trace, lane), *deliveries], " or ")
     if repetition := _describe_repetition(trace, lane):
         missing = fill(", and gets no {}", awaited) if awaited else ""
         return fill("{} {} forever{}", node, repetition, missing)
     if awaited:
         return fill("{} waits for {}", node, awaited)
-    if statements := _quote_some(_list_blocked_statements(system, last, node), " and "):
+    if statements:
         return fill("{} waits at {}", node, statements)
     return fill("{} has no step left that changes anything", node)
 
@@ -79,6 +83,21 @@ def _list_awaited(trace: TraceData, lane: int) -> list[str]:
         code = (s.If(action.guard, action.body, ()),)
         if any(_may_act(code, system, world, lane - role.first) for world in worlds):
             awaited.append(origin.receives)
+    return awaited
+
+
+def _list_awaited_deliveries(trace: TraceData, lane: int) -> list[str]:
+    """Return the events of components that a node handles but no longer gets, such as `results.deliver`."""
+    assert trace.execution is not None
+    loop = () if trace.loop is None else trace.execution.steps[trace.loop :]
+    handled = {step.action.origin.span for step in loop}
+    awaited = []
+    for action in trace.execution.system.actions:
+        origin = action.origin
+        if origin.role != trace.lanes[lane].role or origin.receives or origin.span in handled:
+            continue
+        if isinstance(pattern := find_expression(origin.span), ast.Pattern):
+            awaited.append(pattern.message)
     return awaited
 
 

@@ -1,4 +1,4 @@
-"""Wraps the long lines of a report at words, for a terminal."""
+"""Wraps the long lines of a report at words."""
 
 from __future__ import annotations
 
@@ -7,8 +7,10 @@ from collections.abc import Iterator
 
 import click
 
-#: A word with the spaces before it. Short quoted code and a short bracket count as one word.
-_WORD = re.compile(r" *(?:`[^`]{1,30}`|\[[^][\x1b]{1,20}\]|[^ ])+")
+#: No line of a counterexample is longer, even where no terminal limits the width.
+LONGEST_LINE = 160
+#: A word with the spaces before it. Short quoted code, a short bracket and `1 → 2` count as one word.
+_WORD = re.compile(r" *(?:`[^`]{1,30}`|\[[^][\x1b]{1,20}\]| → |[^ ])+")
 _HANG = 2
 
 
