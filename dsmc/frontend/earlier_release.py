@@ -9,8 +9,17 @@ from dsmc.ir.history import ALONE
 from dsmc.ir.protocol import Program
 
 
-def revert_to_0_9(program: Program) -> Program:
+def revert_to_0_11(program: Program) -> Program:
     """A `Rewrite` that undoes the later corrections. No verdict may come from its result."""
+    if program.server_split:
+        topology = find_cap_topology(program, as_in_0_11=True)
+        program = replace(program, server_split=choose_split(program, topology))
+    return program
+
+
+def revert_to_0_9(program: Program) -> Program:
+    """Like `revert_to_0_11`, for release 0.9.0."""
+    program = revert_to_0_11(program)
     if program.server_split:
         topology = find_cap_topology(program, as_in_0_9=True)
         program = replace(program, server_split=choose_split(program, topology))

@@ -24,7 +24,7 @@ from dsmc.checker.results import Surprise
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.stop import catch_stop
-from dsmc.frontend.earlier_release import revert_to_0_8, revert_to_0_9
+from dsmc.frontend.earlier_release import revert_to_0_8, revert_to_0_9, revert_to_0_11
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import Rewrite, derive
 from dsmc.ir.protocol import Program, Release
@@ -53,6 +53,11 @@ def _revert_to(release: Release, program: Program) -> Program:
 
 #: The newest first.
 _RELEASES = (
+    _Release(
+        "0.11.0",
+        "took a client for a server if its answer came from a timeout or an action",
+        revert_to_0_11,
+    ),
     _Release(
         "0.9.0",
         "allowed no event after an abort and no mirror that lags, and cut other links of clients",

@@ -46,6 +46,7 @@ def find_cap_topology(
     *,
     as_in_0_8: bool = False,
     as_in_0_9: bool = False,
+    as_in_0_11: bool = False,
 ) -> Topology:
     """Return the servers, clients and bystanders of a program that still has all its properties.
 
@@ -66,7 +67,14 @@ def find_cap_topology(
 
     histories = {required.promise.history for required in decisive if required.promise}
     conditions = [condition for prop in properties for condition in of_property(prop)]
-    return find_topology(program, histories, conditions, as_in_0_8=as_in_0_8, as_in_0_9=as_in_0_9)
+    return find_topology(
+        program,
+        histories,
+        conditions,
+        as_in_0_8=as_in_0_8,
+        as_in_0_9=as_in_0_9,
+        as_in_0_11=as_in_0_11,
+    )
 
 
 def _list_evidently_one_way(program: Program) -> list[str]:

@@ -31,6 +31,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.protocol import Program, QuorumClient
 from dsmc.ir.show import node_name
+from dsmc.ir.system import Variable
 
 
 class NodeNames(Frozen):
@@ -78,11 +79,13 @@ def find_topology(
     *,
     as_in_0_8: bool = False,
     as_in_0_9: bool = False,
+    as_in_0_11: bool = False,
 ) -> Topology:
     """Return the topology with respect to the events of some histories and to some state predicates.
 
     `as_in_0_8` selects the rule of that release, which placed a client only if it named a whole role.
     With `as_in_0_9`, no client keeps a link, and the proof ignores unsolicited messages and nesting.
+    With any of these flags, only a handler's sends count as answers.
     """
     routines = Routines(program)
     observed = set(routines.list_reads(conditions))
@@ -91,7 +94,9 @@ def find_topology(
         records = any(event.history in histories for event in routine.events)
         if records or observed & s.assigned(routine.body):
             seeds.append(routine)
-    roles = _Roles(routines, routines.find_influences(seeds), histories, only_whole_roles=as_in_0_8)
+    memories = () if as_in_0_8 or as_in_0_9 or as_in_0_11 else program.variables
+    relevant = routines.find_influences(seeds)
+    roles = _Roles(routines, relevant, histories, memories, only_whole_roles=as_in_0_8)
     involved = [role for role in program.roles if roles.list_routines(role)]
     clients = roles.find_clients(involved)
     servers = tuple(role for role in involved if role not in clients)
@@ -126,13 +131,17 @@ def _needs_answers(
 
 
 class _Roles:
-    """Classifies roles by the `relevant` routines, which are those in the cone of influence."""
+    """Classifies roles by the `relevant` routines, which are those in the cone of influence.
+
+    The `memories` are the variables in which a server may remember whom it has yet to answer.
+    """
 
     def __init__(
         self,
         routines: Routines,
         relevant: list[Routine],
         histories: Collection[str],
+        memories: Collection[Variable],
         *,
         only_whole_roles: bool,
     ) -> None:
@@ -140,6 +149,7 @@ class _Roles:
         self._routines = routines
         self._relevant = relevant
         self._histories = histories
+        self._memories = memories
 
     def list_routines(self, role: t.Role) -> list[Routine]:
         return [routine for routine in self._relevant if routine.role == role]
@@ -284,7 +294,13 @@ class _Roles:
     def _drives(self, role: t.Role) -> bool:
         """Does a role send on its own initiative, and receive only responses, to which it never replies?"""
         routines = self.list_routines(role)
-        unsolicited = [send for routine in self._relevant for send in _list_initiatives(routine)]
+        answering_later = self._list_answering_later(role)
+        unsolicited: list[Sending] = []
+        for routine in self._relevant:
+            for send in _list_initiatives(routine):
+                if routine not in answering_later or _has_fixed_receivers(send, role):
+                    unsolicited.append(send)
+
         for routine in routines:
             senders = {x.Local(pattern.sender, pattern.sender_type) for pattern in routine.patterns}
             if any(send.to in senders for send in routine.sends):
@@ -292,6 +308,43 @@ class _Roles:
             if any(map(routine.accepts, (*unsolicited, *self._list_sends(role)))):
                 return False
         return any(send.sender.type == role for send in unsolicited)
+
+    def _list_answering_later(self, client: t.Role) -> list[Routine]:
+        """Return the routines that read a variable in which a request of a role has left its sender.
+
+        Example: `on Put from c { batch += c }` remembers the client, and so `timeout flush` answers it with
+        `broadcast Done to batch`. The request may be forwarded, or the sender moved to another variable.
+        """
+        holders = {variable.name for variable in self._memories if _may_hold(variable, client)}
+        caused = [
+            routine for routine in self.list_routines(client) if any(_list_initiatives(routine))
+        ]
+        remembered: set[str] = set()
+        answering: list[Routine] = []
+        for cause in caused:  # the list grows meanwhile
+            remembered |= holders & s.assigned(cause.body)
+            for routine in self._relevant:
+                reads = self._routines.list_reads((*routine.guards, *s.all_exprs(routine.body)))
+                recalls = routine.role != client and not remembered.isdisjoint(reads)
+                if recalls and routine not in answering:
+                    answering.append(routine)
+                if routine not in caused and (recalls or any(map(routine.accepts, cause.sends))):
+                    caused.append(routine)
+        return answering
+
+
+def _may_hold(variable: Variable, role: t.Role) -> bool:
+    """Return whether a variable outside a role can tell which of its nodes has asked.
+
+    It can if it has such nodes among its values or keys. For a role with one node, a flag is enough.
+    """
+    has_nodes = any(part == role or isinstance(part, t.NodeId) for part in t.inside(variable.type))
+    return variable.owner != role and (has_nodes or role.size == 1)
+
+
+def _has_fixed_receivers(send: Sending, role: t.Role) -> bool:
+    """Return whether a statement names its receivers among the nodes of a role, whoever has asked."""
+    return role.size > 1 and (isinstance(send.to, x.Lit) or is_whole(send.to, role))
 
 
 def _list_answering(serving: list[Routine], client: list[Routine]) -> list[Routine]:
