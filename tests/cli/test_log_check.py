@@ -23,8 +23,8 @@ MARKUP = "</script><b>&"
 def check(run_dsmc, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
-    def run(log, *options, spec=SPEC):
-        for name, text in (("c.dsm", spec), ("r.toml", RULES), ("c.log", log)):
+    def run(log, *options, spec=SPEC, rules=RULES):
+        for name, text in (("c.dsm", spec), ("r.toml", rules), ("c.log", log)):
             (tmp_path / name).write_text(text)
         return run_dsmc("log", "check", "c.dsm", "c.log", "--rules", "r.toml", *options)
 
@@ -36,7 +36,30 @@ def test_conforming_logs_report_what_they_leave_untested(check):
     assert result.exit_code == 0
     for line in ("2 lines matched, 1 skipped", "never logged: halted", "Counter halt (line 6)"):
         assert line in result.output
+    assert "compared" not in result.output
     assert dsmc.check_logs("c.dsm", "c.log", rules="r.toml").conforms
+
+
+@pytest.mark.parametrize(
+    ("rule", "caveat"),
+    [
+        (r"'count=(\d+)'", "`counted.n` was never compared"),
+        ("''", "`counted.n` was never compared"),
+        (r"['count=(?P<n>1)', 'count=\d+']", "`counted.n` was not compared in 1 of 2 lines"),
+    ],
+    ids=["unnamed group", "empty pattern", "one of two rules"],
+)
+def test_a_field_that_no_rule_captures_is_named(check, rule, caveat):
+    rules = f"[events]\ncounted = {rule}\n"
+    result = check("count=1\ncount=7\n", rules=rules)
+    assert result.exit_code == 0
+    assert result.output.count(caveat) == 1
+    assert "(?P<n>…)" in result.output
+
+    (data,) = json.loads(check("count=1\ncount=7\n", "--json", rules=rules).stdout)
+    (found,) = data["caveats"]
+    assert found["kind"] == "assumption"
+    assert found["message"].startswith(caveat)
 
 
 def test_every_output_has_the_divergence_and_keeps_log_text_as_text(check, tmp_path):

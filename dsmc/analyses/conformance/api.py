@@ -12,6 +12,7 @@ from dsmc.analyses.conformance.gaps import find_lost_batches, insert_lines
 from dsmc.analyses.conformance.ids.checking import IdChecker
 from dsmc.analyses.conformance.ids.finding import choose_checker
 from dsmc.analyses.conformance.numbering import MOST_MAPPINGS, list_mappings, renumber
+from dsmc.analyses.conformance.open_fields import list_open_fields
 from dsmc.analyses.conformance.reading import Logs, load_rules, read_logs
 from dsmc.analyses.conformance.reading.errors import OUT_OF_RANGE
 from dsmc.analyses.conformance.reading.joining import list_orders
@@ -125,6 +126,7 @@ class LogChecker:
 
         if report.reason == NO_EVENTS and not rules:
             report = replace(report, reason=f"{NO_EVENTS}; map lines to events with `--rules`")
+        report = replace(report, open_fields=tuple(list_open_fields(self._system, logs, loaded)))
         sharing = next((refusal.text for refusal in self._refusals if refusal.is_notable), "")
         return replace(report, sharing=report.sharing or sharing, seconds=time.monotonic() - began)
 

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from dsmc.analyses.conformance.reading import LogFile
+from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.escaping import escape_workflow_commands, show_controls
 from dsmc.base.frozen import Frozen, replace
 from dsmc.traces.model import Trace
@@ -55,6 +56,28 @@ class Violation(Frozen):
     name: str
     place: str
     trace: Trace
+
+
+class OpenField(Frozen):
+    """A field of an event that some of its lines do not give, so that any value fits them."""
+
+    event: str
+    field: str
+    open_lines: int
+    lines: int
+    #: Whether a pattern for the event has no group of that name.
+    lacks_group: bool
+
+    def describe(self) -> str:
+        """Return the sentence of its caveat."""
+        name = f"`{self.event}.{self.field}`"
+        if self.open_lines == self.lines:
+            text = f"{name} was never compared, because no line gives it"
+        else:
+            text = f"{name} was not compared in {self.open_lines:,} of {self.lines:,} lines"
+        if self.lacks_group:
+            text += f"; to capture it, name a group of its rule, as in `(?P<{self.field}>…)`"
+        return text
 
 
 class IdCounts(Frozen):
@@ -118,11 +141,18 @@ class LogReport(Frozen):
     assumptions: tuple[str, ...] = ()
     #: Whether any event has a time. If none does, `skew` has no effect.
     has_times: bool = True
+    open_fields: tuple[OpenField, ...] = ()
 
     @property
     def conforms(self) -> bool:
         """Whether a complete run was found and replayed."""
         return self.verdict is LogVerdict.CONFORMS
+
+    @property
+    def caveats(self) -> tuple[Caveat, ...]:
+        """The fields on which "conforms" is silent. No other verdict relies on them."""
+        fields = self.open_fields if self.conforms else ()
+        return tuple(Caveat(CaveatKind.ASSUMPTION, field.describe()) for field in fields)
 
     @property
     def headline(self) -> str:
@@ -156,6 +186,7 @@ class LogReport(Frozen):
         if self.sharing:
             lines.append(self.sharing)
         lines += (f"assumed: {assumption}" for assumption in self.assumptions)
+        lines += self.caveats
         return lines
 
     def describe_lines(self) -> list[str]:

@@ -135,7 +135,8 @@ def check(
                 checker = LogChecker(take_only(jobs), complete=complete)
                 # A log may leave the bounds of the search.
                 basis = Basis(replace(checker.evaluate_configuration(), bounds=()))
-                results.append((checker.check(logs, rules, skew, max_states), basis))
+                report = checker.check(logs, rules, skew, max_states)
+                results.append((report, basis.add_caveats(report.caveats)))
         except Mistakes as mistakes:
             write_junit(junit, jobs[0], mistakes)
             raise

@@ -29,7 +29,7 @@ def render_report(job: Job, report: LogReport, basis: Basis, *, as_json: bool) -
     if as_json:
         head = {"format": FORMAT, "file": str(job.path), "as_expected": report.conforms}
         return format_json([head | report.as_data() | basis.as_data()])
-    scope = "".join(f"  {line}\n" for line in basis.render_lines())
+    scope = "".join(f"  {line}\n" for line in basis.render_lines(stated=report.caveats))
     return f"{report}\n{scope}"
 
 
@@ -68,7 +68,7 @@ def build_section(report: LogReport, basis: Basis) -> Section:
         *report.describe_scope(),
         *report.describe_lines(),
         *report.describe_inputs(),
-        *basis.render_lines(),
+        *basis.render_lines(stated=report.caveats),
     )
     notes = [show_controls(line) for line in lines if line]
     return Section(
