@@ -84,7 +84,7 @@ history r: register<0..1> = 0
 message Unsent
 role Client {
   process { begin r.write(1); end r.write; begin r.read(); end r.read -> 1 }
-  on Unsent { }
+  on Unsent { for bit in 0..1 { } }
 }
 guarantee linearizable(r)
 model m { expect all hold; expect Client.Unsent unused }
