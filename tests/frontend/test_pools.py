@@ -107,3 +107,9 @@ def test_a_wrong_receiver_is_rejected(lowered, event, code):
     with pytest.raises(Mistakes) as caught:
         lowered(POOL.format(FIRST, "reliable(b)").replace("b[Worker].deliver", event))
     assert [problem.code for problem in caught.value.diagnostics] == [code]
+
+
+def test_a_delivery_for_another_node_needs_a_synchronous_message(lowered):
+    with pytest.raises(Mistakes) as caught:
+        lowered(POOL.format(FIRST, "reliable(b)").replace("b[Worker].deliver", "b[self].deliver"))
+    assert "send it a `synchronous` message" in caught.value.diagnostics[0].help

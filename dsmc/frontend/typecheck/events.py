@@ -161,14 +161,19 @@ def _note_receiver(scope: Scope, history: History, written: ast.Expr, env: Env) 
             scope.problems.add("D531", written.span, "only a node of a role can deliver for it")
         return
 
-    help = f"if its nodes compete for messages, write `{history.name}[{role.name}].deliver(…)`"
+    pooled = f"{history.name}[{role.name}].deliver(…)"
+    help = f"if the nodes of `{role.name}` compete for messages, write `{pooled}`"
     match written:
         case ast.Index(key=ast.Name(ident)) if ident.text == role.name:
             if role.size > 1 and role not in history.pools:
                 scope.histories[history.name] = replace(history, pools=(*history.pools, role))
         case ast.Index(key=key):
             message = f"a delivery can name only the role that runs it, `{role.name}`"
-            scope.problems.add("D531", key.span, message, help=help)
+            for_other = (
+                "to deliver for another node, send it a `synchronous` message, and write"
+                f" `{history.name}.deliver(…)` in its handler"
+            )
+            scope.problems.add("D531", key.span, message, help=f"{for_other}; {help}")
             return
     if scope.delivers_as_pool.setdefault((history.name, role.name), is_pooled) != is_pooled:
         message = f"`{role.name}` delivers both as one receiver and as separate nodes"
