@@ -191,6 +191,16 @@ def test_a_line_accepts_a_reading_that_no_limit_can_decide(run, monkeypatch):
     assert run("test free_refund.dsm --strict").exit_code == 0
 
 
+def test_no_higher_limit_is_advised_after_an_interrupt(run, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("dsmc.checker.review.excuses.search.ReadingSearch._search", interrupt)
+    output = run("check free_refund.dsm --strict").output
+    assert "raise the limit" not in output
+    assert "check it again and let the search finish" in output
+
+
 def test_an_undecided_reading_is_unknown(run, monkeypatch):
     from dsmc.checker.review.excuses.search import Answer, ReadingSearch
 

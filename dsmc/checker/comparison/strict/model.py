@@ -36,6 +36,8 @@ def add_strict_failures(report: Report, options: Options) -> Report:
                 unmet += _refuse_excuses(report, result)
             elif not _has_other_cause(report.job, result):
                 unmet.append(demand_holding(result))
+    if report.interrupted:
+        unmet = [replace(surprise, is_interrupted=surprise.is_cut_short) for surprise in unmet]
     return replace(report, surprises=tuple(unmet))
 
 
