@@ -33,7 +33,7 @@ from dsmc.ir.expr import (
     Observe,
     Quantifier,
 )
-from dsmc.ir.ops import OPS, Op, RangeError
+from dsmc.ir.ops import OPS, CallDepthError, Op, RangeError
 from dsmc.ir.types import Type, Value, rank
 
 #: How deep functions may call each other.
@@ -155,7 +155,7 @@ def _call(function: str, args: list[Value], world: World) -> Value:
     spend()
     definition = world.functions[function]
     if world.depth >= MAX_DEPTH:
-        raise RangeError(f"calls nested deeper than {MAX_DEPTH}")
+        raise CallDepthError(f"calls nested deeper than {MAX_DEPTH}")
     world.depth += 1
     try:
         names = {name: arg for (name, _), arg in zip(definition.parameters, args, strict=True)}

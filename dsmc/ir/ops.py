@@ -28,6 +28,10 @@ class RangeError(Exception):
         self.reason = reason
 
 
+class CallDepthError(RangeError):
+    """Calls of functions were nested too deeply. That is a limit of dsmc, and may be no error of the spec."""
+
+
 class Op(enum.Enum):
     """Names of the operators; see `OPS`."""
 

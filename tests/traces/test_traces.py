@@ -356,6 +356,15 @@ def test_what_has_no_value_is_said_to_have_none(traced: Traced, claim: str) -> N
     assert trace.reasons == (f"`{claim}` is undefined",)
 
 
+def test_a_recursion_beyond_the_limit_is_named(run_dsmc, spec) -> None:
+    text = """var n: 0..1 = 0
+    fun depth(k: 0..2000): 0..2000 = if k == 0 then 0 else depth(k - 1)
+    action a { n := 1 }
+    invariant flat { depth(1500 + n) == 0 }"""
+    output = run_dsmc("check", spec(text)).output
+    assert "is undefined: calls nested deeper than 1000, which is a limit of dsmc" in output
+
+
 def test_what_was_chosen_in_the_beginning(traced: Traced) -> None:
     text = "spec s\nvar n: 0..9 = 3\nvar m: map<0..1, 0..3> in {[0: 0, 1: 2], [0: 2, 1: 2]}\n"
     trace = traced(text + "invariant p { m[0] < 2 }\n", "p")

@@ -12,7 +12,7 @@ from dsmc.ir.access import variables_in
 from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import is_own, written
-from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.ops import CallDepthError, Op, RangeError
 from dsmc.ir.system import System
 from dsmc.ir.types import Map, Option, Value, is_sparse
 from dsmc.traces.record.accesses import Values
@@ -47,7 +47,8 @@ class Operand(NamedTuple):
 class Condition(NamedTuple):
     """A condition, or the domain of a quantifier, with the values of its local `names`.
 
-    Its `code` is a phrase of spans, and its `value` is None if it is undefined.
+    Its `code` is a phrase of spans, and its `value` is None if it is undefined. If a limit of dsmc has
+    made it so, `limit` says which.
     """
 
     expr: x.Expr
@@ -56,6 +57,7 @@ class Condition(NamedTuple):
     value: bool | None
     operands: list[Operand]
     details: tuple[Fact, ...] = ()
+    limit: str = ""
 
 
 class Binding(NamedTuple):
@@ -85,6 +87,16 @@ def decide(e: x.Expr, world: World, names: Names) -> bool | None:
         return bool(evaluate(e, world, names)) if is_bound(e, names) else None
     except RangeError:
         return None
+
+
+def _find_limit(e: x.Expr, world: World, names: Names) -> str:
+    """Return the limit of dsmc that leaves a condition undefined, or the empty string."""
+    try:
+        if is_bound(e, names):
+            evaluate(e, world, names)
+    except RangeError as error:
+        return error.reason if isinstance(error, CallDepthError) else ""
+    return ""
 
 
 def is_bound(e: x.Expr, names: Values) -> bool:
@@ -243,7 +255,8 @@ class Why:
         for one in [] if value is None else self._list_operands(e, names):
             operands.setdefault((one.code, str(one.value), one.summands), one)
         value = value if value is None else value != is_inverted(e)
-        condition = Condition(e, names, code, value, list(operands.values()))
+        limit = _find_limit(e, self._world, names) if value is None else ""
+        condition = Condition(e, names, code, value, list(operands.values()), limit=limit)
         self.conditions.append(condition)
         fact = condition._replace(details=tuple(details or ()))
         namesakes = _list_namesakes(e, names)

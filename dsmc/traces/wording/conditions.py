@@ -70,6 +70,10 @@ def describe_fact(fact: Fact | str) -> str:
             return "and it is false for any other values too"
         case Likewise(others):
             return f"and likewise for {others} other{'' if others == 1 else 's'}"
+        case Condition() if fact.limit:
+            return fill(
+                "{}: {}, which is a limit of dsmc", state_truth(fact.code, None), fact.limit
+            )
         case Condition():
             truth = state_truth(fact.code, fact.value)
             return join(": ", [truth, join(", ", list_operands(fact))])

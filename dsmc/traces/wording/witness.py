@@ -38,6 +38,7 @@ from dsmc.traces.record.phrases import (
 from dsmc.traces.record.terms import Form, Shown, expand
 from dsmc.traces.runs.lasso import group_alike
 from dsmc.traces.wording.conditions import (
+    describe_fact,
     describe_summands,
     flatten,
     name_truth,
@@ -211,6 +212,8 @@ def _describe_members(
 
 
 def _describe_condition(condition: Condition) -> str:
+    if condition.limit:
+        return describe_fact(condition)
     values = _list_values(condition, condition.operands)
     e = condition.expr
     if values and isinstance(e, x.Apply) and (sentence := _describe_comparison(condition, e)):
