@@ -22,6 +22,14 @@ CORRECTED_CONDITIONS = (
 )
 
 CORRECTED = {
+    "0.12.0: a client that is answered later is a server": Fault(
+        "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
+        Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),
+    ),
+    "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
+        "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
+        Edit("checker.plan.variants", "if not decision.may_hide_range_error():", "if True:"),
+    ),
     "0.11.0: all nodes meet a goal at once": Fault(
         "checker/test_never_stuck.py::test_the_definition[nodes in turn]",
         Skip("ir.goals", "_find_body", "None"),

@@ -3,7 +3,8 @@
 import pytest
 
 from dsmc import check, load
-from dsmc.frontend.compile import unchosen
+from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.frontend.compile import compile_job, unchosen
 
 SPEC = """message Put
 message Pass(client: Client)
@@ -75,6 +76,15 @@ def test_a_role_that_gets_messages_unasked_is_a_server(spec, design):
 def test_no_partition_of_the_servers_cuts_such_a_client_off(spec):
     report = check(*load(spec(SPEC.format(code=ANSWERS["a set"], clients=1))))
     assert report.result("answered").word == "holds"
+
+
+@pytest.mark.parametrize(
+    ("code", "is_affected"), [(ANSWERS["a set"], True), ("on Put { reply Done }", False)]
+)
+def test_saved_work_is_discarded_only_if_the_servers_have_changed(spec, code, is_affected):
+    (job,) = load(spec(SPEC.format(code=code, clients=1)))
+    names = [correction.name for correction in list_corrections(job, compile_job(job))]
+    assert ("late-answer" in names) == is_affected
 
 
 def test_a_count_of_release_0_11_is_still_accepted(spec):

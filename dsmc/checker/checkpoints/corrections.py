@@ -21,6 +21,7 @@ from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, norma
 from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
+from dsmc.frontend.earlier_release import revert_to_0_11
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
 from dsmc.frontend.lower.backlogs import may_miss_receipts
 from dsmc.frontend.lower.faults.fail import fail
@@ -28,6 +29,8 @@ from dsmc.frontend.lower.faults.occurred import FAULT_OCCURRED
 from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual, list_punctual_threads
 from dsmc.frontend.lower.flow.waits import is_timed
 from dsmc.frontend.lower.procs import inline_procs, procs
+from dsmc.frontend.lower.requests import is_majority
+from dsmc.frontend.lower.topology import find_topology
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses
 from dsmc.frontend.syntax import ast
@@ -407,6 +410,16 @@ def _infers_availability(job: Job, system: System) -> bool:
 def _splits_servers(job: Job, _: System) -> bool:
     """Return whether the spec has `partition servers`, which once cut other links of the clients."""
     return unchosen(job).server_split is not None
+
+
+def _has_late_answers(job: Job, _: System) -> bool:
+    """Return whether a partition or a majority concerns a role that is now a client for its late answers."""
+    program = unchosen(job)
+    for promise in filter(is_majority, program.promises):
+        earlier = find_topology(program, [promise.history], as_in_0_11=True)
+        if earlier.servers != find_topology(program, [promise.history]).servers:
+            return True
+    return revert_to_0_11(program).server_split != program.server_split
 
 
 def _checks_availability_with_aborts(job: Job, system: System) -> bool:
@@ -833,6 +846,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "visible-call-number",
         "`ENDLESS` was turned on although the spec reads the numbers of calls",
         _reads_call_numbers,
+    ),
+    Correction(
+        "late-answer",
+        "a client counted as a server if its answer came from a timeout or an action",
+        _has_late_answers,
     ),
 )
 
