@@ -6,7 +6,6 @@ from dsmc import Options, check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.reduce.plan import Reductions
-from dsmc.reports.fixes import find_usual_fix
 from tests.support.generator.shapes.sagas import HEARTBEAT, STYLES, write_saga
 from tests.support.laws.stuck import decide_by_interpreter
 from tests.support.laws.subject import Spec
@@ -186,18 +185,20 @@ def test_the_headline_says_what_the_saga_waits_for(report_on, text, clause):
 
 
 @pytest.mark.parametrize(
-    ("code", "remedy"),
+    ("code", "heading", "label"),
     [
-        ("s.begin", "answer a repeat"),
-        ("s.begin; s.step(1)", "until every step has taken effect, or"),
-        ("s[self].end; s[self].step(1)", "only when each compensation is confirmed"),
+        ("s.step(1)", "Unfinished saga", "never ends"),
+        ("s.step(1); s.step(2); s.compensate(2)", "Missing compensation", "never compensates"),
     ],
-    ids=["unfinished", "half done", "late step"],
+    ids=["underway", "failed"],
 )
-def test_the_usual_fix_covers_each_way_to_the_anomaly(report_on, code, remedy):
-    report = report_on(write(f"role Shop {{ on start {{ {code} }} }}"))
-    violated = next(result for result in report.results if result.trace)
-    assert remedy in find_usual_fix(violated.prop, violated.trace).remedy
+def test_only_a_saga_that_has_failed_misses_a_compensation(report_on, code, heading, label):
+    trace = (
+        report_on(write(f"role Shop {{ on start {{ s.begin; {code} }} }}")).result(AT_REST).trace
+    )
+    assert trace.diagnosis.sentence.startswith(f"{heading}: ")
+    assert [tag.text for tag in trace.tags if tag.step is None] == [label]
+    assert trace.diagnosis.name == "missing compensation"  # programs read this
 
 
 def test_a_loop_says_that_a_saga_stays_unfinished(report_on):

@@ -11,7 +11,7 @@ from dsmc.checker.api import check, load
 from dsmc.cli.shipped_examples import list_names
 from dsmc.cli.suite.caveats import list_caveat_findings
 from dsmc.reports.cases import Case, Status, list_remarks
-from dsmc.reports.fixes import FIXES
+from dsmc.reports.example_designs import ANOMALIES_BY_EXAMPLE
 from dsmc.reports.guarantees import rename_parts
 from dsmc.reports.sarif import render_sarif
 from tests.support import golden
@@ -112,7 +112,7 @@ def test_a_failure_has_a_headline_a_line_a_run_a_cause_and_a_fix(run):
     cause, needs, fix = ending.splitlines()
     assert re.fullmatch(r"cause: step 2 runs .*, because EAGER is true", cause)
     assert needs == "needs no fault"
-    assert re.fullmatch(r"help: the usual fix is to number .*`dsmc examples \w+`", fix)
+    assert re.fullmatch(r"help: for a design without this anomaly, see `dsmc examples \w+`", fix)
     assert headline not in ending
     assert summary.count(headline) == 1
 
@@ -185,7 +185,7 @@ def test_an_excused_run_fails_its_guarantee_and_ends_with_the_line_that_accepts_
     output = run(UNANSWERED, "test --strict --html page.html")
     *_, ending, summary = output.split("\n\n")
     *_, fix, acceptance = ending.splitlines()
-    assert fix.startswith("help: the usual fix is")
+    assert fix.startswith("help: for a design without this anomaly")
     assert "`expect all_or_compensated_at_rest excuses stuck`" in acceptance
     assert "all_or_compensated (under --strict): Unfinished saga" in summary
     assert not re.search("saga_ends|stuck is violated|holds", output)
@@ -234,17 +234,28 @@ def test_a_line_to_paste_keeps_the_name_of_a_part():
     assert renamed == "p (at rest), q: add `expect p_at_rest vacuous` for p (at rest)."
 
 
-def test_each_anomaly_has_one_fix_with_an_example_that_shows_it():
+#: The headings that are more exact than the released names of their anomalies.
+RELEASED_NAMES = {
+    "undelivered message": "lost message",
+    "missed element": "lost element",
+    "incomplete saga": "missing compensation",
+}
+
+
+def test_each_anomaly_has_one_example_whose_bug_shows_it():
     shown_by = {}
     for trace in golden.list_files("*/*/*.txt"):
         if anomaly := re.match(r"([A-Z][\w -]*): ", trace.read_text(encoding="utf-8")):
-            shown_by.setdefault(anomaly[1].lower(), set()).add(trace.parents[1].name)
-    anomalies = [anomaly.lower() for fix in FIXES for anomaly in fix.anomalies]
+            heading = anomaly[1].lower()
+            shown_by.setdefault(RELEASED_NAMES.get(heading, heading), set()).add(
+                trace.parents[1].name
+            )
+    anomalies = [anomaly.lower() for names in ANOMALIES_BY_EXAMPLE.values() for anomaly in names]
     assert len(anomalies) == len(set(anomalies))
     assert shown_by.keys() <= set(anomalies)
     assert len(shown_by) > 20
 
-    for fix in FIXES:
-        assert fix.example in list_names()
-        examples = set().union(*(shown_by.get(anomaly.lower(), ()) for anomaly in fix.anomalies))
-        assert fix.example in examples or not examples, fix.anomalies
+    for example, names in ANOMALIES_BY_EXAMPLE.items():
+        assert example in list_names()
+        examples = set().union(*(shown_by.get(anomaly.lower(), ()) for anomaly in names))
+        assert example in examples or not examples, names

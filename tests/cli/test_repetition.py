@@ -229,9 +229,9 @@ def test_an_anomaly_that_violates_two_guarantees_is_told_once(run):
     guarantee exactly_once(b)
     """
     report, ending = run(text + MODEL, "test --detail brief").stdout.split("FAILED m: ")
-    assert report.count("Lost message") == 1
+    assert report.count("Undelivered message") == 1
     assert "the run is the same as for reliable above" in report
     first, second, headline, _ = ending.splitlines()
     assert first == "reliable"
     assert second == "  exactly_once"
-    assert headline.startswith("  Lost message")
+    assert headline.startswith("  Undelivered message")

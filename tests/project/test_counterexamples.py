@@ -65,9 +65,8 @@ def test_the_catalogue_of_models_is_current() -> None:
 @pytest.mark.parametrize(
     ("spec", "cause"),
     [
-        ("late_lease", "on a message that is already 2 ticks old"),
         ("paused_holder", "time passes in step 6 although Worker.1 could run"),
-        ("silent_duplicate", "does not send Ack again, because of the test"),
+        ("silent_duplicate", "`not is_stored` is false"),
     ],
 )
 def test_a_bug_without_a_switch_has_its_cause(spec, cause):

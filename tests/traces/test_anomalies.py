@@ -34,7 +34,7 @@ SENTENCES = {
     "bank/serializable": "Lost update: Teller.1 and Teller.2 both read and wrote checking,",
     "broker/fifo_order": "FIFO violation: Consumer delivered 2 before 1, although Producer had sent 1",
     "broker/no_duplication": "Duplicate delivery: Consumer delivered 1 twice.",
-    "broker/reliable": "Lost message: Consumer never delivers 2, which Producer sent.",
+    "broker/reliable": "Undelivered message: Consumer never delivers 2, which Producer sent.",
     "eager/atomic_commit_ac2": "Commit without unanimity: Shard.1 committed, although Shard.3 had not",
     "eager/atomic_commit_ac5": "Blocked participant: Shard.1 never decides (AC5).",
     "lww/convergent": "Divergence: in the end Editor.1 shows blue, but Editor.2 shows red.",

@@ -11,9 +11,9 @@ import pytest
 
 from dsmc.checker.api import Options, check, load
 from dsmc.cli.detail import get_text_options
-from dsmc.traces.wrapping import wrap_lines
 from dsmc.traces.formats import Detail
 from dsmc.traces.story.build import build_story
+from dsmc.traces.wrapping import wrap_lines
 from tests.support.common import ROOT
 from tests.support.explanations import list_traces
 from tests.support.geometry import SVG, find_collisions

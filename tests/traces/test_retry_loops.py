@@ -86,8 +86,8 @@ def test_a_statement_of_the_loop_is_shown_by_its_effect(find_trace):
     assert not [tag.text for tag in story.tags if tag.emphasis == ACTION]
 
 
-def test_the_report_quotes_the_test_as_its_line_and_its_cause(run_dsmc, spec):
+def test_the_report_quotes_the_test_as_its_line(run_dsmc, spec):
     output = run_dsmc("check", spec(OUT_OF_ORDER)).stdout
     assert "| " + OUT_OF_ORDER.splitlines()[-3] in output
-    assert "of the loop, `first.entry == stored + 1` is false: 2 != 0 + 1" in output
+    assert "`first.entry == stored + 1` is false: 2 != 0 + 1" in output
     assert "Log.stored is 0, not 2 while the system is stuck in a loop" in output

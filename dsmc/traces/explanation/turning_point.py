@@ -1,7 +1,7 @@
 """Finds the step after which a deadlock, or a violation at rest or of liveness, is unavoidable.
 
 Going backwards through the run, a search without further faults looks for an escape from each state.
-The step that leaves the last state with an escape is the decisive one.
+The step that leaves the last state with an escape is the point of no return.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class _UndecidedError(Exception):
 def find_turning_point(
     trace: TraceData, machine: PythonMachine, property_number: int, replays: Replays
 ) -> TurningPoint | None:
-    """Return the decisive step of a trace, if the searches prove one."""
+    """Return the point of no return of a trace, if the searches prove one."""
     prop = machine.system.properties[property_number]
     separated = separate_inner_faults(machine.system)
     if separated is not machine.system:

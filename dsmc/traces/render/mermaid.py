@@ -63,7 +63,7 @@ def _measure(lines: Iterable[str]) -> int:
 
 
 def _write_block(story: Story, row: Row) -> list[str]:
-    """Return the lines of a row. A fault and the decisive step have a coloured background."""
+    """Return the lines of a row. A fault and the red step have a coloured background."""
     title, *details = row.captions
     tags = [tag for tag in story.tags if tag.step in title.steps]
     later = {number for detail in details for number in detail.messages}

@@ -235,7 +235,7 @@ class Story(Frozen):
     end: tuple[Caption, ...]
     reasons: tuple[str, ...]
     has_turning_point: bool
-    #: The colour of the verdict and of the decisive step.
+    #: The colour of the verdict and of the violating step or point of no return.
     colour: str
     detail: Detail
     #: Whether some messages lead to the violation.

@@ -32,7 +32,7 @@ def explain_false_goal(machine: PythonMachine, prop: y.Quiescent, run: Run) -> l
 def explain_stuck_run(
     trace: AnyTrace, machine: PythonMachine, prop: y.Quiescent, run: Run
 ) -> AnyTrace:
-    """Add what waits forever to a trace, and make the point of no return its decisive step."""
+    """Add what waits forever to a trace, and mark its point of no return."""
     lasso = ReplayedLasso(run, tuple(steps_of(machine, prop, run)), trace.lanes, trace.messages)
     waits = _describe_waits(machine, lasso, trace.states[run.start : -1])
     trace = replace(trace, reasons=(*trace.reasons, *waits))

@@ -188,26 +188,6 @@ class Claim:
         require(not loss.unsent or loss.unsent in events, "the message is not sent")
         require(not loss.code.text or loss.code in code, "the code does not run")
 
-    def confirm_abandoned(self):
-        pattern = r"; with the message of step (\d+) delivered before step (\d+)"
-        receipt, early = self.read(pattern)
-        moved = [*self.finding.leading, receipt]
-        moves = self.replay(early)
-        for n, move in zip(moved, moves[: len(moved)], strict=True):
-            step = self.original[n - 1].step
-            require(n == receipt or name_code(move.step) == name_code(step), "it is another step")
-            require(list_arrivals(move.step) == list_arrivals(step), "the message is not delivered")
-        rest = [n for n in range(early, self.trace.length + 1) if n not in moved]
-        self.check_order(moves, len(moved), rest)
-
-    def confirm_outdated(self):
-        if self.finding.is_abandoned:
-            self.confirm_abandoned()
-            return
-        pattern = r"; with (step .*) before step (\d+)(?: \(along with (.*)\))?,"
-        receipts, early, along = self.read(pattern)
-        self.replay_moved([*map(int, re.findall(r"\d+", receipts))], early, along)
-
     def replay_moved(self, late_steps, early, along):
         """Return the first moves of an alternative that takes some late steps before an early one."""
         leading, numbers = self.finding.leading, [*map(int, re.findall(r"\d+", along or ""))]
@@ -538,7 +518,6 @@ _TESTS = {
     f.Unfinished: Claim.confirm_unfinished,
     f.Reversal: Claim.confirm_reversal,
     f.Absence: Claim.confirm_absence,
-    f.Outdated: Claim.confirm_outdated,
     f.Neglect: Claim.confirm_neglect,
     f.TurningPoint: Claim.confirm_turning_point,
 }

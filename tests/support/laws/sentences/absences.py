@@ -8,10 +8,11 @@ from __future__ import annotations
 import re
 from collections import Counter
 
-from dsmc.backends.python.events import Recorded, Sent
+from dsmc.backends.python.events import Described, Recorded, Sent
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.traces.record import findings as f
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.selection.absences import select_absences
 from tests.support.laws.evidence import find_node
 from tests.support.laws.sentences.counterfactuals import list_findings
@@ -109,14 +110,22 @@ def prevents_message(scene, is_missing, node, kind, receiver):
     return False
 
 
-@ABSENCE("missing: {node} crashes before {code}")
-def prevents_step(scene, node, title):
-    """A component's step is named by its instance."""
+@ABSENCE("<missing: |>{node} crashes before {code}")
+def prevents_step(scene, is_missing, node, title):
+    """A component's step is named by its instance. Only the rest of an interrupted step may be untested."""
     run = scene.run
+    if run.steps[scene.number].action.origin.is_interrupted:
+        done = Counter(run.events[scene.number])
+        further = (
+            Counter(Described.among(whole.events)) - done for whole in _list_whole_steps(scene)
+        )
+        instances = {str(Shown(*event.instance)) for events in further for event in events}
+        is_prevented = title.partition(": ")[0] in instances and _goes_down(scene, node)
+        return is_prevented and (_is_tested(scene) or not is_missing)
     steps = [step for step in run.list_moves(scene.number - 1) if find_node(step) == node]
     is_operation = title.partition(": ")[0] in run.instances
     is_enabled = any(is_operation or is_titled(step.action.origin, title) for step in steps)
-    return is_enabled and _goes_down(scene, node) and _is_tested(scene)
+    return bool(is_missing) and is_enabled and _goes_down(scene, node) and _is_tested(scene)
 
 
 @ABSENCE("missing: {node} has not reached {code} ({place})")
@@ -161,26 +170,4 @@ def is_too_late(scene, label, sender, code, place):
         before = run.machine.decode(leading[-1].target if leading else race.alternative.first)
         if race.late == scene.number and _has_effect(run, receipt, code, place, before):
             return True
-    return False
-
-
-@ABSENCE("{node} does not send {name} again, because of the test {code} ({place})")
-def is_not_repeated(scene, node, kind, code, place):
-    """The node has sent it on an equal receipt before, and the test controls a send or a jump."""
-    run = scene.run
-
-    def sends(number):
-        own = (one for one in Sent.among(run.events[number]) if run.nodes[one.sender] == node)
-        return any(one.name.rpartition(".")[2] == kind for one in own)
-
-    request = run.list_transfers(scene.number, "receive")
-    earlier = (n for n in range(scene.number) if run.list_transfers(n, "receive") == request)
-    if sends(scene.number) or not any(map(sends, earlier)):
-        return False
-    line = int(re.search(r"\d+$", place)[0])
-    for test in s.walk(run.steps[scene.number].action.body):
-        if isinstance(test, s.If) and test.condition.span.line == line:
-            is_quoted = squeeze(test.condition.span.text).startswith(squeeze(code))
-            if is_quoted and any(isinstance(one, s.Mark | s.Leave) for one in s.walk((test,))):
-                return True
     return False

@@ -42,9 +42,9 @@ def is_required(scene, number, text):
     return any(text == f"{one.restriction}, {outcome}" for one in needs)
 
 
-@CAPTION("<|race: |after this step, >{rest}")
+@CAPTION("<|after this step, >{rest}")
 def repeats_sentence(scene, prefix, text):
-    """A reversed constant or an outdated message has the words of its sentence in the text."""
+    """A reversed constant has the words of its sentence in the text."""
     number = scene.number
     opening = f"after step {number}, " if prefix.startswith("after") else f"step {number} "
     return any(one.startswith(f"{opening}{text}; with") for one in scene.run.trace.causes)

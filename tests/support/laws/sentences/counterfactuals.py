@@ -10,13 +10,10 @@ import re
 from itertools import product
 
 from dsmc.frontend.syntax import ast
-from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.names import written
 from dsmc.ir.show import show
 from dsmc.traces.record import findings as f
-from dsmc.traces.record.threads import find_thread
-from dsmc.traces.runs.ticks import count_leaped
 from tests.reference.dispatch import walk
 from tests.reference.scopes import Constant
 from tests.support.laws.evidence import find_node, is_failing, is_tick
@@ -97,80 +94,6 @@ def is_unfinished(scene, title, arguments, name, since, before):
     return all(
         _is_ready(scene.run, name, title, arguments, number) for number in (since, before - 1)
     )
-
-
-# ---------------------------------------------------------------- outdated messages
-
-
-def _runs(run, number, code):
-    """Does a step have the event of some code, or change the variable that the code assigns?"""
-    effects = (
-        one for one in s.walk(run.steps[number].action.body) if isinstance(one, s.Assign | s.Mark)
-    )
-    quoted = tuple(one for one in effects if squeeze(one.span.text).startswith(squeeze(code)))
-    marks = {(one.kind, one.text) for one in quoted if isinstance(one, s.Mark)}
-    before, after = run.states[number - 1 : number + 1]
-    has_event = any((event.kind, event.text) in marks for event in run.events[number])
-    return has_event or any(before[name] != after[name] for name in s.assigned(quoted))
-
-
-def _find_receipt(run, number):
-    """Return a step if it is a handler, or else the last receipt of its thread."""
-    actors = {
-        n: (find_node(run.steps[n]), find_thread(run.system, run.steps[n]))
-        for n in range(1, number + 1)
-    }
-    _, thread = actors[number]
-    own = (n for n in actors if thread and actors[n] == actors[number])
-    return max((n for n in own if run.list_transfers(n, "receive")), default=number)
-
-
-def _list_senders(run, number):
-    """Return the earlier steps that send what a step receives."""
-    received = [one._replace(kind="send") for one in run.list_transfers(number, "receive")]
-    return [
-        n for n in range(number) if any(one in received for one in run.list_transfers(n, "send"))
-    ]
-
-
-def _leads_to(run, first, last):
-    return any(
-        n == first or _leads_to(run, first, n) for n in _list_senders(run, last) if n >= first
-    )
-
-
-@CHANGE(
-    "step {n} runs {code} on an answer to step {n}, although step {n} has sent a newer {name}"
-    "; with {expression+} before step {n}[ (along with {expression+})]"
-)
-def is_old_answer(scene, number, code, asked, asked_again, kind, *_):
-    run = scene.run
-
-    def list_requests(step):
-        node = find_node(run.steps[number])
-        own = (send for send in run.list_transfers(step, "send") if send.sender == node)
-        return [send for send in own if is_named(kind, send.content.head)]
-
-    earlier = list_requests(asked)
-    unrepeated = [send for send in list_requests(asked_again) if send not in earlier]
-    differs = any(old.content != new.content for old, new in product(earlier, unrepeated))
-    is_newer = asked < asked_again < number and differs
-    return (
-        is_newer and _leads_to(run, asked, _find_receipt(run, number)) and _runs(run, number, code)
-    )
-
-
-@CHANGE(
-    "step {n} runs {code} on a message that is already {n} <tick|ticks> old"
-    "; with {expression+} before step {n}[ (along with {expression+})]"
-)
-def is_old_message(scene, number, code, age, *_):
-    run = scene.run
-    for sent in _list_senders(run, _find_receipt(run, number)):
-        ticks = filter(is_tick, run.steps[sent + 1 : number])
-        if sum(count_leaped(tick) or 1 for tick in ticks) == age:
-            return _runs(run, number, code)
-    return False
 
 
 # ---------------------------------------------------------------- time
