@@ -1,0 +1,170 @@
+"""The proof by fresh messages decides gossip, and accepts no design that can get stuck."""
+
+import pytest
+
+from dsmc import Limits, Options, check, load
+from dsmc.base.frozen import replace
+from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.plan.schedule import VACUITY_WORK
+from dsmc.checker.review import antecedents
+from dsmc.reduce.plan import Reductions, at_once
+from tests.support.laws.fresh_messages import WAYS, prove
+
+GOSSIP = """message State(version: 0..2)
+var writes: 0..2 = 0
+role Peer[2] {
+  var version: 0..2 = 0
+  var is_out: bool = false
+  action write when writes < 2 { atomic { writes += 1; version := writes } }
+  timeout gossip(peer in others) { send State(version) to peer }
+  on State(n) { version := max(version, n) }
+}
+never stuck agree { forall p in Peer: p.version == writes }
+"""
+MERGE = "version := max(version, n)"
+ONE_WAY = GOSSIP.replace("others) {", "others) when self == Peer.1 {")
+SENT_ONCE = GOSSIP.replace("others) {", "others) when version == 0 {").replace(
+    "version := writes }", "version := writes; broadcast State(version) to others }"
+)
+#: Each of these can get stuck.
+STUCK = {
+    "a crash": GOSSIP + "faults { crash Peer at most 1 }",
+    "an old message does harm": """message State(version: 0..2)
+role Source {
+  var version: 0..2 = 0
+  action write when version < 2 { version += 1 }
+  timeout gossip { send State(version) to Copy }
+}
+role Copy {
+  var version: 0..2 = 0
+  var is_out: bool = false
+  on State(n) { if n < version { is_out := true } else { version := n } }
+}
+never stuck agree { Copy.version == Source.version and not Copy.is_out }
+""",
+    "the only message is lost": SENT_ONCE + "faults { lose at most 1 }",
+    "only a plain action helps": ONE_WAY.replace(
+        "  on State", "  action copy { version := writes }\n  on State"
+    ),
+    "one node has no way out": ONE_WAY.partition("}\nnever stuck")[0]
+    + "  never stuck agree { version == writes }\n}\n",
+    "the goal reads the network": """message Beat
+role Sender { timeout beat { send Beat to Receiver } }
+role Receiver {
+  var is_listening: bool = false
+  on Beat when is_listening { skip }
+}
+never stuck agree { network.len == 0 }
+""",
+}
+#: The graph does not decide these, although fresh messages lead to the goal from every state in it.
+UNDECIDED = {
+    "a range error": GOSSIP + "var count: 0..1 = 0\naction bump { count += 1 }",
+    "a bound": GOSSIP + "var far: bool\naction go when writes == 0 { far := true }\n"
+    "explore while not far",
+}
+IN_PYTHON = replace(WAYS["in Python"], reductions=at_once(Reductions()))
+LONG_GOSSIP = GOSSIP.replace("0..2", "0..4").replace("writes < 2", "writes < 4")
+#: For that spec, the search at rest and the whole graph need more states than this.
+FEW_STATES = Options(limits=Limits(states=600), engine="python", threads=1, handler_coverage=False)
+
+
+@pytest.fixture
+def job(spec):
+    return lambda text: load(spec(text))[0]
+
+
+def list_proved(job, options=IN_PYTHON):
+    found = prove(job, options)
+    return set(found.proved) if found else set()
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_gossip_is_proved_and_passes_the_audit(job, way):
+    found = prove(job(GOSSIP + "faults { lose at most 1 }"), WAYS[way], is_audited=True)
+    assert found.proved == {"agree"}
+
+
+@pytest.mark.parametrize("name", STUCK)
+def test_a_stuck_design_is_not_proved(job, name):
+    assert not list_proved(job(STUCK[name]))
+
+
+@pytest.mark.parametrize("name", UNDECIDED)
+def test_a_graph_with_hidden_states_proves_nothing(job, name):
+    assert not list_proved(job(UNDECIDED[name]))
+
+
+def test_a_way_out_by_an_old_message_is_left_to_the_whole_graph(job):
+    sent_once = job(SENT_ONCE + "faults { duplicate }")
+    assert not list_proved(sent_once)
+    assert check(sent_once, IN_PYTHON).result("agree").word == "holds"
+
+
+def test_it_decides_what_a_limit_leaves_open_at_rest(job):
+    report = check(job(LONG_GOSSIP), FEW_STATES, on_smaller=None)
+    assert [(result.name, result.word) for result in report.results] == [("agree", "holds")]
+    assert any("agree: proved by fresh messages" in note for note in report.notes)
+
+    without = replace(FEW_STATES, reductions=Reductions(saturation=False))
+    assert check(job(LONG_GOSSIP), without, on_smaller=None).result("agree").word == "unknown"
+
+
+def test_it_does_not_stand_alone_if_an_assertion_may_fail(job):
+    text = LONG_GOSSIP.replace(MERGE, f"assert n != 3 or version != 4; {MERGE}")
+    assert list_proved(job(text)) == {"agree"}
+    assert check(job(text), FEW_STATES, on_smaller=None).result("agree").word == "unknown"
+
+
+def test_a_condition_that_keeps_turning_false_still_gets_its_warning(job):
+    text = GOSSIP.replace("  on State", "  timeout blink { is_out := not is_out }\n  on State")
+    text = text.replace(
+        "never stuck agree { forall p in Peer:",
+        "quiescent agree { forall p in Peer: not p.is_out and",
+    )
+    report = check(job(text + "faults { duplicate }"), IN_PYTHON)
+    assert "fresh messages" in [entry.description for entry in report.attempts]
+    (warning,) = (warning for warning in report.warnings if warning.code == "D830")
+    assert "keeps turning false" in warning.label
+
+
+@pytest.mark.slow
+def test_a_reading_that_its_budget_cut_short_is_cached(job, tmp_path, monkeypatch):
+    """A larger budget searches again."""
+    text = """var count: 0..5000 = 0
+fair action step when count < 5000 { count += 1 }
+quiescent done { count == 5000 }
+"""
+    options = Options(engine="python", threads=1, reductions=Reductions(quiescence=False))
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    monkeypatch.setattr("dsmc.checker.review.shared_search.answer_reviews", lambda *_: None)
+    monkeypatch.setattr("dsmc.checker.plan.schedule.STUCK_SHARE", 0)
+
+    def check_with_budget(work):
+        monkeypatch.setattr("dsmc.checker.plan.schedule.LEAST_STUCK_WORK", work)
+        report = check(job(text), options, cache=cache)
+        has_searched = any(entry.reason == "stuck" for entry in report.attempts)
+        return has_searched, bool(report.result("done").excuse_doubt)
+
+    assert check_with_budget(0.01) == (True, True)
+    assert check_with_budget(0.01) == (False, True)
+    assert check_with_budget(9.0) == (True, False)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("premise", ["", "writes == 2 implies "])
+def test_the_test_of_vacuity_makes_way_for_the_stuck_states(job, monkeypatch, premise):
+    """It is repeated afterwards only if its answer still matters."""
+    budgets = []
+
+    def run_out_of_budget(_check, report, work=None):
+        budgets.append(work)
+        doubt = antecedents.OUT_OF_BUDGET if work else ""
+        return [replace(report.result("agree"), vacuity=None, vacuity_doubt=doubt)]
+
+    monkeypatch.setattr(antecedents, "_search_antecedents", run_out_of_budget)
+    text = GOSSIP.replace("never stuck agree { ", f"quiescent agree {{ {premise}")
+    report = check(job(text), replace(IN_PYTHON, fail_on_caveats=True))
+    assert budgets == ([VACUITY_WORK, None] if premise else [VACUITY_WORK])
+    result = report.result("agree")
+    assert (result.word, result.vacuity_doubt, result.excuse_doubt) == ("holds", "", "")
