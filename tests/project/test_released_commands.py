@@ -13,8 +13,9 @@ import sysconfig
 import pytest
 
 from tests.support.common import ROOT
+from tests.support.warm import serve_commands
 
-#: CI runs the commands of this release for every commit, and those of the earlier ones in turn.
+#: CI runs the commands of this release for every commit, and those of the earlier ones in shares.
 NEWEST = "release_2e621c92"
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
@@ -37,13 +38,22 @@ def list_cases():
             yield pytest.param(release, command, *row, id=f"{release.name}-{name}", marks=marks)
 
 
+@pytest.fixture(scope="module")
+def warm_folder():
+    with serve_commands() as folder:
+        yield folder
+
+
 @pytest.mark.parametrize(("release", "command", "code", "pattern"), list(list_cases()))
-def test_command(release, command, code, pattern, tmp_path):
+def test_command(release, command, code, pattern, tmp_path, request):
     if "graph.py" in command and not shutil.which("dot"):  # that client runs `dot`
         pytest.skip("Graphviz is not installed")
     if "-- node " in command and not shutil.which("node"):
         pytest.skip("Node.js is not installed")
     path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
+    # The newest release tests the start of a process too, and `watch.py` sends signals.
+    if release.name != NEWEST and "watch.py" not in command:
+        path = os.pathsep.join([request.getfixturevalue("warm_folder"), path])
     done = subprocess.run(
         ["bash", "-c", command],
         cwd=shutil.copytree(release, tmp_path / "release"),

@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 
 PATH = Path(__file__).with_name("times.xz")
+#: The running servers whose work is charged to the tests that use them, as `psutil.Process` objects.
+SERVERS = []
 
 
 def read_times():
@@ -25,7 +27,11 @@ def write_times(times):
 def _measure_cpu():
     """Return the CPU seconds of this process and its children, which depend little on the load."""
     usage = os.times()
-    return time.process_time() + usage.children_user + usage.children_system
+    seconds = time.process_time() + usage.children_user + usage.children_system
+    for server in SERVERS:  # a child counts in `os.times` only once it has ended
+        usage = server.cpu_times()
+        seconds += usage.user + usage.system + usage.children_user + usage.children_system
+    return seconds
 
 
 class TimeRecorder:
