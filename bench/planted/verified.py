@@ -1,7 +1,8 @@
-"""Remembers which faults their named tests have caught, so that CI plants only the others.
+"""Remembers which faults their named tests have caught, so that CI always plants the others.
 
-Planting every fault takes ten minutes. `verified.txt` therefore has a digest of each fault that was caught,
-together with the file of its test. A change to either gives a new digest, and CI plants that fault again.
+Planting every fault takes minutes, so in CI most of them wait for a share. `verified.txt` has
+a digest of each fault that was caught, together with the file of its test. A change to either gives
+a new digest, and CI then plants that fault for every commit.
 This needs no history, so it also works in a shallow clone.
 """
 

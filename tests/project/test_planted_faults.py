@@ -3,17 +3,17 @@
 import os
 import subprocess
 import sys
+from collections import defaultdict
 
 import pytest
 
 from bench.planted import verified
 from bench.planted.edits import Fault, Skip, StaleFault
-from bench.planted.faults import FAULTS, SAMPLE
+from bench.planted.faults import FAULTS, RELEASED, SAMPLE
 from bench.planted.planting import edit_source
 from tests.support.common import ROOT
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="each fault needs a forked process")
-FOLDERS = sorted({fault.test.split("/")[1] for fault in FAULTS.values()})
 
 MISNAMED = """
 from bench.planted.faults import FAULTS
@@ -26,14 +26,25 @@ FAULTS[missing].test = FAULTS[right].test + "_that_is_gone"
 assert list_caught([right, unrelated, missing]) == [right]
 """
 
-RELEASED_OR_CHANGED = """
-from bench.planted.faults import RELEASED
+PLANT = """
+import sys
 from bench.planted.named import list_caught
-from bench.planted.verified import list_unverified
-names = {*RELEASED, *list_unverified()}
-missed = names.difference(list_caught(sorted(names)))
+names = sys.argv[1:]
+missed = set(names).difference(list_caught(names))
 assert not missed, missed
 """
+
+
+def list_groups():
+    """Yield the faults that CI always plants, and then the others by the folder of their test."""
+    first = sorted({*RELEASED, *verified.list_unverified()})
+    yield pytest.param(first, id="released or changed", marks=pytest.mark.required)
+
+    by_folder = defaultdict(list)
+    for name in sorted(FAULTS.keys() - first):
+        by_folder[FAULTS[name].test.split("/")[1]].append(name)
+    for folder, names in sorted(by_folder.items()):
+        yield pytest.param(names, id=folder)
 
 
 def run_python(*arguments):
@@ -43,12 +54,9 @@ def run_python(*arguments):
 
 
 @needs_fork
-@pytest.mark.before_release
-@pytest.mark.parametrize("folder", FOLDERS)
-def test_the_named_tests_fail_with_their_faults(folder, tmp_path):
-    page = tmp_path / "page.md"
-    run_python("-m", "bench.planted.named", "--only", f"^tests/{folder}/", "--output", page)
-    assert "The named tests caught" in page.read_text()
+@pytest.mark.parametrize("names", list(list_groups()))
+def test_the_named_tests_fail_with_their_faults(names):
+    run_python("-c", PLANT, *names)
 
 
 @needs_fork
@@ -58,9 +66,12 @@ def test_an_unrelated_or_missing_test_catches_nothing():
 
 
 @needs_fork
-@pytest.mark.required
-def test_each_released_or_changed_fault_fails_its_named_test():
-    run_python("-c", RELEASED_OR_CHANGED)
+def test_the_benchmark_counts_the_caught_faults(tmp_path):
+    page = tmp_path / "page.md"
+    run_python(
+        "-m", "bench.planted.named", "--only", "nothing inspects the channel", "--output", page
+    )
+    assert "The named tests caught 1 of 1 faults" in page.read_text()
 
 
 def test_a_fault_is_planted_again_after_it_or_its_test_changes(tmp_path, monkeypatch):
@@ -83,9 +94,8 @@ def test_a_fault_is_planted_again_after_it_or_its_test_changes(tmp_path, monkeyp
     assert verified.list_unverified() == ["a", "b"]
 
 
-@pytest.mark.required
 def test_no_fault_names_code_or_a_test_that_is_gone():
-    """A test that was renamed would no longer run for every commit."""
+    """Otherwise only the planting of that fault would notice, which may wait for its share."""
     for name, fault in FAULTS.items():
         file, _, function = fault.test.partition("[")[0].partition("::")
         assert f"def {function}(" in (ROOT / file).read_text(encoding="utf-8"), name

@@ -26,7 +26,7 @@ from tests.support.tiers import pytest_addoption, pytest_collection_modifyitems,
 from tests.support.tiers import pytest_ignore_collect
 
 settings.register_profile("dsmc")
-rotation.BUDGET = 1_900
+rotation.BUDGET = 2_400
 tiers.ROOT = Path.cwd()
 times.PATH = Path("times.xz")
 """
@@ -46,18 +46,20 @@ def test_cheap(): pass
 @pytest.mark.slow
 def test_new(): pass
 def test_skipped(): pytest.skip()
-@pytest.mark.before_release
-def test_release(): pass
+def test_costly(): pass
+@pytest.mark.parametrize("n", [0, 1])
+def test_pair(n): pass
 """
-ROTATING = {f"other[{n}]" for n in range(30)}
-ALWAYS_RUN = {"required", "planted[0]", "other[30]", "cheap", "new"}
+ROTATING = {f"other[{n}]" for n in range(30)} | {"pair[0]"}
+ALWAYS_RUN = {"required", "planted[0]", "other[30]", "cheap", "new", "costly", "pair[1]"}
 SECONDS = {
     **dict.fromkeys([*ROTATING, "planted[0]", "other[30]"], 100),
     "required": 600,
     "quick": 1,
     "cheap": 0.02,
     "skipped": 0.03,
-    "release": 500,
+    "costly": 400,
+    "pair[1]": 99,
     "deleted": 1,
 }
 
@@ -106,8 +108,8 @@ def run_pytest(root, *options):
     [
         ([], {"quick"}),
         (["-n", "1"], {"quick"}),
-        (["--tier", "slow"], {"release", *ROTATING, *ALWAYS_RUN}),
-        ([FILE], {"quick", "release", *ROTATING, *ALWAYS_RUN}),
+        (["--tier", "slow"], {*ROTATING, *ALWAYS_RUN}),
+        ([FILE], {"quick", *ROTATING, *ALWAYS_RUN}),
         ([f"{FILE}::test_new"], {"new"}),
         (["-k", "cheap"], {"cheap"}),
     ],
@@ -117,8 +119,7 @@ def test_pytest_runs_the_named_tests_or_else_the_quick_ones(project, options, ex
 
 
 @pytest.mark.slow
-@pytest.mark.required
-def test_consecutive_commits_run_each_share_and_name_the_rest(project):
+def test_every_function_runs_and_consecutive_commits_run_each_share(project):
     seen = []
     for share, options in enumerate([(), ("-n", "1"), ()], 1):
         commit(project)
@@ -127,7 +128,7 @@ def test_consecutive_commits_run_each_share_and_name_the_rest(project):
 
         listing = (project / "out/tests-left-out.txt").read_text()
         left_out = set(re.findall(r"::test_(\S+)", listing))
-        assert left_out == {"release", *ROTATING} - run.passed
+        assert left_out == ROTATING - run.passed
         assert f"{len(left_out)} tests left out" in run.output
         assert f"share {share} of 3" in run.output
         seen += ROTATING & run.passed
@@ -151,7 +152,9 @@ def test_a_shallow_clone_rotates_too(tmp_path):
 def test_there_are_as_many_shares_as_the_budget_needs(monkeypatch, required, other, count):
     monkeypatch.setattr(rotation, "BUDGET", 1_900)
     monkeypatch.setattr(rotation, "_SMALLEST_SHARE", 600)
-    assert rotation.count_shares(required, other) == count
+    always = rotation.Case("test[0]", seconds=required, is_required=True, group="")
+    further = rotation.Case("test[1]", seconds=other, is_required=False, group="")
+    assert rotation.count_shares([always, further], [further]) == count
 
 
 @pytest.mark.parametrize(
@@ -186,9 +189,9 @@ def test_a_change_runs_quick_and_new_tests_and_its_package_within_the_budget(pro
     (project / "dsmc/ir").mkdir(parents=True)
     (project / "dsmc/ir/types.py").touch()
     run = run_pytest(project, "--tier", "changed")
-    assert run.passed - ROTATING == {"quick", "new", "cheap"}
+    assert run.passed - ROTATING == {"quick", "new", "cheap", "pair[1]"}
     assert len(run.passed & ROTATING) == 5
-    assert "29 tests left out" in run.output
+    assert "30 tests left out" in run.output
 
 
 @pytest.mark.slow

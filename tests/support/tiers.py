@@ -4,22 +4,23 @@ The first two together run every test. Without `--tier`, pytest runs the tests t
 names, or else the quick ones.
 """
 
+import functools
 from pathlib import Path
 from subprocess import CalledProcessError
 
 import pytest
 
+from bench.planted.faults import FAULTS
 from tests.support.common import MODELS, ROOT, SPECS, LazyJob, is_many_profile
-from tests.support.selection import repository
-from tests.support.selection.importance import has_quick_mark, is_always_run, is_quick
+from tests.support.selection import repository, rotation
 from tests.support.selection.left_out import LeftOut
 from tests.support.selection.packages import select_by_package, take_within_budget
-from tests.support.selection.rotation import count_shares, find_share
 from tests.support.selection.times import TimeRecorder, read_times
 
 _CHANGES = pytest.StashKey()
 _LEFT_OUT = pytest.StashKey()
 _SHIPPED = {*SPECS, *MODELS}
+_TESTS_OF_FAULTS = {fault.test for fault in FAULTS.values()}
 
 
 def pytest_addoption(parser):
@@ -37,7 +38,7 @@ def pytest_addoption(parser):
         "--share",
         type=int,
         metavar="NUMBER",
-        help="the share of the tests that `--tier ci` runs (default: it rotates with the commit)",
+        help="the share of the further cases that `--tier ci` runs (default: it rotates with the commit)",
     )
     parser.addoption(
         "--record-times",
@@ -49,8 +50,7 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     config.addinivalue_line("markers", "quick: runs in `make test`")
     config.addinivalue_line("markers", "slow: never runs in `make test`, even in a quick file")
-    config.addinivalue_line("markers", "required: CI runs it for every commit")
-    config.addinivalue_line("markers", "before_release: CI never runs it, but `make test-all` does")
+    config.addinivalue_line("markers", "required: CI runs all its cases for every commit")
     config.addinivalue_line("markers", "verdicts: `checked` omits warnings and fault analysis")
     config.stash[_LEFT_OUT] = LeftOut(config, ROOT / "out/tests-left-out.txt")
     config.pluginmanager.register(config.stash[_LEFT_OUT])
@@ -73,7 +73,7 @@ def pytest_configure(config):
 def pytest_ignore_collect(collection_path, config):
     """Spare `make test` the files without quick tests, whose import would take a third of its time."""
     is_test_file = collection_path.match("test_*.py") or collection_path.suffix == ".dsm"
-    if is_test_file and _choose_tier(config) == "quick" and not has_quick_mark(collection_path):
+    if is_test_file and _choose_tier(config) == "quick" and not _has_quick_mark(collection_path):
         return True
     return None
 
@@ -83,12 +83,12 @@ def pytest_collection_modifyitems(config, items):
     chosen = sorted((item for item in items if item not in duplicates), key=_name_swept_spec)
     match _choose_tier(config):
         case "quick":
-            chosen = [item for item in chosen if is_quick(item)]
+            chosen = [item for item in chosen if _is_quick(item)]
         case "slow":
-            chosen = [item for item in chosen if not is_quick(item)]
+            chosen = [item for item in chosen if not _is_quick(item)]
         case "ci":
-            slow = [item for item in chosen if not is_quick(item)]
-            chosen = _choose_share(slow, config.option.share, config.stash[_LEFT_OUT])
+            chosen = _choose_share(chosen, config.option.share, config.stash[_LEFT_OUT])
+            chosen = [item for item in chosen if not _is_quick(item)]
         case "changed":
             chosen = _choose_affected(chosen, config.stash[_CHANGES], config.stash[_LEFT_OUT])
     config.hook.pytest_deselected(items=[*set(items).difference(chosen)])
@@ -113,30 +113,46 @@ def _names_tests(config):
     return any(config.getoption(option, default=None) for option in options)
 
 
-def _choose_share(items, number, left_out):
-    """Return the tests that always run, and one share of the others."""
-    times = read_times()
-    required_seconds = 0.0
-    others = {}
-    for_releases = {}
-    for item in items:
-        if item.get_closest_marker("before_release"):
-            for_releases[item.nodeid] = times.get(item.nodeid, 0.0)
-        elif is_always_run(item, times):
-            required_seconds += times.get(item.nodeid, 0.0)
-        else:
-            others[item] = times[item.nodeid]
+@functools.cache
+def _has_quick_mark(path):
+    """Return whether a file uses the mark `quick`, without importing it."""
+    return b"mark.quick" in path.read_bytes()
 
-    count = count_shares(required_seconds, sum(others.values()))
+
+def _is_quick(item):
+    """Return whether `make test` runs a test. In a quick file, single tests may be marked slow."""
+    if not _has_quick_mark(item.path):
+        return False  # `make test` does not collect it, so the other tiers must run it
+    return bool(item.get_closest_marker("quick")) and not item.get_closest_marker("slow")
+
+
+def _is_required(item):
+    """Return whether a case may never wait for its share, as that of a planted fault or of `make test`."""
+    if _is_quick(item) or item.get_closest_marker("required"):
+        return True
+    return item.nodeid in _TESTS_OF_FAULTS or item.nodeid.partition("[")[0] in _TESTS_OF_FAULTS
+
+
+def _choose_share(items, number, left_out):
+    """Return the tests that always run, and one share of the further cases."""
+    times = read_times()
+    cases = [
+        rotation.Case(
+            nodeid=item.nodeid,
+            seconds=times.get(item.nodeid),
+            is_required=_is_required(item),
+            group=_name_swept_spec(item) or item.nodeid,
+        )
+        for item in items
+    ]
+    further = rotation.list_further_cases(cases)
+    count = rotation.count_shares(cases, further)
     share = (number - 1) % count + 1
-    # The sweeps over one spec are in one share, because they load and lower it only once.
+
     omitted = {
-        item.nodeid: seconds
-        for item, seconds in others.items()
-        if find_share(_name_swept_spec(item) or item.nodeid, count) != share
+        case.nodeid: case.seconds for case in further if rotation.find_share(case, count) != share
     }
-    omitted |= for_releases
-    left_out.record(omitted, f"This run had share {share} of {count}.")
+    left_out.record(omitted, f"They are further cases. This run had share {share} of {count}.")
     return [item for item in items if item.nodeid not in omitted]
 
 
@@ -146,7 +162,7 @@ def _choose_affected(items, changed_files, left_out):
     chosen = []
     others = {}
     for item in items:
-        if is_quick(item) or item.nodeid not in times:
+        if _is_quick(item) or item.nodeid not in times:
             chosen.append(item)
         else:
             others[item.nodeid] = item

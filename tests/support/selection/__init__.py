@@ -1,1 +1,1 @@
-"""Chooses the tests of a change by package, and those of CI by their importance and recorded times."""
+"""Chooses the tests of a change by package, and the cases that CI rotates by their recorded times."""

@@ -1,21 +1,67 @@
-"""Divides the tests that CI need not always run into shares, of which each commit runs one."""
+"""Decides which tests CI leaves out for a commit.
+
+Every test function runs for every commit. If all cases together exceed the budget, the further cases of
+parametrised tests are divided into shares, and each commit runs one share.
+"""
 
 import math
 import zlib
+from collections import defaultdict
+from typing import NamedTuple
 
-#: The recorded CPU seconds that `make test-ci` may spend, apart from tests without a recorded time.
-#: It suits times from a slow machine, on which all tests add up to about 10,800 seconds and CI takes about
-#: 35 minutes. Scale it with that sum after recording on another machine.
-BUDGET = 3_250.0
-#: A share may always take this long, so that the rotation stays short if the required tests grow.
-_SMALLEST_SHARE = 350.0
+#: The recorded CPU seconds of `make test` and `make test-ci` together. On the machine that recorded the
+#: times, that is about 35 minutes on two cores. Scale it after recording on another one.
+BUDGET = 3_600.0
+#: A share may always take this long, so that the rotation stays short if the other tests grow.
+_SMALLEST_SHARE = 250.0
+#: A case of fewer seconds is not worth leaving out.
+_CHEAP_SECONDS = 0.08
+#: The budget counts this much for a case without a recorded time, which is about the mean.
+_UNRECORDED_SECONDS = 0.4
 
 
-def count_shares(required_seconds, other_seconds):
-    """Return how many shares are needed for one of them to fit the budget beside the required tests."""
-    return max(1, math.ceil(other_seconds / max(BUDGET - required_seconds, _SMALLEST_SHARE)))
+class Case(NamedTuple):
+    """A test function with one choice of its parameters, if it has any."""
+
+    nodeid: str
+    #: None if no time is recorded. Such a case is new, so it always runs.
+    seconds: float | None
+    #: Whether it must run for every commit, whatever it costs.
+    is_required: bool
+    #: Cases of one group are in the same share, because they have work in common.
+    group: str
 
 
-def find_share(name, count):
-    """Return the share of a name, from 1. It does not depend on which other tests exist."""
-    return zlib.crc32(name.encode()) % count + 1
+def list_further_cases(cases):
+    """Return the cases that may rotate. If that would be all of a function, its cheapest stays."""
+    by_function = defaultdict(list)
+    for case in cases:
+        by_function[case.nodeid.partition("[")[0]].append(case)
+
+    further = []
+    for own in by_function.values():
+        optional = [case for case in own if not _always_runs(case)]
+        if len(optional) == len(own):
+            optional.remove(min(optional, key=lambda case: case.seconds))
+        further += optional
+    return further
+
+
+def count_shares(cases, further):
+    """Return how many shares the further cases need, so that one of them fits beside all other cases."""
+    rotating = _add_seconds(further)
+    spare = BUDGET - (_add_seconds(cases) - rotating)
+    return max(1, math.ceil(rotating / max(spare, _SMALLEST_SHARE)))
+
+
+def find_share(case, count):
+    """Return the share of a case, from 1. It does not depend on which other tests exist."""
+    return zlib.crc32(case.group.encode()) % count + 1
+
+
+def _always_runs(case):
+    return case.is_required or case.seconds is None or case.seconds < _CHEAP_SECONDS
+
+
+def _add_seconds(cases):
+    return sum(_UNRECORDED_SECONDS if case.seconds is None else case.seconds for case in cases)
