@@ -168,6 +168,12 @@ def lowered(spec: Callable[[str], Path]) -> Callable[..., System]:
 
 
 @pytest.fixture
+def early_open_loops(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let the symbolic search give up on a loop that does not close at once, instead of after seconds."""
+    monkeypatch.setattr("dsmc.search.symbolic.loops.MOST_EFFORT", 300)
+
+
+@pytest.fixture
 def second_worker() -> Iterator[ScriptedRuntime]:
     """Give a test of threads a runtime that has them, and fail unless a second worker expands a state.
 

@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from dsmc import CodeMismatch, check_code
+from tests.support.common import is_many_profile
 
 DATA = Path(__file__).parents[1] / "data/services"
 shop = SimpleNamespace(**runpy.run_path(str(DATA / "shop.py")))
@@ -36,7 +37,7 @@ def check_shop(bug, **options):
     ("bug", "length"), [("keys_in_memory", 8), ("assume_paid", 5), ("reserve_again", 8)]
 )
 def test_each_defect_of_the_shop_is_found_with_a_shortest_run(bug, length, tmp_path):
-    for seed in range(5):
+    for seed in range(5 if is_many_profile() else 2):
         with pytest.raises(CodeMismatch) as caught:
             check_shop(bug, seed=seed, out=tmp_path)
         assert caught.value.trace.length == length

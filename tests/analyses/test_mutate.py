@@ -21,7 +21,7 @@ from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.variants import derive
 from dsmc.ir.system import System
-from tests.support.common import SPECS, is_many_profile
+from tests.support.common import SPECS, is_many_profile, thin_out
 
 COUNTER = """spec counter
 const N = 3
@@ -128,8 +128,8 @@ def test_a_procedure_is_changed_wherever_it_is_called(spec: Callable[[str], Path
     assert [action.body for action in system.actions] == [(), ()]
 
 
-@pytest.mark.parametrize("path", SPECS, ids=lambda p: p.stem)
-def test_mutations_of_every_spec_can_be_made(path: Path) -> None:
+@pytest.mark.parametrize("path", thin_out(SPECS, 3, start=2), ids=lambda p: p.stem)
+def test_mutations_of_shipped_specs_can_be_made(path: Path) -> None:
     """Each changes the program, which still compiles. One of each kind is tried, or all under `many`."""
     job = load(path)[0]
     found = list_mutations(job)

@@ -11,7 +11,7 @@ from dsmc.analyses.views.roles import find_architecture
 from dsmc.analyses.views.state_machine import find_state_machine
 from dsmc.checker.api import Options, load
 from dsmc.reduce.plan import Reductions
-from tests.support.common import ROOT
+from tests.support.common import ROOT, thin_out
 from tests.support.generator import generate, load_text
 from tests.support.laws.law import AGREES
 from tests.support.laws.subject import Spec
@@ -253,7 +253,7 @@ role Graph {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(1, 13))
+@pytest.mark.parametrize("seed", thin_out(range(1, 13), 2, start=1))
 def test_generated_specs_agree_with_an_unreduced_search(seed):
     trial = run_trial(
         Spec("generated", generate(seed).text), [LAWS["state-machine"], LAWS["probes"]]

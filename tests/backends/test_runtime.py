@@ -21,7 +21,7 @@ from dsmc.engine.simulate import SCHEDULERS, Plan, simulate
 from dsmc.ir.system import APART, NoError, System
 from dsmc.released.search import explore
 from dsmc.search.native.binding import HitKind
-from tests.support.common import ROOT, is_many_profile, system_of
+from tests.support.common import ROOT, if_many, is_many_profile, system_of
 from tests.support.miniature import THRESHOLDS
 
 FOLDER = Path(str(RUNTIME))
@@ -135,7 +135,7 @@ reachable all_ones { b and a[0] }
 @pytest.mark.parametrize("compiler", COMPILERS)
 @pytest.mark.parametrize(
     "flags",
-    [("-O2", "-march=native"), ("-O0",), pytest.param(("-O2",), marks=pytest.mark.slow)],
+    [("-O2", "-march=native"), ("-O0",), *if_many(("-O2",))],
     ids=" ".join,
 )
 @pytest.mark.parametrize("part", sorted({*PARTS, *SIMULATION}))

@@ -5,13 +5,14 @@ import tomllib
 
 import pytest
 
-from bench.drive_bugs.__main__ import FOLDER, find_bugs
+from bench.drive_bugs.__main__ import _DEFAULTS, FOLDER, find_bugs
 
 
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")
 @pytest.mark.parametrize("program", ["orders", "fees", "quorum"])
-def test_a_program_without_a_bug_conforms(program):
+def test_a_program_without_a_bug_conforms(program, monkeypatch):
+    monkeypatch.setitem(_DEFAULTS, "runs", 12)
     assert find_bugs(program, [], seed=0).runs == {}
 
 

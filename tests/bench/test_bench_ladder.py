@@ -14,6 +14,7 @@ from bench.peers import spin
 from bench.peers.tools import Measured, Verdict, built
 from dsmc import Options, check, load
 from dsmc.reduce.plan import NO_REDUCTIONS
+from tests.support.common import if_many
 
 CASES = {c.name: c for c in (*list_verdict_cases(quick=False), *list_spin_cases(quick=False))}
 SMALL = {case.name.split()[1]: case for case in list_spin_cases(quick=True)}
@@ -127,7 +128,7 @@ def test_promela_has_the_same_state_count(protocol, setup_states, tmp_path):
     [
         ("raft", "voted == NOBODY", "true"),
         ("paxos", "msg.ballot >= promised", "true"),
-        ("abd", "N / 2 + 1", "N / 2"),
+        *if_many(("abd", "N / 2 + 1", "N / 2")),
     ],
 )
 def test_promela_assertions_catch_a_bug(protocol, old, new, tmp_path):

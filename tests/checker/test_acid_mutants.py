@@ -20,19 +20,20 @@ import pytest
 from dsmc import Options, Verdict, check, load
 from dsmc.base.frozen import replace
 from tests import reference
-from tests.support.common import ROOT, words
+from tests.support.common import ROOT, thin_out, words
 from tests.support.store_mutants import make_mutants
 from tests.support.verdicts import find_verdicts
 
 STORES = ROOT / "tests" / "data" / "stores"
-DESIGNS = (
-    "redo_log",
-    "undo_log",
-    "shadow_paging",
-    "remote_clients",
-    "request_log",
-    "two_phase_commit",
-)
+#: Of the mutants of each design, one in so many is tried. `make test-many` tries them all.
+DESIGNS = {
+    "redo_log": 2,
+    "undo_log": 1,
+    "shadow_paging": 5,
+    "remote_clients": 3,
+    "request_log": 1,
+    "two_phase_commit": 7,
+}
 ACID = ("atomicity", "serializable", "durability")
 
 
@@ -131,7 +132,7 @@ def test_both_accept_a_correct_design(name: str, tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", DESIGNS)
 def test_acid_is_never_silent_on_an_inexplicable_run(name: str, tmp_path: Path) -> None:
-    mutants = make_mutants((STORES / f"{name}.dsm").read_text())
+    mutants = thin_out(make_mutants((STORES / f"{name}.dsm").read_text()), DESIGNS[name])
     verdicts: Counter[Verdict] = Counter()
     misses = []
     for mutant in mutants:

@@ -13,6 +13,7 @@ from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import warnings
 from dsmc.frontend.lower import lower
+from tests.support.common import is_many_profile
 from tests.support.generator import generate, load_text
 
 
@@ -266,7 +267,7 @@ def list_occurring(program):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", range(20 if is_many_profile() else 15))
 def test_impossible_faults_agree_with_an_exhaustive_search(seed):
     job = load_text(generate(seed).text)
     program = program_of(job)

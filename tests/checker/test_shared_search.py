@@ -8,7 +8,7 @@ from dsmc import Limits, Options, Overrides, check, load
 from dsmc.base.defects import STRICT
 from dsmc.checker.review import shared_search
 from dsmc.frontend import lower
-from tests.support.common import ROOT
+from tests.support.common import ROOT, is_many_profile
 from tests.support.generator.shapes import histories, sagas
 from tests.support.laws.law import AGREES
 from tests.support.laws.shared_search import (
@@ -113,7 +113,7 @@ def test_a_bug_in_the_shared_search_costs_no_review(spec, monkeypatch):
 @pytest.mark.parametrize("write", [histories.write_history, sagas.write_saga_start])
 def test_generated_designs_get_the_reports_of_separate_searches(write):
     compared = 0
-    for seed in range(8):
+    for seed in range(8 if is_many_profile() else 3):
         text = write(Random(seed))
         trial = run_trial(Spec(f"seed {seed}", text), [LAWS["shared-search"]], seed)
         assert trial.list_failures() == [], text

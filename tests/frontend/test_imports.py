@@ -12,7 +12,7 @@ from dsmc.checker.api import compile_job, program_of, warnings
 from dsmc.checker.details.configuration import read_configuration
 from dsmc.frontend.project import Overrides, load_draft
 from dsmc.ir.print import print_system
-from tests.support.common import ROOT, SPECS
+from tests.support.common import ROOT, SPECS, if_many, thin_out
 from tests.support.meaning.lowered import Lowered
 from tests.support.spec_files import check_verdicts, load_files
 
@@ -182,7 +182,7 @@ def describe(job):
     return [re.sub(r"imported[._]", "", line) for line in lines if not line.startswith("spec ")]
 
 
-@pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", thin_out(SPECS, 3, start=1), ids=lambda path: path.stem)
 def test_an_imported_example_is_lowered_to_the_same_system(path):
     importer = path.with_name("importer.dsm")
     texts = {importer: f'import "{path.name}" as imported\n{OTHER_NETWORK}'}
@@ -226,7 +226,7 @@ COMMANDS = [
         ("quorum_reads", "solve --for {0}R,{0}W -D {0}N=2 --threads 1"),
         ("write_skew", "test --threads 1"),
         ("write_skew", "mutate --threads 1"),
-        ("write_skew", "selfcheck"),
+        *if_many(("write_skew", "selfcheck")),
     ],
 )
 def test_an_imported_example_gets_the_same_results(invoke, tmp_path, name, command):

@@ -14,6 +14,7 @@ from dsmc.histories.formats.reading import has_transactions, read_record, read_t
 from dsmc.histories.isolation.levels import LEVELS, decide
 from dsmc.histories.model import Read, Status, Transaction, Transactions, Write
 from dsmc.histories.verdict import Undecided
+from tests.support.common import is_many_profile
 
 #: For each transaction: its session, its accesses (key, writes?, which write it reads), how it ended.
 PLANS = st.lists(
@@ -95,7 +96,7 @@ def dbcop(history: Transactions) -> bytes:
 
 
 @pytest.mark.slow
-@settings(max_examples=75)
+@settings(max_examples=500 if is_many_profile() else 30)
 @given(histories())
 def test_round_trip(history: Transactions) -> None:
     expected = {level: decide(history, level) for level in LEVELS}

@@ -6,7 +6,7 @@ from dsmc.frontend.compile import compile_job, load
 from dsmc.ir import stmt as s
 from dsmc.ir.channels import Clear, Insert, Send, Sweep, Take, classify_write
 from tests.support import generator
-from tests.support.common import system_of
+from tests.support.common import is_many_profile, system_of
 
 SPEC = """message M(n: 0..1)
 role A[2] { var k: 0..1; action go { send M(0) to B.1; broadcast M(k) to B } }
@@ -45,7 +45,7 @@ def test_the_writes_of_each_network_and_fault(network, fault, further):
 @pytest.mark.slow
 def test_the_writes_of_generated_specs(spec):
     kinds = set()
-    for seed in range(40):
+    for seed in range(40 if is_many_profile() else 12):
         (job,) = load(spec(generator.generate(seed).text))
         kinds |= list_kinds_of_write(compile_job(job))
     assert kinds >= {Send, Take, Sweep}

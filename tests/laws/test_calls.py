@@ -5,6 +5,7 @@ from random import Random
 import pytest
 
 from dsmc.ir.faults import FAULTS
+from tests.support.common import thin_out
 from tests.support.generator.shapes.remote import write_call_loops, write_timed_calls
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
@@ -50,14 +51,17 @@ def assert_law(name, fault):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("fault", [name for name in FAULTS if name not in FORGING])
+@pytest.mark.parametrize(
+    "fault", thin_out((name for name in FAULTS if name not in FORGING), 2, start=1)
+)
 def test_reused_numbers_mean_fresh_ones(fault):
     assert_law("reused-numbers", fault)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "fault", [name for name in FAULTS if name not in FORGING and TARGETS[name] != "asking"]
+    "fault",
+    thin_out((name for name in FAULTS if name not in FORGING and TARGETS[name] != "asking"), 2),
 )
 def test_a_timed_call_means_its_expansion(fault):
     assert_law("expanded-calls", fault)

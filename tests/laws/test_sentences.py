@@ -11,6 +11,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check
 from dsmc.traces.explanation import moves
 from dsmc.traces.wording import evaluations
+from tests.support.common import is_many_profile
 from tests.support.explanations import edit, list_kinds
 from tests.support.laws.causes import confirm_report
 from tests.support.laws.sentences.reading import FALSE, UNCHECKED, confirm_sentences
@@ -321,7 +322,7 @@ SCRIPTS = {
 @pytest.mark.parametrize("history", SCRIPTS)
 def test_the_anomalies_of_random_histories_are_true(history, tmp_path):
     (guarantees, statements), rng, outcomes = SCRIPTS[history], Random(history), []
-    for guarantee in islice(cycle(guarantees.split()), 24):
+    for guarantee in islice(cycle(guarantees.split()), 24 if is_many_profile() else 14):
         scripts = ("; ".join(rng.choices(statements, k=count)) for count in (3, 2))
         text = re.sub(r"\?", lambda _: rng.choice("012"), EVENTS % (history, *scripts, guarantee))
         outcomes += confirm_report(*check_spec(text, tmp_path))

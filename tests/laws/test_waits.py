@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc.ir.faults import FAULTS
+from tests.support.common import thin_out
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -11,7 +12,9 @@ from tests.support.meaning.sample import open_text
 from tests.support.specs.waits import TARGETS, write_spec
 
 
-@pytest.mark.parametrize("fault", [name for name in FAULTS if TARGETS[name] != "asking"])
+@pytest.mark.parametrize(
+    "fault", thin_out((name for name in FAULTS if TARGETS[name] != "asking"), 2)
+)
 def test_the_forms_mean_their_expansion(fault):
     text = write_spec(fault, 0).replace("not punctual", "")  # the expansion is of punctual threads
     trial = run_trial(Spec(fault, text), [LAWS["expanded-waits"]])

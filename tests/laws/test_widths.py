@@ -6,6 +6,7 @@ import pytest
 
 from bench.planted.edits import Edit
 from bench.planted.planting import plant
+from tests.support.common import is_many_profile
 from tests.support.generator.shapes.amounts import AMOUNT, write_spec
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
@@ -58,7 +59,7 @@ def test_rest_for_lack_of_a_sampled_value_is_no_violation():
 @pytest.mark.slow
 def test_generated_specs():
     tally = Tally([LAW])
-    for seed in range(12):
+    for seed in range(12 if is_many_profile() else 5):
         trial = run_trial(Spec(f"seed {seed}", write_spec(Random(seed))), [LAW], seed)
         assert trial.list_failures() == [], trial.spec.text
         tally.add(trial)

@@ -15,7 +15,7 @@ def list_batches(quick, slow):
     """Return the first seed of each batch. Up to `quick` seeds are in the quick tier."""
     return [
         pytest.param(first, marks=[pytest.mark.quick if first < quick else pytest.mark.slow])
-        for first in range(0, slow * (50 if is_many_profile() else 1), _BATCH)
+        for first in range(0, slow * (100 if is_many_profile() else 1), _BATCH)
     ]
 
 
@@ -28,7 +28,7 @@ def run_batch(first, **options):
     return sum((trial.counts for trial in trials), Counter())
 
 
-@pytest.mark.parametrize("first", list_batches(30, 100))
+@pytest.mark.parametrize("first", list_batches(30, 50))
 def test_the_interpreter_agrees(first):
     assert run_batch(first, laws=0)[INTERPRETER, "agree"] > _BATCH / 2
 

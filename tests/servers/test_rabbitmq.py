@@ -10,7 +10,7 @@ import pytest
 from tests.servers.rabbitmq import collect_runs, count_events, explain_missing
 from tests.servers.rabbitmq_runs import ENDINGS
 from tests.servers.rabbitmq_server import find_server
-from tests.support.common import ROOT
+from tests.support.common import ROOT, is_many_profile
 
 PUBLISHED = [["publish", 1, 1], ["publish", 2, 2]]
 TAKEN = [*PUBLISHED, ["deliver", 0, 1, 1]]
@@ -50,4 +50,4 @@ def test_the_model_does_not_allow_everything(is_ordered, events):
 @pytest.mark.skipif(not find_server(), reason="RabbitMQ is not installed")
 @pytest.mark.filterwarnings("ignore:BlockingConnection is deprecated")
 def test_a_real_server():
-    assert_none_missing(collect_runs(seed=7, count=100))
+    assert_none_missing(collect_runs(seed=7, count=100 if is_many_profile() else 30))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import math
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from hashlib import sha256
 from pathlib import Path
@@ -39,6 +39,19 @@ WIDE_MODELS = {
 def is_many_profile() -> bool:
     """Return whether the Hypothesis profile `many` is active, as in `make test-many`."""
     return settings.default.max_examples > settings.get_profile("dsmc").max_examples
+
+
+def thin_out(cases: Iterable[Any], step: int, start: int = 0) -> list[Any]:
+    """Return one in every `step` cases of a sweep, or all of them in `make test-many`.
+
+    Sweeps over the same cases should differ in `start`, so that each case is in one of them.
+    """
+    return list(cases) if is_many_profile() else list(cases)[start::step]
+
+
+def if_many(*cases: Any) -> tuple[Any, ...]:
+    """Return these cases only in `make test-many`, because they are costly and resemble the others."""
+    return cases if is_many_profile() else ()
 
 
 jobs_of = functools.cache(load)

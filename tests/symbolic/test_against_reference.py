@@ -27,6 +27,18 @@ philosophers refund_rounding remote_payment retry_behind_queue
 saga_publish_before_save task_reassignment transaction_manager voting wal"""
 SHIPPED = [name for name in list_files() if name.startswith("models")]
 CHOOSING = [name for name in SHIPPED if name[len("models/") :] in WITH_CHOICES.split()]
+#: These have many models or states, and their kinds of choice also occur in the others.
+COSTLY = {
+    f"models/{name}"
+    for name in (
+        "fifo_broadcast",
+        "log_partition",
+        "ot_editor",
+        "saga_publish_before_save",
+        "voting",
+        "wal",
+    )
+}
 
 
 @pytest.mark.parametrize("name", CASES, ids=lambda name: name.replace(" ", "_"))
@@ -71,7 +83,7 @@ DECLINED_IN_C = {"models/transaction_manager"}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", SHIPPED if is_many_profile() else CHOOSING)
+@pytest.mark.parametrize("name", SHIPPED if is_many_profile() else sorted({*CHOOSING} - COSTLY))
 def test_shipped_models(name):
     compared = 0
     for spec in list_small_specs(name):

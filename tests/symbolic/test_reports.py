@@ -89,6 +89,7 @@ action tick(ms in 1..1000) when now + ms <= TOP { now += ms }
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("early_open_loops")
 def test_a_search_that_gives_up_keeps_its_reason_after_an_earlier_attempt(run):
     text = CLOCK + "invariant early { now < 900000000 }\ninvariant fits { now + now <= 2 * TOP }"
     report = run(text, engine="symbolic", reductions=Reductions(after=5), hunt=False)
@@ -99,6 +100,7 @@ def test_a_search_that_gives_up_keeps_its_reason_after_an_earlier_attempt(run):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("early_open_loops")
 def test_coverage_gives_up_counting_a_wide_space(run, monkeypatch):
     monkeypatch.setattr(covering, "COUNTED_TRANSITIONS", 10_000)
     late = "action late when now > 5000 { now := 0 }\n"
@@ -108,6 +110,7 @@ def test_coverage_gives_up_counting_a_wide_space(run, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("early_open_loops")
 def test_coverage_enumerates_nothing_after_the_symbolic_engine_has_won(run, monkeypatch):
     monkeypatch.setattr(race, "HEAD_START", 0.0)
     report = run(CLOCK + "invariant started { now >= 0 }", coverage=True)

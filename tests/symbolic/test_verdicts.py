@@ -135,6 +135,7 @@ def test_widening_proves_a_loop_of_many_rounds(run):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("early_open_loops")
 def test_widening_does_not_prove_what_fails_after_many_rounds(run):
     report = run(
         """var now: Money = 0

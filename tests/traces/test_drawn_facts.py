@@ -11,6 +11,7 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from tests.support import generator, readme
+from tests.support.common import is_many_profile
 from tests.support.explanations import list_traces
 from tests.support.meaning import tiny
 from tests.support.pictures.facts import Comparison, find_falsehoods
@@ -29,9 +30,11 @@ SOURCES = {
     ("source", "seeds"),
     [
         pytest.param("tiny", range(1004, 1009), marks=pytest.mark.quick),
-        pytest.param("protocol", range(20), marks=pytest.mark.slow),
+        pytest.param("protocol", range(20 if is_many_profile() else 8), marks=pytest.mark.slow),
         pytest.param("timed", range(10), marks=pytest.mark.slow),
-        pytest.param("tiny", range(1009, 1100), marks=pytest.mark.slow),
+        pytest.param(
+            "tiny", range(1009, 1100 if is_many_profile() else 1040), marks=pytest.mark.slow
+        ),
     ],
     ids=str,
 )
