@@ -22,7 +22,8 @@ def test_the_guide_copies_and_explains_the_first_group_of_examples_in_order():
 
 def test_excerpts_come_from_the_specs():
     files = [*ROOT.glob("specs/guide/*.dsm"), *ROOT.glob("models/guide/*.dsm")]
-    files += [ROOT / "specs/refund_rounding.dsm", ROOT / "specs/stuck_refund.dsm"]
+    others = ("refund_rounding", "stuck_refund", "gossip_members", "replica_heartbeat")
+    files += [ROOT / f"specs/{name}.dsm" for name in others]
     known = {line.strip() for path in files for line in path.read_text().splitlines()}
     excerpts = [block for block in read_page("guide").split("```")[1::2] if block.startswith("\n")]
     assert excerpts

@@ -27,6 +27,7 @@ SIZES = {
     "etcd_election": "const SERVERS = 2; const TERMS = 1; explore while network.len <= 3",
     "etcd_read_index": "const SERVERS = 2; const TERMS = 1",
     "full_raft": "faults {}; explore while network.len <= 2 and forall s in Server: s.log.len == 0",
+    "gossip_members": "explore while network.len <= 2",
     "guide/fenced_lock": "const LEASE = 1; faults {}",
     "guide/order_saga": _NONE,
     "guide/outbox": "",
