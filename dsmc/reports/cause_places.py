@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.results import Result
@@ -17,8 +17,6 @@ from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.code import is_inside, quote_code
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Obstacle, Reversal
-from dsmc.traces.record.graph import NEAR
-from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import Code, select
 from dsmc.traces.selection.absences import select_absences
 from dsmc.traces.selection.retries import find_last_test, find_testing_step
@@ -95,12 +93,7 @@ def _describe_last_write(trace: TraceData, step: Step, test: Span) -> str:
 
 
 def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
-    """Yield the writes that crashes prevent or erase. An unsent message has no place to mark."""
-    # These come first, because a log exists to repair the other losses.
-    for step in trace.steps:
-        if step.unsynced and (write := _find_unsynced_write(trace, step)):
-            yield Cause(write, f"The crash in step {step.number} erases this unsynced write.")
-
+    """Yield the code that a crash prevents, if a replay has confirmed it. A message has no place to mark."""
     for absence in select_absences(trace):
         if absence.obstacle is Obstacle.CRASH and absence.code.text:
             node = trace.lanes[absence.lane].name
@@ -118,32 +111,6 @@ def _list_last_writes(trace: TraceData, step: Step) -> dict[Location, Span]:
             writes.pop(access.target, None)
             writes[access.target] = access.span
     return writes
-
-
-def _find_unsynced_write(trace: TraceData, crash: Step) -> Span | None:
-    """Return an assignment of a step that does not reach the disk."""
-    last_writes = _list_last_writes(trace, crash)
-    writes = {}
-    for value in crash.unsynced:
-        if value.place is None or value.was == value.now:
-            continue
-        lost = locate(value.place)
-        for target, span in last_writes.items():
-            if target.overlaps(lost):
-                writes[lost] = span  # an earlier one may have been synced
-    return _choose_nearest(trace, crash, writes)
-
-
-def _choose_nearest(trace: TraceData, step: Step, writes: Mapping[Location, Span]) -> Span | None:
-    """Of some assignments of a step, return the one that bears most on the violation."""
-    assert trace.execution is not None
-    graph = trace.execution.get_graph()
-    distances = {}
-    for target in writes:
-        reader = graph.find_reader(target, after=step.number)
-        if reader and reader.distance <= NEAR:
-            distances[target] = reader.distance
-    return writes[min(distances, key=distances.__getitem__)] if distances else None
 
 
 def _list_culprits(trace: TraceData) -> Iterator[Cause]:

@@ -202,8 +202,6 @@ FALSIFIED = {
     "other fate": (RETRY, "has not reached", "never reaches"),
     "other write": (BYPASSED, "`leader := false` (line 6)", "`stale := true` (line 7)"),
     "other step": (LATE_IN_CYCLE, "`done := true` (line 10)", "`waiting := false` (line 9)"),
-    "other test": (UNANSWERED_RETRY, "the test `not stored`", "the test `stored`"),
-    "other answer": (UNANSWERED_RETRY, "send Ack again", "send Put again"),
     "other branch": (DROPPED_JOB, "chooses `skip`", "chooses `done := true`"),
 }
 

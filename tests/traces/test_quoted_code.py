@@ -2,7 +2,10 @@
 
 import pytest
 
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, load
+from dsmc.traces.explanation.crashes import describe_pending, list_prevented_steps
+from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.blocked import blocked
@@ -24,6 +27,16 @@ def explain(spec):
         return next(r.trace for r in check(job, Options(engine="python")).results if r.trace)
 
     return run
+
+
+def list_prevented(trace, crash):
+    """Return the titles of the steps that could have run in place of a crash."""
+    system = trace.execution.system
+    number = [prop.name for prop in system.properties].index(trace.name)
+    replays = Replays(trace, PythonMachine(system), number)
+    steps = list_prevented_steps(trace, replays, crash)
+    titles = (describe_pending(trace, step, crash.number) for step in steps)
+    return list(dict.fromkeys(filter(None, titles)))
 
 
 def list_lines(trace):
@@ -146,7 +159,7 @@ def test_a_crash_prevents_a_statement_and_not_its_outcome(explain, statement, co
 }}
 faults {{ crash A at most 1 }}
 quiescent p {{ A.saved == A.sent }}""")
-    assert trace.steps[-1].prevents == (code,)
+    assert list_prevented(trace, trace.steps[-1]) == [code]
     assert "crashes before `sent := true`" in "".join(list_lines(trace))
 
 
@@ -169,7 +182,7 @@ role Worker[2] {{ on orders.deliver({handler}) {{ sent += 1 }} }}
 faults {{ crash Worker at most 1 }}
 invariant p {{ sent <= 1 }}""")
     (crash,) = (step for step in trace.steps if step.crashed)
-    assert crash.prevents == (operation,)
+    assert list_prevented(trace, crash) == [operation]
 
 
 NEED_NOT = "it involves a slow node, and so need not run"

@@ -38,6 +38,9 @@ READERS = {
         "story/wrapping.py:_UNBROKEN",
         "story/wrapping.py:_glue",
         "story/wrapping.py:wrap_caption",
+        "wrapping.py:_WORD",
+        "wrapping.py:_wrap_line",
+        "wrapping.py:wrap_lines",
     },
     "They escape finished text or a name for the place where it is printed": {
         "page/names.py:name_variable",

@@ -252,7 +252,8 @@ def _describe_changes(
         return -1 if change.owner is None or change.owner == step.lane else change.owner
 
     # A mark says that the step matters, so its row must show what it does.
-    shows_all = step.number in texts.marked and not (stated or has_event_label(trace, step))
+    has_other_effect = stated or step.fault or has_event_label(trace, step)
+    shows_all = step.number in texts.marked and not has_other_effect
     for change in sorted(list_changes(texts, step, shows_all=shows_all), key=rank_owner):
         quorums = select(change.name, Quorum)
         is_local_name = not (change.was or change.place or quorums or change in step.picks)
@@ -265,6 +266,7 @@ def _describe_changes(
             replace(DETAIL, italic=change.ghost),
             topic=Topic.REPEAT if counts_arrows else Topic.CHANGE,
             distance=min(rank_change(trace, step, change), REMOTE if shows_all else inf),
+            is_reserved=shows_all,
         )
 
 

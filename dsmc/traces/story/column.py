@@ -101,10 +101,9 @@ def _fit_step(row: Row) -> Row:
     for place in places:
         if details[place].short_text:
             try_caption(place, details[place])
-    if any(step.mark for step in row.steps):
-        for place in places:
-            if details[place].topic is Topic.CHANGE and not chosen[place].text:
-                try_caption(place, details[place], MOST_MARKED_LINES)
+    if not any(caption.is_reserved and caption.text for caption in chosen):
+        for place in (place for place in places if details[place].is_reserved):
+            try_caption(place, details[place], MOST_MARKED_LINES)
     return Row(row.steps, (title, *_share_lines(chosen)))
 
 

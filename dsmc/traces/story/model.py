@@ -63,6 +63,8 @@ class Caption(Frozen):
     short_text: str = ""
     #: The text is cut off after this many lines.
     most_lines: int | None = None
+    #: Whether it is a write of a marked step that has nothing else to show what it does.
+    is_reserved: bool = False
 
     @property
     def numbers(self) -> str:

@@ -8,12 +8,18 @@ from tests.support.geometry import SVG
 _COLOURS = {RED, GREEN, ORANGE, WHITE, INK, GREY, "#4b5563"}
 
 
-def find_clutter(svg):
-    """Yield a complaint for each long row, further colour, bold detail, or key of several lines."""
+def find_clutter(svg, marked=()):
+    """Yield a complaint for each long row, further colour, bold detail, or key of several lines.
+
+    The row of a `marked` step may have two more lines, for its writes.
+    """
     for group in ET.fromstring(svg).iter(f"{SVG}g"):
         texts = list(group.iter(f"{SVG}text"))
         captions = [text for text in texts if text.get("class")]
-        if group.get("class") == "step" and not 1 <= len(captions) <= 4:
+        writes = [text for text in captions if text.get("class") == "change"]
+        is_marked = any(group.get("id") == f"step-{number}" for number in marked)
+        most_lines = 4 + min(2, len(writes)) if is_marked else 4
+        if group.get("class") == "step" and not 1 <= len(captions) <= most_lines:
             yield f"{group.get('id')} has {len(captions)} lines"
         if group.get("class") == "key" and len({text.get("y") for text in texts}) != 1:
             yield "the key has several lines"

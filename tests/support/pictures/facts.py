@@ -8,6 +8,7 @@ from dsmc.ir.stmt import binds, walk
 from dsmc.ir.system import Purpose
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import CITED, STATE, WITNESS
+from dsmc.traces.selection.picture import find_marked
 from dsmc.traces.story.build import build_story
 from tests.support.pictures.bystanders import fails_without
 from tests.support.pictures.clutter import find_clutter
@@ -67,7 +68,8 @@ class Comparison:
         self._check_ending()
         self._check_brief(trace)
         self._check_bystanders(trace)
-        self.falsehoods += [f"clutter: {complaint}" for complaint in find_clutter(svg)]
+        clutter = find_clutter(svg, find_marked(trace))
+        self.falsehoods += [f"clutter: {complaint}" for complaint in clutter]
 
     def _expect(self, kind, is_true, statement):
         self.counts[kind] += 1
@@ -531,7 +533,9 @@ def _split_change(text):
 def _is_change(was, now, verb, text):
     if verb == ": ":
         values = [parse(value) for value in split(text, " → ")]
-        return len(values) == 2 and is_short_for(values[0], was) and is_short_for(values[1], now)
+        is_restored = len(values) > 2 and was == now  # no state has the values in between
+        has_ends = is_short_for(values[0], was) and is_short_for(values[-1], now)
+        return (len(values) == 2 or is_restored) and has_ends
     smaller, larger = (was, now) if verb == " gains " else (now, was)
     extra = list(larger.items)
     for item in smaller.items:
