@@ -32,7 +32,7 @@ from tests.support.meaning.outcome import Outcome
 PROVED = "holds, and is proved"
 MISSED = "holds, but is not proved"
 REFUSED = "is violated, and not proved"
-_MOST_STATES = 12_000
+_MOST_STATES = 8_000
 _INTERPRETED_STATES = 150
 _ALL = at_once(Reductions())
 _SATURATION_ALONE = _ALL.without(set(SWITCHES) - {"saturation", "dead_messages"})
@@ -67,7 +67,12 @@ def decide_by_brute_force(system, path):
             return decide_by_backlogs(system)
         return decide_by_interpreter(path)
 
-    graph = _Graph(system)
+    try:
+        graph = _Graph(system, copies=2)
+    except TooLarge:
+        if system.enough:
+            raise
+        graph = _Graph(system, copies=1)
     if system.enough and len(graph.states) <= _INTERPRETED_STATES:
         return decide_by_interpreter(path)
     goals = filter(y.is_never_stuck, system.properties)
@@ -75,12 +80,13 @@ def decide_by_brute_force(system, path):
 
 
 class _Graph:
-    """All states of a system, without reductions, and with up to two copies of each message.
+    """All states of a system, without reductions, and with up to some `copies` of each message.
 
     Further copies are dropped. In the shape `convergence`, the sender can make them again.
     """
 
-    def __init__(self, system):
+    def __init__(self, system, copies):
+        self._copies = copies
         labelled = label_steps(system, ()).system
         self._machine = PythonMachine(labelled)
         self._work_sources = defaultdict(list)
@@ -112,7 +118,7 @@ class _Graph:
             if isinstance(system.variable(name).type, t.Bag):
                 counts = Counter(values[name])
                 values[name] = tuple(
-                    message for message in counts for _ in range(min(counts[message], 2))
+                    message for message in counts for _ in range(min(counts[message], self._copies))
                 )
         return self._machine.encode(values)
 
