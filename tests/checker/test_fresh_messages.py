@@ -65,7 +65,13 @@ UNDECIDED = {
 }
 IN_PYTHON = replace(WAYS["in Python"], reductions=at_once(Reductions()))
 LONG_GOSSIP = GOSSIP.replace("0..2", "0..4").replace("writes < 2", "writes < 4")
-#: For that spec, the search at rest and the whole graph need more states than this.
+#: Only the search at rest would find out whether the assertion fails, or the observer gives up.
+NEEDING_REST = {
+    "an assertion": LONG_GOSSIP.replace(MERGE, f"assert n != 3 or version != 4; {MERGE}"),
+    "an observer": LONG_GOSSIP.replace("writes += 1;", "writes += 1; b.send(writes);")
+    + "history b: broadcast<0..4>\nguarantee fifo_order(b)",
+}
+#: For these specs, the search at rest and the whole graph need more states than this.
 FEW_STATES = Options(limits=Limits(states=600), engine="python", threads=1, handler_coverage=False)
 
 
@@ -110,8 +116,9 @@ def test_it_decides_what_a_limit_leaves_open_at_rest(job):
     assert check(job(LONG_GOSSIP), without, on_smaller=None).result("agree").word == "unknown"
 
 
-def test_it_does_not_stand_alone_if_an_assertion_may_fail(job):
-    text = LONG_GOSSIP.replace(MERGE, f"assert n != 3 or version != 4; {MERGE}")
+@pytest.mark.parametrize("name", NEEDING_REST)
+def test_it_does_not_stand_alone(job, name):
+    text = NEEDING_REST[name]
     assert list_proved(job(text)) == {"agree"}
     assert check(job(text), FEW_STATES, on_smaller=None).result("agree").word == "unknown"
 

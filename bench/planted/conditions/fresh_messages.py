@@ -51,7 +51,11 @@ FAULTS = {
         f"{_HIDDEN}[a bound]", Edit(_PROOF, " and not is_bounded", "")
     ),
     "fresh messages: a proof without a search at rest has no failed assertion": Fault(
-        f"{_TESTS}test_it_does_not_stand_alone_if_an_assertion_may_fail",
+        f"{_TESTS}test_it_does_not_stand_alone[an assertion]",
         Edit("checker.strategies.stuck.verdicts", " or proof.fails_assertion", ""),
+    ),
+    "fresh messages: a proof without a search at rest has no observer": Fault(
+        f"{_TESTS}test_it_does_not_stand_alone[an observer]",
+        Edit("checker.strategies.stuck.verdicts", " or decision.evidence.system.observers", ""),
     ),
 }

@@ -20,12 +20,6 @@ from dsmc.checker.options import Report
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Excuse, Result, Vacuous
-from dsmc.checker.review.antecedents import (
-    OUT_OF_BUDGET,
-    has_premise,
-    replace_vacuity,
-    revise_vacuity,
-)
 from dsmc.checker.review.excuses.half_transactions import find_half_transaction
 from dsmc.checker.review.excuses.questions import BreaksReading, GetsStuck, StaysBusy
 from dsmc.checker.review.excuses.saga_steps import require_all_steps, write_requirement
@@ -177,27 +171,13 @@ class _Review:
                 self._run_limited(result, STUCK, partial(self._revise_vacuity, result))
 
     def _finish_vacuity(self, readings: dict[str, StuckReading]) -> None:
-        """Settle the doubts that the test for vacuity has left, because it made way for these `readings`.
+        """Complete the test for vacuity, if it has made way for the search behind these `readings`."""
+        if not any(result.vacuity_doubt for result in self.results):
+            return
+        from dsmc.checker.review.antecedents import finish_vacuity
 
-        A property without a premise is vacuous only if no run comes to rest. That does not matter once it is
-        known to be never stuck. For any other doubt, the test is repeated without a budget.
-        """
-        cleared = []
-        for result in filter(needs_reading, self.results):
-            is_decided = not readings[result.name].doubt
-            if is_decided and result.vacuity_doubt == OUT_OF_BUDGET and not has_premise(result):
-                cleared.append(replace(result, vacuity_doubt=""))
-        self.report = replace_vacuity(self.report, cleared)
-
-        if any(result.vacuity_doubt == OUT_OF_BUDGET for result in self.report.results):
-            runner = self._check.runner
-            with (
-                catch_stop(runner.notice),
-                enforce_limits(self._check.options.limits.with_left(runner.seconds_left())),
-                phase("checking for vacuity"),
-            ):
-                runner.raise_if_stopped()
-                self.report = revise_vacuity(self._check, self.report)
+        decided = [name for name, reading in readings.items() if not reading.doubt]
+        self.report = finish_vacuity(self._check, self.report, decided)
         self.results = self.report.results
 
     def list_notes(self) -> list[Caveat]:

@@ -12,7 +12,7 @@ It does not rest on the check at rest, because its reductions keep all range err
 from __future__ import annotations
 
 from collections.abc import Collection
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.base.frozen import replace
@@ -26,9 +26,7 @@ from dsmc.ir import system as y
 from dsmc.ir.temporal import conditions
 from dsmc.reduce.interface import Applied, ByEvents, Hints, Reduced, describe, list_names
 from dsmc.reduce.plan import Reductions
-
-if TYPE_CHECKING:
-    from dsmc.reduce.saturation.fresh import Phases
+from dsmc.reduce.saturation.fresh import Phases
 
 #: The name of the proof in the log.
 METHOD = "fresh messages"
