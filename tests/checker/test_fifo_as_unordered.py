@@ -96,6 +96,8 @@ role R { var n: 0..9
   action write when n == 8 { h.write(true, 1) } }
 guarantee serializable(h)
 """
+#: The unordered network leaves it open, so the FIFO links are searched for it.
+AT_REST = "quiescent counted { R.n <= 9 }\n"
 
 
 @pytest.mark.slow
@@ -105,9 +107,10 @@ def test_the_observer_of_a_violated_guarantee_can_fail(monkeypatch, asked_by):
     text = SPEC + SAFE + VIOLATED_EARLY
     options = Options(hunt=False, minimise=False, reductions=at_once(Reductions()))
     if asked_by == "model":
-        text += "model m { expect no_range_error holds }"
+        text += AT_REST + "model m { expect no_range_error holds }"
     elif asked_by == "flag":
-        options = replace(options, properties=("safe", "no_range_error"))
+        text += AT_REST
+        options = replace(options, properties=("safe", "counted", "no_range_error"))
     report = check(load_text(text), options)
     assert any(entry.variant == "unordered network" for entry in report.attempts)
     assert words(report)["no_range_error"] == "violated"
