@@ -26,6 +26,17 @@ ONE_WAY = GOSSIP.replace("others) {", "others) when self == Peer.1 {")
 SENT_ONCE = GOSSIP.replace("others) {", "others) when version == 0 {").replace(
     "version := writes }", "version := writes; broadcast State(version) to others }"
 )
+ROUNDS = """message Beat(round: 1..2)
+var round: 1..2 = 1
+role Sender {
+  action advance when round == 1 { atomic { round := 2 } }
+  timeout beat { send Beat(round) to Receiver }
+}
+role Receiver {
+  var heard: 0..2 = 0
+  on Beat(n) when n == round { heard := n }
+}
+"""
 #: Each of these can get stuck.
 STUCK = {
     "a crash": GOSSIP + "faults { crash Peer at most 1 }",
@@ -42,20 +53,17 @@ role Copy {
 }
 never stuck agree { Copy.version == Source.version and not Copy.is_out }
 """,
-    "the only message is lost": SENT_ONCE + "faults { lose at most 1 }",
+    "the only message is lost": ROUNDS.replace(
+        "timeout beat {", "timeout beat when round == 1 {"
+    ).replace("round := 2", "round := 2; send Beat(2) to Receiver")
+    + "faults { lose at most 1 }\nnever stuck agree { Receiver.heard == round }",
     "only a plain action helps": ONE_WAY.replace(
         "  on State", "  action copy { version := writes }\n  on State"
     ),
     "one node has no way out": ONE_WAY.partition("}\nnever stuck")[0]
     + "  never stuck agree { version == writes }\n}\n",
-    "the goal reads the network": """message Beat
-role Sender { timeout beat { send Beat to Receiver } }
-role Receiver {
-  var is_listening: bool = false
-  on Beat when is_listening { skip }
-}
-never stuck agree { network.len == 0 }
-""",
+    # A `Beat(1)` that arrives late is never received.
+    "the goal reads the network": ROUNDS + "never stuck agree { network.len == 0 }",
 }
 #: The graph does not decide these, although fresh messages lead to the goal from every state in it.
 UNDECIDED = {
