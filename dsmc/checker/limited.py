@@ -12,6 +12,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, use_allowance
 from dsmc.checker.expectations import PropertyNode, unexpected
 from dsmc.checker.known import KnownResults
+from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.verdicts import has_counterexample
@@ -76,17 +77,31 @@ def report_abandoned(
         report = _report_known(job, known.system, known.decided, stop, seconds)
     else:
         report = _report_undecided(job, options, stop, seconds)
-    return _add_counts(report, log)
+    return show_largest_search(report, log, report.statistics.stopped)
 
 
-def _add_counts(report: Report, log: Sequence[LogEntry]) -> Report:
-    """Return the report of an abandoned check with the counts of its largest search of the spec."""
-    searches = [entry.statistics for entry in log if entry.statistics and not entry.variant]
-    if not searches:
+def show_largest_search(report: Report, log: Sequence[LogEntry], stop: str) -> Report:
+    """Give a report that a `stop` has left unknown the counts of its largest search.
+
+    The last search may have begun just before the limit, so its counts would say nothing about the design.
+    """
+    searches = [entry.statistics for entry in log if entry.statistics and _seeks_verdicts(entry)]
+    reported = report.statistics
+    largest = max(searches, key=lambda search: search.states, default=reported)
+    if largest.states <= reported.states:
         return report
-    largest = max(searches, key=lambda search: search.states)
-    statistics = replace(largest, complete=False, stopped=report.statistics.stopped)
-    return replace(report, statistics=statistics)
+
+    notes = report.notes
+    if reported.reductions:
+        notes = tuple(largest.reductions if n == reported.reductions else n for n in notes)
+    statistics = replace(largest, complete=False, stopped=stop)
+    return replace(report, statistics=statistics, notes=tuple(filter(None, notes)))
+
+
+def _seeks_verdicts(entry: LogEntry) -> bool:
+    """Return whether an attempt is a search for the verdicts, unlike random runs and explanations."""
+    is_explanation = entry.variant.startswith(LABELS) and entry.reason != "stuck"
+    return entry.reason != "random" and not is_explanation
 
 
 def _report_undecided(job: Job, options: Options, stop: str, seconds: float) -> Report:

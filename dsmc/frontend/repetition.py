@@ -51,14 +51,14 @@ def list_resent_kinds(program: Program) -> frozenset[str]:
     return frozenset(k for k in kinds if program.message(k).network is not NetworkKind.SYNCHRONOUS)
 
 
-def list_repeated_calls(program: Program, known: Collection[str]) -> frozenset[str]:
-    """Return the `RemoteCall` instances that may be called without end, including the `known` ones.
+def list_repeated_kinds(program: Program, known: Collection[str] = ()) -> frozenset[str]:
+    """Return the kinds of message that may be sent without end, including some that are `known` to be.
 
     Any timeout or loop counts, since a failed call can leave its condition as it was. So does the handler
     of a repeated message, such as the `serve` of a front end that calls a back end.
     """
     procs = {proc.name: proc for proc in program.procs}
-    repeated = {instance.request for instance in program.call_instances if instance.name in known}
+    repeated = set(known)
     for code in _list_repeated_code(program):
         repeated |= _list_sent_kinds(walk_with_calls(code.body, procs))
 
@@ -69,7 +69,7 @@ def list_repeated_calls(program: Program, known: Collection[str]) -> frozenset[s
         for kind, body in handlers:
             if kind in repeated:
                 repeated |= _list_sent_kinds(walk_with_calls(body, procs))
-    return frozenset(i.name for i in program.call_instances if i.request in repeated)
+    return frozenset(repeated)
 
 
 def _list_repeated_code(program: Program) -> Iterator[_RepeatedCode]:
@@ -96,9 +96,8 @@ def _list_handlers(code: RoleCode) -> Iterator[tuple[str, s.Block]]:
     for handler in code.handlers:
         yield handler.pattern.kind, handler.body
     for process in code.processes:
-        match process.body:
-            case (s.Receive([s.Arm(s.Pattern() as pattern)]),) if process.is_handler:
-                yield pattern.kind, process.body
+        if process.is_handler:
+            yield process.handled_kind, process.body
 
 
 def _walk_unanswered(block: s.Block, procs: Mapping[str, Proc]) -> Iterator[s.Statement]:

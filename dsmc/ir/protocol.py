@@ -13,7 +13,7 @@ from dsmc.ir.expr import FALSE, TRUE, Expr
 from dsmc.ir.faults import SERVERS
 from dsmc.ir.history import History, Promise
 from dsmc.ir.names import AT, DUE, FINISHED, prime_until_unused
-from dsmc.ir.stmt import Block, Pattern
+from dsmc.ir.stmt import Arm, Block, Pattern, Receive
 from dsmc.ir.system import (
     Action,
     EventDecl,
@@ -153,6 +153,14 @@ class Process(Node):
     def is_handler(self) -> bool:
         """Is it a handler that runs as a thread? Then its body is one `Receive` with one arm."""
         return self.is_task and self.action is None
+
+    @property
+    def handled_kind(self) -> str:
+        """The kind of message that it handles, or "" if it is no handler."""
+        match self.body:
+            case (Receive([Arm(Pattern() as pattern)]),) if self.is_handler:
+                return pattern.kind
+        return ""
 
 
 class Clock(Node):

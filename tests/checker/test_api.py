@@ -209,7 +209,7 @@ def test_a_note_says_when_no_allowance_is_left_for_advice(spec, monkeypatch):
     def refuse():
         raise MemoryError
 
-    monkeypatch.setattr("dsmc.checker.explanations.stage.use_allowance", refuse)
+    monkeypatch.setattr("dsmc.checker.explanations.stage.overtime", refuse)
     report = check(*load(spec(COUNTERS)), Options(limits=Limits(10)))
     assert sum(note.startswith("advice may be missing") for note in report.notes) == 1
     assert not report.interrupted

@@ -11,7 +11,7 @@ from dsmc.checker.explanations.smaller.dimensions import list_dimensions
 from dsmc.checker.inputs import endless_calls
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.engine.stop import Cause
-from dsmc.frontend.repetition import list_repeated_calls, list_resent_kinds
+from dsmc.frontend.repetition import list_resent_kinds
 from tests.support.common import ROOT, words
 
 OPTIONS = Options(threads=1, engine="python", handler_coverage=False)
@@ -139,7 +139,6 @@ def list_endless(job):
 
 def test_a_call_from_a_repeated_serve_is_repeated(spec):
     (job,) = load(spec(CHAIN))
-    assert list_repeated_calls(program_of(job), ()) == {"api", "inner"}
     assert list_endless(infer_endless_calls(job)) == {"api", "inner"}
 
 
@@ -158,7 +157,7 @@ def test_a_checkpoint_with_fewer_endless_instances_is_resumed(spec, tmp_path, mo
     (job,) = load(spec(CHAIN))
     options = Options(threads=1, handler_coverage=False, checkpoint=str(tmp_path / "saved"))
     with monkeypatch.context() as patch:
-        patch.setattr(endless_calls, "list_repeated_calls", lambda _, known: known)
+        patch.setattr(endless_calls, "list_repeated_kinds", lambda _, known: known)
         check(job, replace(options, limits=Limits(states=5)))
     assert list_endless(check(job, replace(options, resume=True)).job) == {"api"}
 

@@ -64,7 +64,7 @@ def advise(spec):
         used = replace(report.statistics.engine, name=engine)
         statistics = replace(report.statistics, stopped=stop, engine=used)
         attempts = (
-            LogEntry("initial", "", "", 30.0, statistics),
+            LogEntry("initial", "", "", 30.0, statistics, work=30.0),
             LogEntry(other, "", "", 30.0, report.statistics if other == "initial" else None),
         )
         slow = replace(report, statistics=statistics, attempts=attempts)

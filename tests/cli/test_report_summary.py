@@ -125,7 +125,7 @@ role Server {
 def test_a_range_error_is_blamed_only_for_what_it_leaves_unknown(run, prop, reason):
     report = run(RETRY + prop)
     assert (report.result("no_range_error").word, report.result("p").note) == ("violated", reason)
-    assert ("bound its retransmissions" in report_text(report)) == (reason == GROWS)
+    assert ("limit the repeats" in report_text(report)) == (reason == GROWS)
 
 
 WORK = "action work when n < 2 { n += 1 }"

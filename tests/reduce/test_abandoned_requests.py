@@ -299,8 +299,7 @@ def test_an_unknown_result_names_the_timeouts(spec, monkeypatch, call, is_named)
     report = check(*load(spec(text)), replace(OPTIONS, limits=Limits(20)))
     report = replace(report, unmeasured=("STEP", "N"), growth=())
     advice = explain_explosion(report).advice
-    assert advice[0].startswith("avoid timeouts of api: ") == is_named
-    assert ("waits forever" in advice[0]) == is_named
+    assert ("try `const SLOW_TIMEOUTS = 0` in `use api`" in advice[0]) == is_named
     assert f"lower {'N' if is_named else 'STEP or N'}: the gain was not measured" in advice
 
 

@@ -2,28 +2,31 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.aliases import forward
-from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
 from dsmc.checker.explanations.advice.next_steps import is_symbolic, list_next_steps
+from dsmc.checker.explanations.state_parts import StatePart, count_values
 from dsmc.checker.options import Explosion, Options, Report
 from dsmc.checker.review.walks import walk_by_action
 from dsmc.engine.machine import State
 from dsmc.engine.stop import Cause
+from dsmc.frontend.compile import unchosen
 from dsmc.ir import system as y
-from dsmc.ir.labels import label_variable
+from dsmc.ir.protocol import Program
 from dsmc.ir.width import has_wide_integer
 from dsmc.reduce.delays.leaping import add_leaps
+from dsmc.traces.runs.alike import find_queued_kinds
 
 #: A search that stopped with fewer states did not suffer from state explosion.
 LEAST_STATES = 10_000
-#: It still gets advice if its attempts took this long, unless the user has asked for so few states.
-_LEAST_SECONDS = 5.0
+#: It still gets advice after this much work, or a time limit of as many seconds, unless the user has asked
+#: for so few states.
+_LEAST_WORK = 5.0
 #: The sample ends at this many states or calls of an action.
 _SAMPLE_STATES = 1_500
 _SAMPLE_CALLS = 30_000
@@ -40,33 +43,40 @@ def explain_explosion(report: Report, options: Options = Options()) -> Explosion
     sample of the largest system that was searched, and are left out if the time for that runs out.
     """
     is_large = report.most_states >= LEAST_STATES or report.smaller
-    seconds = sum(entry.seconds for entry in report.attempts)
-    is_slow = seconds >= _LEAST_SECONDS and report.statistics.cause is not Cause.STATE_LIMIT
+    work = sum(entry.work for entry in report.attempts)
+    if report.statistics.cause is Cause.TIME_LIMIT:
+        work = max(work, options.limits.all_seconds)  # the solver's work is counted only in part
+    is_slow = work >= _LEAST_WORK and report.statistics.cause is not Cause.STATE_LIMIT
     if not (report.is_limited and report.is_compiled and (is_large or is_slow)):
         return None
+    sample: set[State] = set()
+    parts: list[StatePart] = []
+    with suppress(LimitReached, MemoryError):
+        sampler = _Sampler(_find_largest_system(report), omits_wide=is_symbolic(report))
+        sample = sampler.walk()
+        parts = sampler.count_values(sample, unchosen(report.job))[:_LISTED]
+
     faults = {
         growth.fault: round(growth.factor, 1) for growth in reversed(report.growth) if growth.fault
     }
-    explosion = Explosion(
-        sample=0,
-        values=(),
+    return Explosion(
+        sample=len(sample),
+        values=tuple((part.label, part.values) for part in parts),
         steps=0,
         faults=tuple(reversed(faults.items())),
-        advice=list_next_steps(report, options),
+        advice=list_next_steps(report, options, parts),
     )
+
+
+def _find_largest_system(report: Report) -> y.System:
+    """Return the system, perhaps a reduced one, of the largest search that a limit has stopped."""
     stopped_searches = [
         (entry.statistics.states, entry.too_large)
         for entry in report.attempts
         if entry.statistics and entry.too_large
     ]
-    _, largest_system = max(
-        stopped_searches, key=lambda search: search[0], default=(0, report.system)
-    )
-    with suppress(LimitReached, MemoryError):
-        sampler = _Sampler(largest_system, omits_wide=is_symbolic(report))
-        sample = sampler.walk()
-        explosion = replace(explosion, sample=len(sample), values=sampler.count_values(sample))
-    return explosion
+    _, system = max(stopped_searches, key=lambda search: search[0], default=(0, report.system))
+    return system
 
 
 class _Sampler:
@@ -77,20 +87,29 @@ class _Sampler:
     def walk(self) -> set[State]:
         """Return the distinct states of some random runs. With many actions, the runs are shorter."""
         count = len(self._machine.system.actions)
-        walks = walk_by_action(self._machine, range(count))
         most_steps = min(_SAMPLE_STATES, _SAMPLE_CALLS // (count or 1))
-        return set(islice(walks, most_steps))
+        schedules = [list(range(count)), *self._list_slow_receivers()]
+        sample: set[State] = set()
+        for actions in schedules:
+            walks = walk_by_action(self._machine, actions)
+            sample.update(islice(walks, most_steps // len(schedules)))
+        return sample
 
-    def count_values(self, sample: set[State]) -> tuple[tuple[str, int], ...]:
-        """Return the parts of the state that take the most values, each with the number of these."""
-        names_by_label = defaultdict(list)
-        for variable in self._machine.system.variables:
-            if not (self._omits_wide and has_wide_integer(variable.type)):
-                names_by_label[label_variable(variable)].append(variable.name)
-        states = list(map(self._machine.decode, sample))
-        counts = Counter[str]()
-        for label, names in names_by_label.items():
-            values = {tuple(state[name] for name in names) for state in states}
-            if len(values) > 1:
-                counts[label] = len(values)
-        return tuple(counts.most_common(_LISTED))
+    def _list_slow_receivers(self) -> Iterator[list[int]]:
+        """For each role that reads from FIFO links, yield the actions that are left if it never does.
+
+        A random run empties a queue about as fast as it fills it, but a search also meets the long queues.
+        """
+        system = self._machine.system
+        queued = find_queued_kinds(system)
+        origins = [action.origin for action in system.actions]
+        for role in dict.fromkeys(origin.role for origin in origins if origin.receives in queued):
+            yield [
+                n for n, origin in enumerate(origins) if origin.role != role or not origin.receives
+            ]
+
+    def count_values(self, sample: set[State], program: Program) -> list[StatePart]:
+        """Return the parts of the state that vary in a sample, those with the most values first."""
+        variables = self._machine.system.variables
+        listed = (v for v in variables if not (self._omits_wide and has_wide_integer(v.type)))
+        return count_values(listed, list(map(self._machine.decode, sample)), program)

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
-from dsmc.base.limits import enforce, use_allowance
+from dsmc.base.limits import enforce, overtime, use_allowance
 from dsmc.base.phases import PhaseClock
 from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
@@ -12,8 +15,9 @@ from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, cause_of
 
-#: The time for explaining a state explosion, after the limit of the check.
-_EXPLAIN_SECONDS = 1.0
+#: Advice takes a fixed number of steps, and usually under a second. This ends it if a single step is slow.
+_MOST_SECONDS = 8.0
+_URGENT_STOPS = (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY, Cause.INTERRUPTED)
 _NO_ADVICE = "advice may be missing, because the time or memory for it ran out"
 
 
@@ -47,21 +51,36 @@ def add_proved_facts(report: Report, runner: Runner) -> Report:
 
 def _add_advice(report: Report, options: Options) -> Report:
     """Explain why a result is unknown, or why the search was stopped."""
-    memory = options.limits.memory
     if report.is_compiled and any(one.verdict is Verdict.UNKNOWN for one in report.results):
         from dsmc.checker.explanations.advice.refusals import explain_refusals, explain_ticks
 
-        with catch_stop() as caught, use_allowance(), enforce(_EXPLAIN_SECONDS, memory):
+        with catch_stop() as caught, _make_time_for_advice(report, options):
             report = replace(report, notes=(*report.notes, *explain_ticks(report, options)))
         report = replace(report, notes=(*report.notes, *explain_refusals(report)))
         report = _note_stopped_advice(report, caught.reason)
     if report.is_limited:
         from dsmc.checker.explanations.explosion import explain_explosion
 
-        with catch_stop() as caught, use_allowance(), enforce(_EXPLAIN_SECONDS, memory):
+        with catch_stop() as caught, _make_time_for_advice(report, options):
             report = replace(report, explosion=explain_explosion(report, options))
         report = _note_stopped_advice(report, caught.reason)
     return report
+
+
+@contextmanager
+def _make_time_for_advice(report: Report, options: Options) -> Iterator[None]:
+    """Let advice run after a limit.
+
+    The allowance for optional work may be used up by now, the sooner the busier the machine is. So advice is
+    held to it only after Ctrl-C or a lack of memory.
+    """
+    stops = (report.statistics.stopped, *(result.note for result in report.results))
+    is_urgent = report.interrupted or any(cause_of(stop) in _URGENT_STOPS for stop in stops)
+    with (
+        use_allowance() if is_urgent else overtime(),
+        enforce(_MOST_SECONDS, options.limits.memory),
+    ):
+        yield
 
 
 def _note_stopped_advice(report: Report, stop: str) -> Report:

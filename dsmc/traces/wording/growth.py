@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
 from itertools import chain
 
 from dsmc.backends.python.events import MessageEvent, Received, Sent
@@ -40,11 +39,12 @@ def describe(machine: PythonMachine, pump: Pump) -> str:
     said = "; ".join(
         f"`{who!s}` sends {', '.join(dict.fromkeys(what))}" for who, what in sent.items() if what
     )
-    copied = dict.fromkeys(chain.from_iterable(_messages(step, "duplicate") for step in steps))
     again = "this step" if len(steps) == 1 else f"these {len(steps)} steps"
+    copied = _name_copied(steps)
+    reason = f", because {copied} may be delivered any number of times" if copied else ""
     return (
         f"The number of messages in flight is unbounded: {said}. After step {pump.start}, {again} can"
-        f" repeat forever{_help(copied)}"
+        f" repeat forever{reason}."
     )
 
 
@@ -54,10 +54,25 @@ def _messages(step: TracedStep, kind: str) -> list[str]:
     return [show(event.message_type, event.content) for event in events if event.kind == kind]
 
 
-def _help(copied: Iterable[str]) -> str:
-    if names := ", ".join(copied):
-        return f", because {names} may be delivered any number of times. Give `duplicate` a limit."
+def _name_copied(steps: list[TracedStep]) -> str:
+    """Return the messages that arrive as copies in some steps."""
+    copied = chain.from_iterable(_messages(step, "duplicate") for step in steps)
+    return ", ".join(dict.fromkeys(copied))
+
+
+def advise(machine: PythonMachine, pump: Pump) -> str:
+    """Return the sentence that says how to end the growth, for when no abstraction can decide the spec."""
+    if _name_copied(_repeated(machine, pump)):
+        return "Give `duplicate` a limit."
+
+    system = machine.system
+    requests = {system.variable(calls.requests).subject for calls in system.private_calls}
+    if requests & kinds(machine, pump):
+        return (
+            "Each call that times out leaves its request in flight."
+            " `SLOW_TIMEOUTS` limits the timeouts that no fault causes."
+        )
     return (
-        ". Make the sender wait for a reply, bound its retransmissions, or make the receiver discard"
-        " stale messages."
+        "If that leaves a property unknown, limit the repeats with a counter,"
+        " which leaves out the runs that have more."
     )

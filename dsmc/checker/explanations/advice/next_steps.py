@@ -5,15 +5,17 @@ from __future__ import annotations
 import math
 import re
 import shlex
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
 from dsmc.base.limits import LimitReached
 from dsmc.base.source import Span
 from dsmc.checker.details.configuration import format_flags, write_overrides
 from dsmc.checker.explanations.advice.durations import advise_on_durations
+from dsmc.checker.explanations.advice.links import advise_on_links
 from dsmc.checker.explanations.advice.refusals import advise_on_refusals
 from dsmc.checker.explanations.advice.timeouts import advise_on_timeouts, find_bounds
+from dsmc.checker.explanations.state_parts import StatePart
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry
 from dsmc.engine.outcome import Verdict
@@ -35,25 +37,29 @@ _LEAST_GAIN = 1.2
 _MOST_NAMES = 8
 
 
-def list_next_steps(report: Report, options: Options) -> tuple[str, ...]:
+def list_next_steps(
+    report: Report, options: Options, parts: Sequence[StatePart] = ()
+) -> tuple[str, ...]:
     """Return a few hints on what to try after a limit has left a property unknown.
 
     There are three kinds: check the same instance more cheaply, make it smaller, or use another command. The
-    first kind leads, because a smaller instance may lack the bug.
+    first kind leads, because a smaller instance may lack the bug. Before all of them comes a line that keeps
+    messages from piling up. `parts` are the parts of the state that vary most.
     """
-    timeouts: list[str] = []
+    repeats: list[str] = []
     durations: list[str] = []
     constants = report.unmeasured
     with suppress(LimitReached, MemoryError):
+        timeouts = list(advise_on_timeouts(report))
+        repeats += [*timeouts, *advise_on_links(report, parts)]
         durations += advise_on_durations(report.job)
-        timeouts += advise_on_timeouts(report.job, report.system)
         if timeouts:  # the requests pile up with the number of calls, whatever their contents
             bounds = find_bounds(report.job)
             constants = tuple(name for name in constants if name in bounds)
 
     same_instance = [
+        *repeats,
         *_advise_on_options(report, options),
-        *timeouts,
         *_advise_on_properties(report),
         *advise_on_refusals(report),
         *advise_on_symmetry(report.job, report.system),
@@ -205,14 +211,17 @@ def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
     """
     # The symbolic engine does not enumerate a wide range, so narrowing it would not help.
     wide = _list_wide_constants(report) if is_symbolic(report) else []
+    omitted = {*wide, *dict(report.timeout_budgets or ())}  # those budgets have a hint of their own
     growth = [
-        value for value in report.growth if value.factor >= _LEAST_GAIN and value.name not in wide
+        value
+        for value in report.growth
+        if value.factor >= _LEAST_GAIN and value.name not in omitted
     ]
     lines = [
         f"lower {value.label}: {value.step} it multiplies the states by {value.text}"
         for value in growth
     ]
-    if unmeasured := [name for name in constants if name not in wide]:
+    if unmeasured := [name for name in constants if name not in omitted]:
         first_fault = next((n for n, value in enumerate(growth) if value.fault), len(growth))
         lines.insert(first_fault, f"lower {' or '.join(unmeasured)}: the gain was not measured")
     return lines

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Node
+from dsmc.checker.options import Report
 from dsmc.checker.review.walks import walk_by_action
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
@@ -16,10 +17,8 @@ from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import types as t
 from dsmc.ir.names import NETWORK
 from dsmc.ir.protocol import MessageDecl
-from dsmc.ir.system import System
 from dsmc.reduce.delays.leaping import add_leaps
 
-_LIBRARY = "prelude/std/rpc.dsm"
 #: If fewer requests can outlive their calls at once, they are probably not the cause.
 _LEAST_REQUESTS = 2
 _SAMPLE_STATES = 200
@@ -27,32 +26,51 @@ _SAMPLE_STATES = 200
 _BOUNDING = ("condition", "when", "where", "domain", "count", "threads", "after", "duration")
 
 
-def advise_on_timeouts(job: Job, system: System) -> Iterator[str]:
-    """Yield advice for each `RemoteCall` whose requests can pile up because calls time out."""
-    declared = (
-        message for message in unchosen(job).messages if message.span.source.name == _LIBRARY
-    )
-    requests = [message for message in declared if message.kind.name == f"{message.instance}.Call"]
-    if not requests:
+def advise_on_timeouts(report: Report) -> Iterator[str]:
+    """Yield the line that limits the timeouts of slow calls, if that is known or likely to give a verdict.
+
+    It is known if a smaller instance with that budget holds. Otherwise the line is offered where abandoned
+    requests pile up, unless the check has tried it in vain.
+    """
+    if report.timeout_budgets:
+        yield f"the unknown properties hold with {_describe_budgets(report.timeout_budgets)}"
+    elif report.timeout_budgets is None and (names := list(_list_piling_up(report))):
+        budgets = [(f"{name}.SLOW_TIMEOUTS", 0) for name in names]
+        yield f"a call that times out leaves its request in flight, so try {_describe_budgets(budgets)}"
+
+
+def _describe_budgets(budgets: Sequence[tuple[str, int]]) -> str:
+    """Return the lines that set some constants `SLOW_TIMEOUTS`, and the runs that they leave out."""
+    lines = []
+    for constant, budget in budgets:
+        instance, _, member = constant.rpartition(".")
+        lines.append(f"`const {member} = {budget}` in `use {instance}`")
+    has_timeouts = any(budget for _, budget in budgets)
+    calls = "more calls time out" if has_timeouts else "a call times out"
+    return f"{' and '.join(lines)}; that leaves out the runs in which {calls} without a fault"
+
+
+def _list_piling_up(report: Report) -> Iterator[str]:
+    """Yield each `RemoteCall` that could have a budget of timeouts, and whose abandoned requests pile up."""
+    program = unchosen(report.job)
+    instances = [i for i in program.call_instances if not i.is_timed and i.slow_timeouts != 0]
+    if not instances:
         return
+    system = report.system
     machine = build_machine(add_leaps(system))
-    for request in requests:
+    for instance in instances:
         # With a server that is slow, and no fault, only a timeout ends a call.
         origins = enumerate(action.origin for action in system.actions)
         without_server_or_faults = [
             number
             for number, origin in origins
-            if origin.kind.is_own and origin.receives != request.kind.name
+            if origin.kind.is_own and origin.receives != instance.request
         ]
         walks = walk_by_action(machine, without_server_or_faults)
         states = map(machine.decode, islice(walks, _SAMPLE_STATES))
+        request = program.message(instance.request)
         if any(_count_abandoned(request, state) >= _LEAST_REQUESTS for state in states):
-            yield (
-                f"avoid timeouts of {request.instance}: a call that times out leaves its request in flight,"
-                " to run at any later time; `call_and_wait` without retries leaves none,"
-                " but waits forever after a lost message or a crash of the server,"
-                " so use it only without those faults"
-            )
+            yield instance.name
 
 
 def find_bounds(job: Job) -> set[str]:

@@ -83,6 +83,12 @@ def exceeds_calls(instance: SmallerInstance) -> bool:
     return any(limits_calls(result.prop) for result in instance.violations)
 
 
+def proves_all(instance: SmallerInstance, names: Container[str]) -> bool:
+    """Return whether an instance is decided, and none of the named properties is violated in it."""
+    named = (result for result in instance.results if result.name in names)
+    return instance.is_decided and not any(r.verdict is Verdict.VIOLATED for r in named)
+
+
 def omit_decided(found: SmallerInstance, decided: Container[str]) -> SmallerInstance:
     """Drop the results of the properties that are decided in the requested instance."""
     return _with_results(found, (r for r in found.results if r.name not in decided))

@@ -1,0 +1,54 @@
+"""Points to the FIFO link in which old heartbeats wait, and says how to empty it.
+
+Example: a node reports its clock forever. The link then holds any rising sequence of reports, and merging
+identical messages does not help. A `synchronous` message is handled as it is sent, so it never waits.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.checker.explanations.state_parts import Link, StatePart
+from dsmc.checker.options import Report
+from dsmc.checker.plan.variants.approximations import list_kinds
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.repetition import list_repeated_kinds
+from dsmc.ir.system import System
+from dsmc.traces.runs.alike import find_queued_kinds
+
+
+def advise_on_links(report: Report, parts: Sequence[StatePart]) -> Iterator[str]:
+    """Yield advice for the first of some parts that is a link in which a repeated kind of message waits."""
+    for part in parts:
+        if not (part.link and part.waiting_kinds):
+            continue
+        if heartbeats := part.waiting_kinds & list_repeated_kinds(unchosen(report.job)):
+            kinds = _add_neighbours(report.system, heartbeats)
+            yield (
+                f"old {_quote(heartbeats)} messages wait on their way from {part.link.sender}"
+                f" to {part.link.receiver}: declare {_quote(kinds)} `synchronous`;"
+                " that leaves out the runs in which they are delayed"
+            )
+            return
+
+
+def _add_neighbours(system: System, kinds: frozenset[str]) -> frozenset[str]:
+    """Add the kinds that share a link with these. A synchronous message would overtake them."""
+    links = {kind: _list_links(system, kind) for kind in find_queued_kinds(system)}
+    size = 0
+    while len(kinds) > size:  # until a fixed point
+        size = len(kinds)
+        used = {link for kind in kinds for link in links[kind]}
+        kinds |= {kind for kind in links if links[kind] & used}
+    return kinds
+
+
+def _list_links(system: System, kind: str) -> set[Link]:
+    """Return the links from each role that sends a kind of message to each that receives it."""
+    senders = {a.origin.role for a in system.actions if kind in list_kinds(a, "send")}
+    receivers = {a.origin.role for a in system.actions if a.origin.receives == kind}
+    return {Link(sender, receiver) for sender in senders for receiver in receivers}
+
+
+def _quote(kinds: frozenset[str]) -> str:
+    return " and ".join(f"`{kind}`" for kind in sorted(kinds))

@@ -1,0 +1,106 @@
+"""An unknown result of a design that repeats has true counts, names the cause, and offers a line."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from dsmc import Limits, Options, check, load
+from dsmc.base.frozen import replace
+from dsmc.checker.limited import show_largest_search
+from dsmc.checker.results import LogEntry
+from dsmc.engine.stop import time_limit
+from dsmc.reports.commands.check import report_text
+from tests.support.common import words
+
+OPTIONS = Options(threads=1, engine="python", handler_coverage=False, limits=Limits(states=2_000))
+HEARTBEATS = """network fifo
+message Heartbeat(time: 0..12) MODE
+message Update MODE
+message Hello
+role Site {
+  var now: 0..12 = 0
+  on start { send Update to Remote; send Hello to Log }
+  timeout beat when now < 12 { now += 1; either { send Heartbeat(now) to Remote } or { skip } }
+}
+role Remote { var heard: 0..12 = 0; on Heartbeat(time) { heard := time }; on Update { skip } }
+role Log { on Hello { skip } }
+invariant behind { Remote.heard <= Site.now }
+"""
+CALLS = """import "std/rpc.dsm"
+use api: RemoteCall<Client, Server, 1..5, bool> { const WORKERS = 2; BUDGET }
+role Client { process { for n in 1..5 { let answer = api.call(Server, n) } } }
+role Server {
+  var last: 0..5 = 0
+  on api.serve(_, n) { last := n; last := 0; return true }
+}
+invariant low { Server.last <= 5 }
+"""
+
+
+@pytest.fixture(autouse=True)
+def explain_small_searches(monkeypatch):
+    monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
+
+
+@pytest.mark.slow
+def test_the_advice_on_old_heartbeats_leads_to_a_verdict(spec):
+    report = check(*load(spec(HEARTBEATS.replace("MODE", ""))), OPTIONS, on_smaller=None)
+    assert report.explosion.values[0][0] == "Heartbeat, Update messages from Site to Remote"
+    assert "declare `Heartbeat` and `Update` `synchronous`" in report.explosion.advice[0]
+
+    followed = check(*load(spec(HEARTBEATS.replace("MODE", "synchronous"))), OPTIONS)
+    assert words(followed) == {"behind": "holds"}
+
+
+def test_a_link_without_repeated_messages_gets_no_such_advice(spec):
+    text = HEARTBEATS.replace("MODE", "").replace("timeout beat", "action beat")
+    report = check(*load(spec(text)), replace(OPTIONS, limits=Limits(20)), on_smaller=None)
+    assert not any("synchronous" in hint for hint in report.explosion.advice)
+
+
+@pytest.mark.slow
+def test_the_largest_budget_of_timeouts_that_holds_is_the_advice(spec):
+    report = check(*load(spec(CALLS.replace("BUDGET", ""))), OPTIONS)
+    assert report.explosion.values[0][0] == "the threads of `api.serve` on Server"
+    ((_, budget),) = report.timeout_budgets
+    line = f"const SLOW_TIMEOUTS = {budget}"
+    assert budget > 0
+    assert f"hold with `{line}` in `use api`; that leaves out" in report.explosion.advice[0]
+
+    followed = check(*load(spec(CALLS.replace("BUDGET", line))), OPTIONS)
+    assert words(followed)["low"] == "holds"
+
+
+@pytest.mark.slow
+def test_a_budget_that_was_tried_in_vain_is_not_advised(spec):
+    counter = "var k: 0..5000 = 0\naction up when k < 5000 { k += 1 }\ninvariant few { k <= 5000 }"
+    report = check(*load(spec(CALLS.replace("BUDGET", "") + counter)), OPTIONS)
+    assert report.timeout_budgets == ()
+    assert not any("const SLOW_TIMEOUTS" in hint for hint in report.explosion.advice)
+
+
+def test_the_counts_are_those_of_the_largest_search(spec):
+    report = check(*load(spec(HEARTBEATS.replace("MODE", ""))), replace(OPTIONS, limits=Limits(5)))
+
+    def log(reason, variant, states):
+        return LogEntry(reason, "", variant, 1.0, replace(report.statistics, states=states))
+
+    attempts = [
+        log("initial", "", 100),
+        log("static_reductions", "requests resent at any time", 700),
+        log("random", "", 9_000),
+        log("initial", "fault analysis", 9_000),
+    ]
+    statistics = show_largest_search(report, attempts, time_limit(45)).statistics
+    assert (statistics.states, statistics.stopped) == (700, time_limit(45))
+
+
+def test_advice_needs_nothing_of_the_allowance(spec, monkeypatch):
+    """Smaller instances use it up on a busy machine."""
+    monkeypatch.setattr(
+        "dsmc.checker.explanations.stage.use_allowance", Mock(side_effect=MemoryError)
+    )
+    job = load(spec(HEARTBEATS.replace("MODE", "")))[0]
+    report = check(job, replace(OPTIONS, limits=Limits(20)), on_smaller=None)
+    assert "to try next" in report_text(report)
+    assert "advice may be missing" not in report_text(report)
