@@ -21,7 +21,7 @@ from dsmc import Limits, Options, Report, Verdict, check, load
 from dsmc.checker.plan.schedule import Kind, Share, list_shares
 from dsmc.engine.stop import Cause
 from dsmc.frontend.lower import PASSES
-from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 
 _BENCH = Path(__file__).parents[1]
 #: With equal verdicts, a mechanism must improve a figure by this factor.
@@ -39,6 +39,7 @@ class Mechanism:
     #: The limit of states. Without one, the check gets a time limit and two threads.
     states: int | None = None
     reductions: Reductions = Reductions()  # noqa: RUF009 - immutable
+    is_strict: bool = False
 
 
 def _edit_schedule(*kinds: Kind, **fields: Any) -> dict[str, object]:
@@ -70,6 +71,7 @@ _PAXOS = Case(
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
 _SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
+_MATRIX_CLOCK = Case("matrix_clock", _BENCH / "side_work/matrix_clock.dsm", body="expect all hold")
 _FIRST_RUNS = {"dsmc.search.native.space.NativeSpace._may_take_nearest": lambda *_: False}
 MECHANISMS = (
     Mechanism(
@@ -199,6 +201,26 @@ MECHANISMS = (
         states=120_000,
     ),
     Mechanism(
+        "fresh messages",
+        {"dsmc.checker.strategies.stuck.fresh.may_apply": lambda *_: False},
+        _MATRIX_CLOCK,
+        states=150_000,
+    ),
+    Mechanism(
+        "saturation without records",
+        {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},
+        _MATRIX_CLOCK,
+        states=30_000,
+        reductions=at_once(Reductions()),
+    ),
+    Mechanism(
+        "a budget for the test of vacuity",
+        {"dsmc.checker.review.table.VACUITY_WORK": None},
+        Case("resting_members", _BENCH / "side_work/resting_members.dsm", body="expect all hold"),
+        states=2_000_000,
+        is_strict=True,
+    ),
+    Mechanism(
         "specialised components",
         {
             "dsmc.frontend.lower.PASSES": tuple(
@@ -302,10 +324,14 @@ def _check(name: str, seconds: float, folder: Path, is_enabled: bool) -> Run:
     case, states = mechanism.case, mechanism.states
     (job,) = (job for job in load(case.write(folder)) if job.name == case.model)
     limits = Limits(states=states) if states else Limits(seconds=seconds)
+    options = Options(
+        limits=limits,
+        threads=1 if states else 2,
+        reductions=mechanism.reductions,
+        fail_on_caveats=mechanism.is_strict,
+    )
     with nullcontext() if is_enabled else disable(mechanism):
-        report = check(
-            job, Options(limits=limits, threads=1 if states else 2, reductions=mechanism.reductions)
-        )
+        report = check(job, options)
     is_wrong = any(not surprise.unknown for surprise in report.surprises)
     decided = sum(result.verdict is not Verdict.UNKNOWN for result in report.results)
     return Run(
