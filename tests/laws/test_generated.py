@@ -1,11 +1,12 @@
 """The laws hold on a seeded sample of generated specs. `make fuzz` tries many more."""
 
+from tests.support.common import is_many_profile
 from tests.support.laws.table import LAWS
 from tests.support.laws.tally import Tally
 from tests.support.laws.trial import BASELINE, try_source
 
 #: Each spec draws a few laws, so specs are added until there are enough comparisons.
-FEWEST_SPECS, MOST_SPECS, COMPARISONS = 14, 40, 50
+FEWEST_SPECS, MOST_SPECS, COMPARISONS = (14, 40, 50) if is_many_profile() else (4, 40, 25)
 
 
 def test_laws_hold_on_generated_specs():

@@ -8,7 +8,8 @@ from tests.support.laws.trial import run_trial
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
-CASES = [
+#: The specs in `tests/data/laws/disagreements/` on which a law once failed.
+DISAGREEMENTS = [
     ("needs", "needs_range_error"),
     ("property", "observer_selection"),
     ("side-check", "observer_side_check"),
@@ -42,14 +43,41 @@ CASES = [
     ("library-name", "variant_false_holds"),
     ("library-members", "caught_database_error"),
 ]
+#: The laws that use the example of another law.
+BORROWED = {
+    "capped-steps": "declared-punctuality",
+    "clauses": "saga-starts",
+    "component-budget": "declared-punctuality",
+    "excuses": "saga-starts",
+    "merged-steps": "declared-punctuality",
+    "merged-work": "availability",
+    "nonblocking": "marked-ghosts",
+    "respelled-warnings": "marked-ghosts",
+    "reused-numbers": "expanded-calls",
+    "shared-search": "real-width",
+    "specialised": "marked-ghosts",
+    "zones": "delay-step",
+}
 
 
-@pytest.mark.parametrize(("law", "name"), CASES)
+def list_cases():
+    """Yield each law with a name in the corpus. One that never failed gets an example."""
+    for law, name in DISAGREEMENTS:
+        yield law, f"disagreements/{name}"
+
+    files = corpus.list_files()
+    for law in sorted(LAWS.keys() - dict(DISAGREEMENTS).keys()):
+        own = f"examples/{BORROWED.get(law, law)}"
+        yield law, own if own in files else "examples/common"
+
+
+@pytest.mark.required
+@pytest.mark.parametrize(("law", "name"), list(list_cases()))
 def test_law_holds(law, name):
-    (spec,) = corpus.list_small_specs(f"disagreements/{name}")
+    (spec,) = corpus.list_small_specs(name)
     trial = run_trial(spec, [LAWS[law]], seed=1)
     assert trial.list_failures() == []
-    assert any(outcome.agrees for outcome in trial.outcomes[law])
+    assert any(outcome.agrees for outcome in trial.outcomes[law]), "it needs another example"
 
 
 def test_the_interpreter_lets_a_process_receive_before_on_start():
