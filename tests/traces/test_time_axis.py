@@ -6,6 +6,7 @@ import pytest
 
 from dsmc.checker.api import Options, check, load
 from dsmc.traces.story.tail import take_tail
+from tests.support.common import if_many
 from tests.support.explanations import find_trace
 from tests.support.geometry import find_collisions
 from tests.support.golden import ROOT
@@ -269,7 +270,7 @@ invariant p { Store.runs <= 1 }""")
     ("name", "bars"),
     [
         ("ha_loop", {"ttl = 30, until t=30", "sleep 10, until t=10", "timeout 10, until t=20"}),
-        ("lease_election", {"leading = 20, due at t=20", "leading = 6"}),
+        *if_many(("lease_election", {"leading = 20, due at t=20", "leading = 6"})),
         ("etcd_lock", {"lease[Client.2] = 5, until t=5"}),
     ],
 )
