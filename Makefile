@@ -9,7 +9,7 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 COMPILE := $(BIN)/python -m compileall -q -j 0 dsmc
 # Otherwise every process that a test starts would compile each edited module again.
 unexport PYTHONDONTWRITEBYTECODE
-PYTEST := $(BIN)/python -m pytest -n auto --dist worksteal
+PYTEST := $(BIN)/python -m pytest -n auto --dist worksteal $(if $(RECORD_TIMES),--record-times)
 
 # Stamps: what is installed in .venv.
 MADE := $(VENV)/stamp-made
@@ -22,16 +22,16 @@ help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
 	@echo "make test            run the quick tests (about two minutes)"
 	@echo "make test-slow       run the other tests and models"
-	@echo "make test-all        run both (up to two hours on two cores)"
-	@echo "make test-ci         run what CI runs after the quick tests [SHARE=n]"
+	@echo "make test-all        run both (over an hour on two cores)"
+	@echo "make test-ci         run every other test function, with a share of its cases [SHARE=n]"
 	@echo "make test-changed    run the tests of the packages that you changed, for ten CPU minutes [BASE=commit]"
-	@echo "make test-times      record the CPU time of each test, for the budget of CI [TESTS=paths]"
+	@echo "make test-times      run all tests, and record their CPU times for the budget of CI [TESTS=paths]"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
 	@echo "make golden          regenerate counterexamples/ and tests/golden/"
 	@echo "make docs            regenerate the manual's tables and example output"
 	@echo "make fuzz            test reductions, lowering and the laws on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
-	@echo "make test-many       run every test, with many random examples (hours)"
+	@echo "make test-many       run every test, with all cases and many random examples (hours)"
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
 	@echo "make bench           run the benchmarks and update their pages (several hours)"
@@ -102,12 +102,9 @@ golden: $(DEV)
 	$(BIN)/python -m tests.support.golden
 
 bench: $(DEV)
-	$(BIN)/python -m bench.speed
 	$(BIN)/python -m bench.start
-	$(BIN)/python -m bench.lsp
 	$(BIN)/python -m bench.watch
 	$(BIN)/python -m bench.peers --limit 60
-	$(BIN)/python -m bench.reductions --limit 60
 	$(BIN)/python -m bench.reductions.ablation
 	$(BIN)/python -m bench.reductions.retries
 	$(BIN)/python -m bench.liveness --limit 60 --runs 3
@@ -141,7 +138,6 @@ bench-release: $(DEV)
 
 bench-all: $(DEV)
 	$(BIN)/python -m bench.peers --all --runs 2
-	$(BIN)/python -m bench.reductions --all --runs 2
 	$(BIN)/python -m bench.liveness --all --runs 2
 
 bench-cluster: $(DEV)

@@ -46,6 +46,7 @@ PLAIN = Options(
 REDUCED = replace(PLAIN, reductions=Reductions(after=0))
 WORKER_MEMORY = 500 << 20
 KILLS = 20
+PARTITIONS = (4, 16, 64)
 
 
 def load_peer(name: str, constant: str) -> Job:
@@ -135,16 +136,21 @@ def kill_workers() -> Iterator[bool]:
             )
 
 
+#: How to load each job whose traffic is measured, and its property.
+TRAFFIC_CASES = (
+    (partial(load_peer, "twophase", "N=8"), "consistent"),
+    (partial(load_model, "paxos", "forgets"), "agreement"),
+)
+
+
 def measure_traffic() -> Iterator[bool]:
     """Bytes sent and load balance, with all partitions in this process."""
-    for job, name in (
-        (load_peer("twophase", "N=8"), "consistent"),
-        (load_model("paxos", "forgets"), "agreement"),
-    ):
+    for load_job, name in TRAFFIC_CASES:
+        job = load_job()
         local = check(job, replace(PLAIN, properties=(name,), to_the_end=True)).statistics
         system = compile_job(job, (name,))
         model = Model(system, generate(system, Layout(system)), frozenset(), compiler="cc")
-        for count in 4, 16, 64:
+        for count in PARTITIONS:
             sizes, sent, slowest = search_in_process(model, count)
             states = sum(sizes)
             print(

@@ -53,11 +53,11 @@ def read_costs() -> dict[str, Costs]:
     return {name: Costs(**counts) for name, counts in recorded.items()}
 
 
-def record_costs() -> None:
+def main() -> None:
     """Measure each check, and write the record."""
     counts = {name: measure_check(name)._asdict() for name in CHECKS}
     FILE.write_text(json.dumps(counts, indent=2) + "\n", "utf-8")
 
 
 if __name__ == "__main__":
-    record_costs()
+    main()

@@ -119,16 +119,19 @@ def find_bugs(program: str, bugs: list[str], seed: int) -> Findings:
 
 
 @click.command()
+@click.option("--only", default="", metavar="REGEX", help="The programs to test.")
 @click.option("--output", type=Path, default=FOLDER / "RESULTS.md")
-def main(output: Path) -> None:
+def main(only: str, output: Path) -> None:
     """Update the results page, and fail if a seed finds too few bugs."""
     if not shutil.which("node"):
         click.echo("skipped: `node` is not on the PATH")
         return
     gc.set_threshold(500_000)  # as the command line does
     others, rows, totals, failed = Others(), [], dict.fromkeys(_SEEDS, 0), []
+    programs = [program for program in _PROGRAMS if re.search(only, program)]
     for seed in _SEEDS:
-        for program, (_, _, required) in _PROGRAMS.items():
+        for program in programs:
+            required = _PROGRAMS[program].required
             bugs = list_bugs(program)
             found, seconds = find_bugs(program, bugs, seed)
             if "" in found:
@@ -140,7 +143,7 @@ def main(output: Path) -> None:
             if len(found) < required:
                 failed.append(f"{program} with seed {seed}")
             click.echo("  ".join(rows[-1]))
-    planted = sum(len(list_bugs(program)) for program in _PROGRAMS)
+    planted = sum(len(list_bugs(program)) for program in programs)
     summary = ", ".join(f"{count} with seed {seed}" for seed, count in totals.items())
     body = [f"Found, of {planted} bugs: {summary}.", "", *table(_COLUMNS, rows, texts=2)]
     put(

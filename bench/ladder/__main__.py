@@ -132,7 +132,7 @@ def _parse_arguments() -> argparse.Namespace:
         "Row names begin with protocol, design, study, larger, production, bug, style, liveness, "
         "untuned, core, spin or throughput, as in --only 'protocol (raft|paxos)'. If --only also "
         "matches the word flags, long checks are repeated with hand-picked flags. The groups protocol, "
-        "larger, production and spin go to bench/RESULTS.md, and the rest to bench/ladder/RESULTS.md.",
+        "larger, production and spin go to bench/RESULTS.md, and the rest to out/ladder.md.",
     )
     parser.set_defaults(output=None)
     add = parser.add_argument

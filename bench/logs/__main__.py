@@ -20,9 +20,13 @@ from bench.peers.page import digits, put, render_section, table
 
 ROOT = Path(__file__).resolve().parents[2]
 RECORDING = ROOT / "tests/data/logs/long"
+ETCD_SHARES = (0.1, 1)
+SKEWS = ("1s", "any")
 #: A tenth of a ladder budget, and what ten times the events may cost.
 MAX_SECONDS, MAX_RATIO = 8, 15
 SAGA = ROOT / "tests/data/logs/saga"
+#: Only the orders whose ids start with this are used.
+SAGA_PREFIX = ""
 #: What the saga may cost compared with etcd, and what ten times the orders may cost.
 MAX_SAGA_RATIO, MAX_ORDERS_RATIO = 3, 12
 
@@ -67,6 +71,7 @@ def write_copies(folder: Path, copies: int) -> list[Path]:
             for p in rotated
             for line in gzip.decompress(p.read_bytes()).splitlines()
         ]
+        records = [one for one in records if one.get("order", SAGA_PREFIX).startswith(SAGA_PREFIX)]
         paths.append(folder / f"{service}.jsonl")
         with paths[-1].open("w", encoding="utf-8") as file:
             for copy, record in product(range(copies), records):
@@ -144,13 +149,13 @@ def measure(options: list[str], write: Callable[[Path], list[Path]]) -> Measurem
 def main() -> None:
     """Write the section, and fail if a target is missed."""
     wanted, others = page_parser("bench.logs", "Measure log validation.").parse_args(), Others()
-    rows = {skew: (measure_etcd(0.1, skew), measure_etcd(1, skew)) for skew in ("1s", "any")}
+    rows = {skew: [measure_etcd(share, skew) for share in ETCD_SHARES] for skew in SKEWS}
     few, many = measure_saga(1), measure_saga(10)
     flat, shop = measure_shop()
     labelled = {
         **{f"etcd, `--skew {skew}`": pair for skew, pair in rows.items()},
-        "saga, `--skew 1s`": (few, many),
-        "outbox, `--skew 100ms`": (flat, shop),
+        "saga, `--skew 1s`": [few, many],
+        "outbox, `--skew 100ms`": [flat, shop],
     }
     cells = [
         [name, *(f"{digits(small)} → {digits(large)}" for small, large in zip(*pair, strict=True))]

@@ -21,8 +21,10 @@ def compile_all(spec: str, constants: tuple[str, ...], properties: tuple[str, ..
     """The code of the model and of the search."""
     (job,) = load(Path(spec), Overrides(constants, None))
     system = probed(compile_job(job, properties)).system  # as `dsmc check` looks at it
-    build.order(build.search_text(), build.SEARCH_FLAGS).library()
-    build.order(generate(system, Layout(system)), build.MODEL_FLAGS).library()
+    model_text = generate(system, Layout(system))
+    for text, flags in (build.search_text(), build.SEARCH_FLAGS), (model_text, build.MODEL_FLAGS):
+        if not build.ready(text, flags):
+            build.order(text, flags).library()
 
 
 if __name__ == "__main__":

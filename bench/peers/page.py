@@ -11,8 +11,10 @@ MAIN_PAGE = Path(__file__).parents[1] / "RESULTS.md"
 
 
 def locate_page(module: str) -> Path:
-    """Return the page in the folder of a benchmark, such as `bench.reductions.ablation`."""
-    return MAIN_PAGE.parent / module.split(".")[1] / MAIN_PAGE.name
+    """Return the page of a benchmark such as `bench.reductions.ablation`: its own, or else one in out/."""
+    name = module.split(".")[1]
+    page = MAIN_PAGE.parent / name / MAIN_PAGE.name
+    return page if page.exists() else MAIN_PAGE.parents[1] / "out" / f"{name}.md"
 
 
 def put(path: Path, part: str) -> None:

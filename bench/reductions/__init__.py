@@ -1,4 +1,1 @@
-"""How many states are left with symmetry: `python -m bench.reductions`.
-
-Systems with a Promela model are compared with SPIN's partial-order reduction.
-"""
+"""What each reduction gains: `bench.reductions.ablation` and `bench.reductions.retries`."""

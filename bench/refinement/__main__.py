@@ -34,6 +34,8 @@ transition voting {
         a.promised == b and a.votes == old(a.votes) union {Vote(b, v)} and old(may_vote(a, b, v)))
 }
 """
+BALLOTS = 3
+_RUNS = 2
 _COLUMNS = ("Property", "States", "CPU (s)", "Ratio")
 _NOTES = """Each row checks that Paxos with three ballots refines the voting algorithm; `transition` is the
 equivalent `transition` property. A figure is the faster of two whole processes with one thread and no cache.
@@ -42,7 +44,16 @@ Its CPU time includes the C compiler's."""
 
 def measure(spec: Path) -> tuple[float, int]:
     """Return the CPU seconds and the states of a check."""
-    arguments = [str(spec), "-D", "PROPOSERS=3", "-p", "voting", "--threads", "1", "--json"]
+    arguments = [
+        str(spec),
+        "-D",
+        f"PROPOSERS={BALLOTS}",
+        "-p",
+        "voting",
+        "--threads",
+        "1",
+        "--json",
+    ]
     before = sum(os.times()[2:4])
     done = subprocess.run(
         [sys.executable, "-m", "dsmc", "check", *arguments],
@@ -72,7 +83,7 @@ def main(output: Path) -> None:
         spec, baseline = Path(folder, "checked.dsm"), 0.0
         for name, text in cases.items():
             spec.write_text(text)
-            seconds, states = min(measure(spec) for _ in range(2))
+            seconds, states = min(measure(spec) for _ in range(_RUNS))
             baseline = baseline or seconds
             rows.append([name, f"{states:,}", f"{seconds:.1f}", f"{seconds / baseline:.1f}"])
             click.echo("  ".join(rows[-1]))

@@ -25,7 +25,6 @@ from bench.peers.asked import page_parser
 from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
 from bench.peers.workloads import ROOT, workloads
-from bench.reductions.systems import CASES
 from dsmc import Mistakes, load
 
 DECIDED, LOST, OPEN = "decided", "lost", "unknown, and no better in the other version"
@@ -50,10 +49,6 @@ def list_cases(paths: Sequence[Path]) -> Iterator[Case]:
     for one in workloads():
         constants = (f"{one.system.constant}={one.size.value}", *one.system.dsmc_fixed)
         yield Case(f"peers {one.name}", one.system.spec, body=_define(constants))
-    for row in CASES:
-        body = _define(row.asked.constants) + f"; faults {{ {row.faults} }}" * bool(row.faults)
-        selected = " ".join(row.asked.properties)
-        yield Case(f"reductions {row.name}", row.asked.spec, body=body, selected=selected)
 
 
 def _define(constants: Sequence[str]) -> str:

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from bench.hand_written import packed, tuples
 from bench.peers.by_hand import ByHand
 from bench.peers.dsmc_check import Dsmc
 from bench.peers.measuring import better
@@ -16,26 +15,10 @@ from bench.peers.spin import Spin
 from bench.peers.table import Row, cell, is_wrong, render
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import SYSTEMS, Size, System, Tier, Workload, workloads
-from bench.speed import measure, reference
 from dsmc import Options, Overrides, check, load
 from dsmc.checker.api import Report, compile_job
 from dsmc.frontend.project import Job
 from dsmc.ir.types import fixed
-
-
-@pytest.mark.parametrize("n", [1, 2, 3, 4])
-def test_all_ways_agree(n: int) -> None:
-    """States, transitions and depth."""
-    assert reference(n) == tuples(n) == packed(n)
-
-
-@pytest.mark.slow
-def test_measured() -> None:
-    """288 states, as Gray and Lamport's module has with three resource managers."""
-    counts, seconds = measure(3)
-    assert counts.states == 288
-    assert all(each > 0 for each in seconds.values())
-
 
 # ---------------------------------------------------------------- the workloads of the peers
 

@@ -1,7 +1,5 @@
 """The benchmark of wide ranges reports what dsmc found, and fails on a wrong verdict."""
 
-import re
-
 import pytest
 
 from bench.wide import __main__ as wide
@@ -20,14 +18,6 @@ def test_every_design_expects_verdicts_of_its_bug_and_its_fix():
     assert len(wide.FILES) >= 12
     for path in wide.FILES.values():
         assert {model.name for model in list_models(path) if model.expectations} >= {*wide.MODELS}
-
-
-@pytest.mark.slow
-def test_a_row_has_the_verdict_and_the_counts(tmp_path, monkeypatch):
-    page = tmp_path / "page.md"
-    assert run(monkeypatch, page, "approval_threshold fixed") == 0
-    assert re.search(r"\| fixed \| holds \| [\d,]+ \| [\d,]+ \| [\d.]+ \|", page.read_text())
-    assert "1 of 1 models are decided" in page.read_text()
 
 
 @pytest.mark.slow

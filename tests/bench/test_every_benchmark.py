@@ -1,0 +1,186 @@
+"""Each benchmark runs from its command line on a tiny input, and reports a figure.
+
+Benchmarks take hours and seldom run, so a change of dsmc could break one unnoticed.
+"""
+
+import importlib
+import os
+import re
+import shutil
+import sys
+from dataclasses import dataclass, field
+from functools import partial
+from unittest import mock
+
+import pytest
+
+from bench import cluster, postgres
+from bench.ladder.cases import Case
+from bench.peers import dsmc_check
+from tests.support.common import ROOT
+
+TINY = Case("protocol tiny", ROOT / "specs/tcommit.dsm", body="expect all hold")
+#: The programs that benchmarks start.
+HELPERS = {"drive_bugs.wallet.__main__", "peers.compiled", "verdicts.worker"}
+
+
+def list_tiny(**_):
+    return [TINY]
+
+
+@dataclass
+class Run:
+    """A command line, and a regular expression for a figure in what it writes to `PAGE` or prints."""
+
+    arguments: list[str]
+    figure: str
+    #: Replacements that make the input tiny, by their name in the benchmark's module, or their full name.
+    smaller: dict = field(default_factory=dict)
+    is_installed: bool = True
+
+
+def select(rows, *arguments):
+    return ["--only", rows, "--output", "PAGE", *arguments]
+
+
+#: A run of each benchmark, by its module below `bench`.
+RUNS = {
+    "audit.__main__": Run(
+        select("tiny"), r"protocol tiny \| [\d.]+ \| \d+%", {"list_verdict_cases": list_tiny}
+    ),
+    "baseline.__main__": Run(
+        select("tiny", "--record"), r"protocol tiny\t[\d.]+\t", {"list_rows": list_tiny}
+    ),
+    "baseline.small": Run([], r'"modules": [1-9]', {"FILE": "PAGE", "CHECKS": ["forgetful_voter"]}),
+    "charges.__main__": Run(
+        select("tiny"), r"protocol tiny \| none \| [\d.]+", {"list_rows": list_tiny}
+    ),
+    "cluster": Run(
+        ["traffic"],
+        r"bytes sent per state.*\n1 of 1 checks passed",
+        {
+            "TRAFFIC_CASES": [(partial(cluster.load_peer, "twophase", "N=3"), "consistent")],
+            "PARTITIONS": [2],
+        },
+    ),
+    "drive_bugs.__main__": Run(
+        select("fees"),
+        r"Found, of 12 bugs: [1-9]",
+        {"_SEEDS": [0], "_DEFAULTS": {"runs": 3, "start_timeout": 60, "step_timeout": 60}},
+        is_installed=bool(shutil.which("node")),
+    ),
+    "field.__main__": Run(select("tcommit"), r"decides 1 of 1 drafts", {"DRAFTS": [TINY.spec]}),
+    "growth.__main__": Run(select("wal base"), r"wal base \| ok \|"),
+    "growth.reach": Run(
+        select("causal processes", "--sizes", "1"), r"\| causal \| [\w ]+ \| \d+ \| [\d.]+ \|"
+    ),
+    "histories.__main__": Run(
+        select("64 pending|scaling: set"),
+        r"(?s)\| set \| linearizable \| [\d.]+ → .*400 \| holds",
+        {"bench.histories.scaling.SIZES": (10, 100)},
+    ),
+    "invariants.__main__": Run(
+        select("^(two_phase|tiny)$"),
+        r"(?s)tcommit.dsm` \| proved.*two_phase \| proved",
+        {"LARGE": {"tiny": "specs/tcommit.dsm"}},
+    ),
+    "ladder.__main__": Run(
+        select("tiny", "--budget", "60"),
+        r"protocol tiny \|.*\| holds \| [1-9]",
+        {"list_verdict_cases": list_tiny},
+    ),
+    "lineage": Run(select("simple_deliv"), r"simple_deliv 4/2 \| lost \| violated \| [1-9]"),
+    "liveness.__main__": Run(select("ewd840_live N=3 liveness"), r"liveness \| holds \| 302 \|"),
+    "logs.__main__": Run(
+        ["--output", "PAGE"],
+        r"(?s)etcd.* \| [1-9][\d,]* → .*saga.* \| [1-9][\d,]* → .*outbox.* \| [1-9][\d,]* → ",
+        {
+            "ETCD_SHARES": (0.01, 0.02),
+            "SKEWS": ["1s"],
+            "SAGA_PREFIX": "00",
+            "ORDERS": 8,
+            "_TURNS": 1,
+        },
+    ),
+    "peers.__main__": Run(select("^twophase N=3$"), r"twophase N=3 \|.* 288 \|"),
+    "planted.__main__": Run(
+        select("a merged send", "--seed", "4", "--specs", "1"), r"1 generated specs caught \d of 1 "
+    ),
+    "postgres": Run(
+        [],
+        r"P4 +NO +NO +yes +yes",
+        {"SCHEDULES": [schedule for schedule in postgres.SCHEDULES if schedule.name == "P4"]},
+        is_installed=all(map(postgres.program, postgres.PROGRAMS)),
+    ),
+    "reductions.ablation": Run(
+        select("tiny", "--reductions", "symmetry"),
+        r"(?s)rows decided: 1 of 1.*\| symmetry \|",
+        {"list_verdict_cases": list_tiny},
+    ),
+    "reductions.retries": Run(select("earlier stages"), r"workflow \| [1-9]\d* \| [1-9]"),
+    "refinement.__main__": Run(
+        ["--output", "PAGE"], r"`hide promised` \| [1-9]", {"BALLOTS": 1, "_RUNS": 1}
+    ),
+    "side_work.__main__": Run(select("^lookahead$", "--limit", "0.5"), r"\| lookahead \|.* \| \d"),
+    "start": Run(select("causal_chat, fixed"), r"causal_chat, fixed \| [\d.]+ \|", {"_ROUNDS": 1}),
+    "tolerate.__main__": Run(
+        select("voter"),
+        r"forgetful_voter \| 2 \| [12] \|",
+        {"CASES": [("forgetful_voter", "restart Voter at most 1")]},
+    ),
+    "verdicts.__main__": Run(
+        [str(ROOT), *select("tiny")], r"decided: 1;", {"list_cases": lambda _: [TINY]}
+    ),
+    "versions": Run(
+        [sys.executable, *select("tiny")],
+        r"protocol tiny \| [\d.]+ \| [\d.]+ \|",
+        {"list_verdict_cases": list_tiny, "_START": ["--version"], "_START_RUNS": 1},
+    ),
+    "waits.__main__": Run(select("sleep"), r"\| sleep( \| [\d.]+){4}", {"DAY": 40}),
+    "watch": Run(
+        [str(TINY.spec), "--rounds", "1", "--saves", "1", "--threads", "1"],
+        r"(?s)geometric mean: wall \d.*the watcher over 1 saves: \d",
+        {"WARM_UP": 1},
+    ),
+    "wide.__main__": Run(
+        select("approval_threshold fixed$"), r"\| fixed \| holds \| [\d,]+ \| [\d,]+ \| [\d.]+ \|"
+    ),
+}
+#: It starts pytest, so `tests/project/test_planted_faults.py` runs it in a process of its own.
+TESTED_ELSEWHERE = {"planted.named"}
+
+
+def test_every_benchmark_has_a_tiny_run():
+    programs = {
+        ".".join(path.relative_to(ROOT / "bench").with_suffix("").parts)
+        for path in ROOT.glob("bench/**/*.py")
+        if path.stem == "__main__" or b'__name__ == "__main__"' in path.read_bytes()
+    }
+    assert programs - HELPERS == {*RUNS, *TESTED_ELSEWHERE}
+
+
+@pytest.mark.required
+@pytest.mark.parametrize("name", RUNS)
+def test_a_benchmark_measures_something(name, tmp_path, monkeypatch, capsys):
+    run = RUNS[name]
+    if not run.is_installed:
+        pytest.skip(f"a program that bench.{name} needs is not installed")
+    module = importlib.import_module(f"bench.{name}")
+    page = tmp_path / "page.md"
+    for target, value in run.smaller.items():
+        full_name = target if "." in target else f"{module.__name__}.{target}"
+        monkeypatch.setattr(full_name, page if value == "PAGE" else value)
+    for user in (module, dsmc_check):
+        if hasattr(user, "prepare"):  # it only takes work out of the times
+            monkeypatch.setattr(user, "prepare", lambda folder, *_: folder.mkdir(exist_ok=True))
+    arguments = [str(page) if word == "PAGE" else word for word in run.arguments]
+    monkeypatch.setattr(sys, "argv", ["bench", *arguments])
+
+    # The exit code says whether a goal was missed, which a tiny input may well do.
+    with mock.patch.dict(os.environ):
+        try:
+            ending = module.main()
+        except SystemExit as error:
+            ending = error.code
+    output = page.read_text(encoding="utf-8") if page.exists() else capsys.readouterr().out
+    assert re.search(run.figure, output), f"{output}\n{ending}"
