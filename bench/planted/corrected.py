@@ -21,7 +21,32 @@ CORRECTED_CONDITIONS = (
     "observer cache: a length has more than 16 bits",
 )
 
+_COVERS = "checker/test_guarantee_parts.py::test_a_line_about_a_begun_saga_covers_its_part"
+_NEXT_STEP = (
+    "frontend/test_slow_timeouts.py"
+    "::test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled"
+)
+
 CORRECTED = {
+    "0.12.0: `holds` does not cover the end of a saga": Fault(
+        f"{_COVERS}[holds]", Skip("checker.guarantee_parts", "map_covered_parts", "{}")
+    ),
+    "0.12.0: `tolerates` does not cover the end of a saga": Fault(
+        f"{_COVERS}[tolerates too much]",
+        Skip("checker.comparison.tolerance.results", "Profile.conjoin", "self"),
+    ),
+    "0.12.0: a reduction removes the loop at the bound": Fault(
+        "checker/test_never_stuck.py::test_with_reductions[unread loop at the bound]",
+        Edit("checker.strategies.stuck.search", "and found.may_lack_loops", "and False"),
+    ),
+    "0.12.0: a server that cannot start is only slow": Fault(
+        f"{_NEXT_STEP}[require in `on start`]",
+        Skip("frontend.lower.slow_calls", "_SlownessTests._cannot_start", "x.FALSE"),
+    ),
+    "0.12.0: a deadlock of `serve` is only slow": Fault(
+        f"{_NEXT_STEP}[one lock twice]",
+        Skip("frontend.lower.serve_waits", "_WaitAnalysis._nests_mutexes", "False"),
+    ),
     "0.12.0: a client that is answered later is a server": Fault(
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
         Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),

@@ -225,6 +225,13 @@ def test_saved_work_is_discarded_if_it_may_lack_timeouts(spec, serve, faults, is
     assert ("held-up-handler" in names) == is_affected
 
 
+@pytest.mark.parametrize("block", BLOCKS)
+def test_saved_work_is_discarded_if_its_server_may_be_blocked(spec, block):
+    (job,) = load(spec(write_blocked(block)), Overrides(faults="crash Backup"))
+    names = [correction.name for correction in list_corrections(job, compile_job(job))]
+    assert ("blocked-server" in names) == (block != "`on start` that cannot block")
+
+
 def test_the_report_states_the_budget(spec):
     (job,) = load(spec(TWO_CALLS.format(constants="const SLOW_TIMEOUTS = 1")))
     stated = ("rpc", "timeouts of calls that are only slow: at most 1")

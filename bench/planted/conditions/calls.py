@@ -64,7 +64,7 @@ FAULTS = {
     ),
     "remote calls: a timeout during a pause is free": Fault(
         f"{_BUDGET}a_timeout_after_a_fault_is_free[pause Server-2]",
-        Skip(_SLOW, "_SlownessTests._works", "x.TRUE"),
+        Skip(_SLOW, "_SlownessTests._is_running", "x.TRUE"),
     ),
     "remote calls: no other thread takes the locks of `serve`": Fault(
         f"{_BUDGET}a_fault_may_hold_up_any_wait[lock]",

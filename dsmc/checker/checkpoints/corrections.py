@@ -533,6 +533,16 @@ def _records_fault_occurrence(_: Job, system: System) -> bool:
     return any(variable.name == FAULT_OCCURRED.name for variable in system.variables)
 
 
+def _may_block_server(job: Job, system: System) -> bool:
+    """Return whether `on start` or two locks may block a server of a call that has a budget of timeouts."""
+    if not _records_fault_occurrence(job, system):
+        return False
+    nodes = _list_nodes(job)
+    has_start = any(isinstance(node, ast.Hook) and node.event == "start" for node in nodes)
+    locks = [node for node in nodes if isinstance(node, ast.Lock)]
+    return has_start or len(locks) > 1
+
+
 def _reads_call_numbers(job: Job, _: System) -> bool:
     """Return whether a spec can see the numbers of remote calls that are not declared `ENDLESS`.
 
@@ -846,6 +856,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "visible-call-number",
         "`ENDLESS` was turned on although the spec reads the numbers of calls",
         _reads_call_numbers,
+    ),
+    Correction(
+        "blocked-server",
+        "`SLOW_TIMEOUTS` could exclude a timeout after a fault, although the server could not go on",
+        _may_block_server,
     ),
     Correction(
         "late-answer",

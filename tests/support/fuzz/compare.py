@@ -34,7 +34,7 @@ from dsmc.smt.values import Unsupported
 from dsmc.smt.workspace import new_workspace
 from tests.support.agreement import all_of
 from tests.support.encoding import assert_same_steps, remove_channels
-from tests.support.fuzz import independent, machines
+from tests.support.fuzz import independent, large, machines
 from tests.support.fuzz.results import Disagreement, compare_results, is_out_of_time
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
@@ -61,7 +61,7 @@ _REFERENCE = Options(
 )
 
 
-_WAYS = ("reduced", "c", "prove", "oracle", "encoding", "symbolic", "handles", "threads")
+_WAYS = ("reduced", "c", "prove", "oracle", "encoding", "symbolic", "handles", "threads", "large")
 #: The options of a reduced check, besides `no-SWITCH`.
 _OPTIONS = {
     "solver": "use partial-order reduction however little it saves, and slice with the solver",
@@ -123,6 +123,8 @@ class Comparison:
             for seed in way.options or ("0", "1", "2"):
                 self._compare_machines(Random(seed))
             return None
+        if way.name == "large":
+            return large.compare_as_large(self._check_with_cache, _configure(way), reference)
         if way.name == "prove":
             proof = _run(prove, self.job, (), 2, _PROOF_SECONDS)
             compare_results(reference, proof.results, must_decide=False)
@@ -153,6 +155,9 @@ class Comparison:
         is_cut_short = is_out_of_time(report) or reference.statistics.stopped
         compare_results(reference, report.results, must_decide=not is_cut_short)
         return report
+
+    def _check_with_cache(self, options, cache):
+        return _run(functools.partial(check, cache=cache, on_smaller=None), self.job, options)
 
     def _compare_machines(self, rng):
         switches = []

@@ -33,7 +33,7 @@ _PHRASES = {
     "merged messages": "merges identical messages",
     "side check verdicts": "checked without the other properties",
 }
-REDUCTIONS = (*SWITCHES, "side checks", "smaller instances", *_PHRASES)
+REDUCTIONS = (*SWITCHES, "side checks", "smaller instances", "absent messages", *_PHRASES)
 
 
 def list_constructs(exempt=_NOT_PROTOCOL):
@@ -89,4 +89,5 @@ def find_reductions(report):
     found |= {"quiescence" for a in report.attempts if a.variant.endswith("as quiescence")}
     found |= {"side checks" for a in report.attempts if a.variant.endswith(" alone")}
     found |= {"smaller instances" for a in report.attempts if a.reason == "smaller"}
+    found |= {"absent messages" for a in report.attempts if a.leftover_messages}
     return found | {name for name, phrase in _PHRASES.items() if phrase in said}

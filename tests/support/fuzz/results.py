@@ -5,6 +5,7 @@ from __future__ import annotations
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
+from tests.support.unknowns import object_to_proof
 
 
 class Disagreement(Exception):
@@ -42,6 +43,8 @@ def compare_results(reference, results, *, must_decide):
         elif known.verdict is Verdict.UNKNOWN:
             if has_error and found.steps is None:
                 raise Disagreement("hidden range error", change)
+            if objection := object_to_proof(known, found):
+                raise Disagreement(objection, f"{change}, although {known.note}")
         elif found.verdict is not known.verdict:
             raise Disagreement(f"verdict of {sort}", change)
         elif must_decide and found.shortest and found.steps != known.steps and sort != "Temporal":

@@ -108,7 +108,8 @@ def _compare_all(trial, spec, only):
                     continue
                 is_late = report and is_out_of_time(report)
                 trial.count("comparisons", [way.name + " (out of time)" * bool(is_late)])
-                trial.count("reductions", find_reductions(report) if way.name == "reduced" else ())
+                if way.name in ("reduced", "large"):
+                    trial.count("reductions", find_reductions(report))
         except Disagreement as error:
             trial.failure = Failure(text, way, error.kind, str(error))
             return
@@ -160,3 +161,5 @@ def _draw_ways(rng, shape, reference):
         yield from (Way("symbolic"), Way("handles"))
     if needs_c or rng.random() < 0.25:
         yield Way("threads", (str(rng.randrange(10**6)),))
+    if rng.random() < 0.1:
+        yield Way("large")

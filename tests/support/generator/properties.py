@@ -276,6 +276,8 @@ class Properties:
             tests = [re.sub(r"\bp\b", "self", match[1]) for match in matches if match]
             if tests:
                 draft.add(role, f"never stuck {draft.name('p')} {{ {draft.choose(tests)} }}")
+        if draft.chance(0.4):
+            yield from self._write_constraint()
 
     def _write_each(self):
         """Properties of a single condition, which one node alone can often decide."""

@@ -36,6 +36,7 @@ _RARE_SHAPES = {
     91: "punctual",
     31: "sleepers",
     81: "sleepers",
+    79: "bounded beats",
     99: "call loops",
     9: "waiting servers",
     59: "waiting servers",

@@ -144,6 +144,7 @@ SHAPES = {
     "hidden loops": Shape(
         hidden_loops.write_hidden_loops, 5, mixes=((), (), ("temporal",)), additions=0.3
     ),
+    "bounded beats": Shape(hidden_loops.write_bounded_beats, 2, mixes=((),), additions=0.3),
     "gossip": Shape(calls.write_gossip, 1),
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
     "stages": Shape(memory.write_stages, 6, solver=0.4),

@@ -38,3 +38,37 @@ role Replica[{replicas}] {{
 }}
 {rng.choice(_GOALS)}
 """
+
+
+def write_bounded_beats(rng):
+    """A client that may wait forever, beside a heartbeat and a term that `explore while` bounds.
+
+    Raising the term is a way out of every state, so only the heartbeat's loop keeps the goal from holding.
+    """
+    by_message = "if not beating { beating := true; send Beat to self }"
+    beat = rng.choice((*_RETRIES, by_message, "backoff := 1"))
+    # Slicing keeps a variable that a guard reads, but its value may still be dead until then.
+    reader = rng.choice(("", "", "action resign when term == 2 and backoff == 1 { term := 0 }"))
+    return f"""spec bounded_beats
+message Put
+message Ack
+message Beat
+role Client[{rng.choice((1, 1, 2))}] {{
+  var done: bool = false
+  on start {{ send Put to Server.1 }}
+  on Ack {{ done := true }}
+}}
+role Server {{
+  var backoff: 0..2 = 0
+  var beating: bool = false
+  var term: 0..2 = 0
+  on Put {{ reply Ack }}
+  on Beat {{ beating := false }}
+  {rng.choice(("timeout", "timeout", "action"))} heartbeat {{ {beat} }}
+  timeout elect when term < 2 {{ term += 1 }}
+  {reader}
+}}
+faults {{ {rng.choice(("lose Ack at most 1", "lose Put at most 1", ""))} }}
+never stuck acknowledged {{ forall c in Client: c.done }}
+explore while Server.1.term < 2
+"""

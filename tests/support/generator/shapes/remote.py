@@ -106,7 +106,7 @@ on rpc.serve(client, request) {{ if ready {{ {serve} }}; return last }}
 
 
 def write_waiting_servers(rng):
-    """A `serve` that waits for a backup, which a fault may hold up, and mostly a budget of timeouts."""
+    """A server that waits for a backup, which a fault may hold up, and mostly a budget of timeouts."""
     budget = rng.choice((-1, 0, 0, 0, 1))
     workers = rng.choice(("", "; const WORKERS = 1", "; const WORKERS = 1"))
     copy = "send Copy(request) to Backup.1"
@@ -118,6 +118,8 @@ def write_waiting_servers(rng):
             f"{copy}; lock turn {{ await copied != 0; last := request }}",
             f"{copy}; await true; atomic {{ require copied != 0; last := copied }}",
             f"{copy}; sleep 1; last := copied",
+            "last := request",
+            "lock turn { if request == 1 { lock turn { last := request } } }",
         )
     )
     handler = "" if "receive" in serve else "on Copied(n) { copied := n }"
@@ -137,11 +139,17 @@ def write_waiting_servers(rng):
             "partition {Store.1} | {Backup.1} at most 1 heals",
         )
     )
+    start = rng.choice(("", "", "on start { require registered }", "on start { last := 1 }"))
+    registers = ""
+    if "registered" in start:
+        registers = "on start { registered := true }"
+        fault = rng.choice((fault, "crash Backup at most 1"))
     return f"""spec waiting_servers
 import "std/rpc.dsm"
 use rpc: RemoteCall<Holder, Store, 1..2, 0..2> {{ const SLOW_TIMEOUTS = {budget}{workers} }}
 message Copy(n: 1..2)
 message Copied(n: 1..2)
+var registered: bool = false
 role Holder {{
 var got: option<0..2> = none
 var failed: bool = false
@@ -153,8 +161,10 @@ var copied: 0..2 = 0
 var turn: mutex
 on rpc.serve(client, request) {{ {serve}; return last }}
 {handler}
+{start}
 }}
 role Backup {{
+{registers}
 on Copy(n) {{ reply Copied(n) }}
 }}
 faults {{ {fault} }}

@@ -1,0 +1,86 @@
+"""Which `expect` lines cover the part at rest of a guarantee, and what a model passes without."""
+
+import pytest
+
+#: One loss keeps the saga from ending.
+SAGA = """history s: saga<1..1>
+message Charge
+message Charged
+role Api {{
+  on start {{ {begin}; send Charge to Bank }}
+  on Charged {{ s[self].end }}
+}}
+role Bank {{
+  on Charge from o {{ s[o].step(1); reply Charged }}
+  {bank}
+}}
+faults {{ lose at most 1 }}
+guarantee all_or_compensated(s) {modifier}
+model m {{ {lines} }}
+"""
+#: With this, a loop has no way out within the bound, so the part at rest is unknown.
+BEATS = """var beat: bool; var term: 0..3
+  timeout heartbeat { beat := not beat }
+  timeout elect when term < 3 { term += 1 }"""
+BOUND = "explore while Bank.term < 2"
+HOLDS = "expect all_or_compensated holds"
+PART = "expect all_or_compensated_at_rest"
+TOLERATES = "expect all_or_compensated tolerates"
+
+
+@pytest.fixture
+def run(run_dsmc, spec):
+    def run_model(lines, *, has_begin=True, is_undecided=False, command="test"):
+        text = SAGA.format(
+            begin="s[self].begin" if has_begin else "skip",
+            modifier="" if has_begin else "never stuck",
+            bank=BEATS if is_undecided else "",
+            lines=f"{BOUND}; {lines}" if is_undecided else lines,
+        )
+        return run_dsmc(command, spec(text), "--threads", 1, catch_exceptions=False)
+
+    return run_model
+
+
+@pytest.mark.parametrize(
+    ("lines", "code"),
+    [
+        pytest.param(HOLDS, 1, id="holds"),
+        pytest.param(f"{HOLDS}; {PART} violated", 0, id="named part"),
+        pytest.param(f"{HOLDS}; {PART} tolerates {{}}", 0, id="pinned part"),
+        pytest.param(f"{TOLERATES} {{ lose at most 1 }}", 1, id="tolerates too much"),
+        pytest.param(f"{TOLERATES} {{}}", 0, id="tolerates"),
+        pytest.param(f"{TOLERATES} {{}}; expect all hold", 0, id="tolerates, and all hold"),
+        pytest.param(f"{TOLERATES} {{ lose at most 1 }}; {PART} violated", 0, id="both lines"),
+    ],
+)
+def test_a_line_about_a_begun_saga_covers_its_part(run, lines, code):
+    result = run(lines)
+    assert result.exit_code == code
+    assert "covers it" not in result.output
+
+
+@pytest.mark.parametrize("lines", [HOLDS, f"{TOLERATES} {{ lose at most 1 }}"])
+def test_a_begun_saga_does_not_pass_with_an_unknown_part(run, lines):
+    assert run(lines, is_undecided=True).exit_code == 3
+
+
+def test_the_failure_names_the_line_that_accepts_it(run):
+    assert f"add `{PART} violated` to the model" in run(HOLDS).output
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+@pytest.mark.parametrize("verdict", ["violated", "unknown"])
+def test_another_guarantee_passes_with_a_warning(run, command, verdict):
+    result = run(HOLDS, has_begin=False, is_undecided=verdict == "unknown", command=command)
+    assert result.exit_code == 0
+    (warning,) = [line for line in result.output.splitlines() if "covers it" in line]
+    assert f"is {verdict}" in warning
+
+
+@pytest.mark.parametrize("has_begin", [True, False])
+def test_no_summary_says_holds_below_a_run_against_the_part(run, has_begin):
+    result = run("expect all_or_compensated violated", has_begin=has_begin)
+    assert result.exit_code == 1
+    assert "found: holds" not in result.output
+    assert f"write `{PART} violated`" in result.output
