@@ -14,7 +14,8 @@ def revert_to_0_11(program: Program) -> Program:
     if program.server_split:
         topology = find_cap_topology(program, as_in_0_11=True)
         program = replace(program, server_split=choose_split(program, topology))
-    return program
+    calls = [replace(instance, frees_blocked_calls=False) for instance in program.call_instances]
+    return replace(program, call_instances=tuple(calls))
 
 
 def revert_to_0_9(program: Program) -> Program:

@@ -256,6 +256,8 @@ class CallInstance(Frozen):
     slow_timeouts: int | None
     #: Lowering finds this out if any instance has such a limit.
     serve_waits: ServeWaits = ServeWaits.NEVER
+    #: Whether a blocked `on start` or a deadlock of `serve` frees a timeout. Only earlier counts lack that.
+    frees_blocked_calls: bool = True
 
     @property
     def request(self) -> str:

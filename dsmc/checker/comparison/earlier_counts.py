@@ -55,7 +55,7 @@ def _revert_to(release: Release, program: Program) -> Program:
 _RELEASES = (
     _Release(
         "0.11.0",
-        "took a client for a server if its answer came from a timeout or an action",
+        "missed the timeouts of calls to a blocked server, and took some clients for servers",
         revert_to_0_11,
     ),
     _Release(

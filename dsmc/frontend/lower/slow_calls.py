@@ -220,7 +220,9 @@ class _SlownessTests:
         has_lossy_messages = any(message.lossy for message in program.messages)
         if not (program.faults or has_lossy_messages or self._can_component_fail):
             return x.FALSE
-        is_blocked = any_of((self._cannot_start(server), self._waits_in_serve(instance, server)))
+        is_blocked = self._waits_in_serve(instance, server)
+        if instance.frees_blocked_calls:
+            is_blocked = any_of((self._cannot_start(server), is_blocked))
         if is_blocked == x.FALSE:
             return x.FALSE  # the flag would only add states
         self.reads_flag = True
@@ -262,7 +264,7 @@ class _SlownessTests:
             return has_run(_is_busy)
         if counts_any_wait:
             return has_run(is_blocked)
-        if waits is ServeWaits.FOR_NESTED_LOCKS:
+        if waits is ServeWaits.FOR_NESTED_LOCKS and instance.frees_blocked_calls:
             # Only the runs themselves hold the locks, so they are stuck only if all of them are.
             return conj(has_run(_is_busy), x.negation(has_run(may_go_on)))
         return x.FALSE
