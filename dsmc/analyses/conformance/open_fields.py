@@ -17,8 +17,8 @@ from dsmc.ir.system import System
 def list_open_fields(system: System, logs: Logs, rules: Rules | None) -> Iterator[OpenField]:
     """Yield each field for which some matched line gives no value."""
     lines_by_event = defaultdict[str, list[Entry]](list)
-    for lines in logs.entries.values():
-        for line in lines:
+    for of_node in logs.entries.values():
+        for line in of_node:
             lines_by_event[line.event].append(line)
 
     for event in system.events:
