@@ -2,7 +2,7 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, Overrides, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker import api
 from dsmc.checker.api import program_of
@@ -162,8 +162,9 @@ def test_a_checkpoint_with_fewer_endless_instances_is_resumed(spec, tmp_path, mo
     assert list_endless(check(job, replace(options, resume=True)).job) == {"api"}
 
 
-def test_the_walks_leave_a_crashed_server_down():
-    (job,) = load(ROOT / "tests/data/calls/nested_call.dsm")
+@pytest.mark.parametrize("fault", ["restart Back at most 1", "partition at most 1 heals"])
+def test_the_walks_find_a_loop_that_lasts_as_long_as_a_fault(fault):
+    (job,) = load(ROOT / "tests/data/calls/nested_call.dsm", Overrides(faults=fault))
     assert list_endless(infer_endless_calls(job)) == {"api", "inner"}
 
 
