@@ -17,6 +17,8 @@ from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.code import is_inside, quote_code
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Obstacle, Reversal
+from dsmc.traces.record.graph import NEAR
+from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import Code, select
 from dsmc.traces.selection.absences import select_absences
 from dsmc.traces.selection.retries import find_last_test, find_testing_step
@@ -93,7 +95,12 @@ def _describe_last_write(trace: TraceData, step: Step, test: Span) -> str:
 
 
 def _list_crash_losses(trace: TraceData) -> Iterator[Cause]:
-    """Yield the code that a crash prevents, if a replay has confirmed it. A message has no place to mark."""
+    """Yield the writes that crashes prevent or erase. An unsent message has no place to mark."""
+    # These come first, because a log exists to repair the other losses.
+    for step in trace.steps:
+        if step.unsynced and (write := _find_unsynced_write(trace, step)):
+            yield Cause(write, f"The crash in step {step.number} erases this unsynced write.")
+
     for absence in select_absences(trace):
         if absence.obstacle is Obstacle.CRASH and absence.code.text:
             node = trace.lanes[absence.lane].name
@@ -111,6 +118,28 @@ def _list_last_writes(trace: TraceData, step: Step) -> dict[Location, Span]:
             writes.pop(access.target, None)
             writes[access.target] = access.span
     return writes
+
+
+def _find_unsynced_write(trace: TraceData, crash: Step) -> Span | None:
+    """Of a step's assignments that do not reach the disk, return the one nearest to the violation."""
+    last_writes = _list_last_writes(trace, crash)
+    writes = {}
+    for value in crash.unsynced:
+        if value.place is None or value.was == value.now:
+            continue
+        lost = locate(value.place)
+        for target, span in last_writes.items():
+            if target.overlaps(lost):
+                writes[lost] = span  # an earlier one may have been synced
+
+    assert trace.execution is not None
+    graph = trace.execution.get_graph()
+    distances = {}
+    for target in writes:
+        reader = graph.find_reader(target, after=crash.number)
+        if reader and reader.distance <= NEAR:
+            distances[target] = reader.distance
+    return writes[min(distances, key=distances.__getitem__)] if distances else None
 
 
 def _list_culprits(trace: TraceData) -> Iterator[Cause]:

@@ -10,75 +10,56 @@ from dsmc.traces.model import Trace
 
 _WITHOUT_DEADLOCK = "transfers"
 _WITHOUT_STUCK_RUN = "stuck_consumer"
-#: The anomalies that each example avoids. Each is the `name` of a `Diagnosis`.
-ANOMALIES_BY_EXAMPLE = {
-    "atomic_commit": (
+#: Related anomalies, and an example that avoids them. Each is the `name` of a `Diagnosis`.
+EXAMPLES = {
+    (
         "split decision",
         "reversed decision",
         "conflicting outcomes",
         "split outcome",
-        "commit without unanimity",
-        "needless abort",
-    ),
-    "stuck_commit": ("blocked participant",),
-    "fifo_broadcast_guarantees": ("FIFO violation",),
-    "causal_chat": ("causal inversion",),
-    "total_order_broadcast_guarantees": ("order disagreement", "order cycle"),
-    "exactly_once": ("duplicate delivery", "duplicate dequeue"),
-    "consumer_group": ("lost message", "lost element"),
-    "forged_sender": ("spurious delivery", "phantom value", "unwritten value"),
-    "saga": ("duplicate step", "duplicate compensation", "out-of-order compensation"),
-    "saga_barrier": (
-        "compensation overtakes its step",
-        "late step",
-        "step after its compensation",
-        "step during compensation",
-        "step after the end",
-        "spurious compensation",
-        "compensation without its step",
-    ),
-    "order_saga": ("missing compensation", "unfinished saga"),
-    "saga_pivot": ("compensation after success", "false success"),
-    "quorum_reads": ("stale read",),
-    "linearizable_register": ("non-monotonic read",),
-    "treiber_stack": ("non-linearizable result", "overcount"),
-    "fenced_lock": ("mutual exclusion violation",),
-    "sequential_store": ("sequential inconsistency", "divergent write order"),
-    "causal_store": ("causality violation", "PRAM violation"),
-    "session_guarantees": (
+    ): "atomic_commit",
+    ("commit without unanimity", "needless abort"): "atomic_commit",
+    ("blocked participant",): "stuck_commit",
+    ("FIFO violation",): "fifo_broadcast_guarantees",
+    ("causal inversion",): "causal_chat",
+    ("order disagreement", "order cycle"): "total_order_broadcast_guarantees",
+    ("duplicate delivery", "duplicate dequeue"): "exactly_once",
+    ("lost message", "lost element"): "consumer_group",
+    ("spurious delivery", "phantom value", "unwritten value"): "forged_sender",
+    ("duplicate step", "duplicate compensation", "out-of-order compensation"): "saga",
+    ("compensation overtakes its step", "late step", "step after its compensation"): "saga_barrier",
+    ("step during compensation", "step after the end"): "saga_barrier",
+    ("spurious compensation", "compensation without its step"): "saga_barrier",
+    ("missing compensation", "unfinished saga"): "order_saga",
+    ("compensation after success", "false success"): "saga_pivot",
+    ("stale read",): "quorum_reads",
+    ("non-monotonic read",): "linearizable_register",
+    ("non-linearizable result", "overcount"): "treiber_stack",
+    ("mutual exclusion violation",): "fenced_lock",
+    ("sequential inconsistency", "divergent write order"): "sequential_store",
+    ("causality violation", "PRAM violation"): "causal_store",
+    (
         "read-your-writes violation",
         "non-monotonic writes",
         "write before its cause",
-    ),
-    "anti_entropy": ("divergence",),
-    "cap_register": ("unavailability",),
-    "isolation": (
-        "dirty read",
-        "dirty write",
-        "circular information flow",
-        "uncommitted read",
-        "lost update",
-        "non-repeatable read",
-        "read skew",
-        "internal inconsistency",
-    ),
-    "write_skew": ("write skew", "long fork", "anti-dependency cycle", "dependency cycle"),
-    "transaction_manager": ("phantom",),
-    "redo_log": (
-        "lost commit",
-        "vanished transaction",
-        "lost dependency",
-        "torn transaction",
-        "half transaction",
-    ),
-    "sharded_transfer": ("aborted write",),
+    ): "session_guarantees",
+    ("divergence",): "anti_entropy",
+    ("unavailability",): "cap_register",
+    ("dirty read", "dirty write", "circular information flow", "uncommitted read"): "isolation",
+    ("lost update",): "isolation",
+    ("non-repeatable read", "read skew", "internal inconsistency"): "isolation",
+    ("write skew", "long fork", "anti-dependency cycle", "dependency cycle"): "write_skew",
+    ("phantom",): "transaction_manager",
+    ("lost commit", "vanished transaction", "lost dependency"): "redo_log",
+    ("torn transaction", "half transaction"): "redo_log",
+    ("aborted write",): "sharded_transfer",
 }
 
 
 def find_example(prop: Property, trace: Trace) -> str | None:
     """Return the example for a counterexample. There is none for an invariant, which may mean anything."""
     if trace.diagnosis:
-        for example, anomalies in ANOMALIES_BY_EXAMPLE.items():
+        for anomalies, example in EXAMPLES.items():
             if trace.diagnosis.name in anomalies:
                 return example
         return None

@@ -28,8 +28,15 @@ def _wrap_line(line: str, width: int) -> Iterator[str]:
     piece = ""
     for word in _WORD.findall(line):
         if piece and len(click.unstyle(piece + word)) > width:
-            yield piece
-            piece = indent + word.lstrip()
+            end = _find_break(piece, width)
+            yield piece[:end]
+            piece = indent + (piece[end:] + word).lstrip()
         else:
             piece += word
     yield piece
+
+
+def _find_break(piece: str, width: int) -> int:
+    """Return where to end a full line: after a clause if one ends in its last third, or else at its end."""
+    clauses = re.finditer(r"[;,](?= |$)(?![^([{]*[)\]}])", piece)
+    return max((end.end() for end in clauses if end.end() > width * 2 // 3), default=len(piece))

@@ -193,9 +193,8 @@ def test_the_headline_says_what_the_saga_waits_for(report_on, text, clause):
     ids=["underway", "failed"],
 )
 def test_only_a_saga_that_has_failed_misses_a_compensation(report_on, code, heading, label):
-    trace = (
-        report_on(write(f"role Shop {{ on start {{ s.begin; {code} }} }}")).result(AT_REST).trace
-    )
+    text = write(f"role Shop {{ on start {{ s.begin; {code} }} }}").replace("1..1", "1..2")
+    trace = report_on(text).result(AT_REST).trace
     assert trace.diagnosis.sentence.startswith(f"{heading}: ")
     assert [tag.text for tag in trace.tags if tag.step is None] == [label]
     assert trace.diagnosis.name == "missing compensation"  # programs read this

@@ -11,7 +11,7 @@ from dsmc.checker.api import check, load
 from dsmc.cli.shipped_examples import list_names
 from dsmc.cli.suite.caveats import list_caveat_findings
 from dsmc.reports.cases import Case, Status, list_remarks
-from dsmc.reports.example_designs import ANOMALIES_BY_EXAMPLE
+from dsmc.reports.example_designs import EXAMPLES
 from dsmc.reports.guarantees import rename_parts
 from dsmc.reports.sarif import render_sarif
 from tests.support import golden
@@ -250,12 +250,12 @@ def test_each_anomaly_has_one_example_whose_bug_shows_it():
             shown_by.setdefault(RELEASED_NAMES.get(heading, heading), set()).add(
                 trace.parents[1].name
             )
-    anomalies = [anomaly.lower() for names in ANOMALIES_BY_EXAMPLE.values() for anomaly in names]
+    anomalies = [anomaly.lower() for names in EXAMPLES for anomaly in names]
     assert len(anomalies) == len(set(anomalies))
     assert shown_by.keys() <= set(anomalies)
     assert len(shown_by) > 20
 
-    for example, names in ANOMALIES_BY_EXAMPLE.items():
+    for names, example in EXAMPLES.items():
         assert example in list_names()
         examples = set().union(*(shown_by.get(anomaly.lower(), ()) for anomaly in names))
         assert example in examples or not examples, names

@@ -60,7 +60,4 @@ def test_the_later_change_fails_as_shown(run_dsmc, tmp_path, monkeypatch):
     assert run_dsmc("test", "--markdown", "summary.md").exit_code == 1
     summary = Path("summary.md").read_text(encoding="utf-8")
     assert find_blocks("guide", "text")[0] in summary
-    assert re.search(
-        r"atomic_commit.dsm:\d+:\d+\n.*\n *\^+ The crash in step \d+ erases this volatile write",
-        summary,
-    )
+    assert re.search(r"atomic_commit.dsm:\d+:\d+\n.*\|   on Vote\(yes\)", summary)

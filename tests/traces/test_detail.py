@@ -183,6 +183,8 @@ def test_a_long_line_hangs_below_its_last_column():
         "               [1, 1, 0] and more",
     ]
     assert wrap_lines(line, None) == line
+    clauses = "it skips the write, because LOG is false"
+    assert wrap_lines(clauses, 28) == "it skips the write,\n  because LOG is false"
 
 
 def test_colours_take_no_room_and_no_word_is_split():

@@ -440,7 +440,9 @@ role Peer[2] {
 quiescent p { exists q in Peer: not q.waiting }""")
     assert [line for line in trace.reasons if "accept" in line] == [
         "Peer.2 does not accept Ask from Peer.1: `waiting` is true",
+        "Peer.1 does not accept Note from Peer.1: `listens` is false",
         "Peer.1 does not accept Ask from Peer.2: `waiting` is true",
+        "Peer.2 does not accept Note from Peer.2: `listens` is false",
     ]
 
 

@@ -8,7 +8,7 @@ from dsmc.traces.explanation.crashes import describe_pending, list_prevented_ste
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.story.build import build_story
-from dsmc.traces.wording.blocked import blocked
+from dsmc.traces.wording.blocked import blocked, describe_idle_node
 
 LIBRARY = """spec servers
 const N = 1
@@ -218,9 +218,9 @@ quiescent p {{ W.done }}""")
 
 def test_the_blocked_actions_of_a_node_are_selected_before_they_are_limited(explain):
     trace = explain(
-        "role R[14] { var go: bool = false; action run when go { go := false } }\nno deadlock"
+        "role R[14] { var go: bool = false; timeout run when go { go := false } }\nno deadlock"
     )
     system = trace.execution.system
     world = make_world(system, trace.states[-1])
     assert blocked(system, world)[-1] == "and 2 more are blocked"
-    assert blocked(system, world, "R.14") == ["R.14: `run` (line 2): `go` is false"]
+    assert describe_idle_node(system, world, "R.14") == ["R.14: `run` (line 2): `go` is false"]

@@ -39,7 +39,8 @@ REFUSED = f"{BLOCKED}Source does not accept the synchronous Ask(v: 0)"
 )  # fmt: skip
 def test_a_handler_that_cannot_run_is_not_said_to_be_missing(network, source, worker, reason):
     text = explain(WORKER % (network, source, worker))
-    assert f"is never delivered: Worker does not accept it: {reason}\n" in text
+    unwrapped = text.replace("\n      ", " ")
+    assert f"is never delivered: Worker does not accept it: {reason}\n" in unwrapped
 
 
 def test_a_handler_that_a_constant_switches_off_is_not_said_to_be_missing():

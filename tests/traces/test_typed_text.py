@@ -39,6 +39,7 @@ READERS = {
         "story/wrapping.py:_glue",
         "story/wrapping.py:wrap_caption",
         "wrapping.py:_WORD",
+        "wrapping.py:_find_break",
         "wrapping.py:_wrap_line",
         "wrapping.py:wrap_lines",
     },
