@@ -13,6 +13,7 @@ from tests.support.generator.shapes import (
     availability,
     calls,
     closure,
+    convergence,
     core,
     decisions,
     elections,
@@ -146,6 +147,9 @@ SHAPES = {
     ),
     "bounded beats": Shape(hidden_loops.write_bounded_beats, 2, mixes=((),), additions=0.3),
     "gossip": Shape(calls.write_gossip, 1),
+    "convergence": Shape(
+        convergence.write_convergence, 3, mixes=((),), is_unbounded=True, additions=0.2
+    ),
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
     "stages": Shape(memory.write_stages, 6, solver=0.4),
     "interruptions": Shape(
