@@ -33,7 +33,6 @@ PROVED = "holds, and is proved"
 MISSED = "holds, but is not proved"
 REFUSED = "is violated, and not proved"
 _MOST_STATES = 8_000
-_INTERPRETED_STATES = 150
 _ALL = at_once(Reductions())
 _SATURATION_ALONE = _ALL.without(set(SWITCHES) - {"saturation", "dead_messages"})
 _QUICK = replace(ORDINARY, minimise=False, hunt=False)
@@ -57,24 +56,26 @@ def prove(job, options, *, is_audited=False):
 
 
 def decide_by_brute_force(system, path):
-    """Return the verdicts of the interpreter, which shares no code with dsmc, or else of all states.
+    """Return the verdicts by a search that suits the spec. Raises `TooLarge`, also in the interpreter's form.
 
-    Raises `TooLarge`, also in the interpreter's form.
+    The interpreter counts every copy of a message, so it cannot decide endless gossip.
     """
-    if system.name != "convergence":
-        is_unbounded = system.name == "endless_retries" and backlogs.applies(system)
-        if is_unbounded and "fail" not in path.read_text():
-            return decide_by_backlogs(system)
+    if system.enough:
+        graph = _Graph(system, copies=1)
+    elif system.name == "convergence":
+        try:
+            graph = _Graph(system, copies=2)
+        except TooLarge:
+            graph = _Graph(system, copies=1)
+    elif (
+        system.name == "endless_retries"
+        and backlogs.applies(system)
+        and "fail" not in path.read_text()
+    ):
+        return decide_by_backlogs(system)
+    else:
         return decide_by_interpreter(path)
 
-    try:
-        graph = _Graph(system, copies=2)
-    except TooLarge:
-        if system.enough:
-            raise
-        graph = _Graph(system, copies=1)
-    if system.enough and len(graph.states) <= _INTERPRETED_STATES:
-        return decide_by_interpreter(path)
     goals = filter(y.is_never_stuck, system.properties)
     return {prop.name: "violated" if graph.gets_stuck(prop) else "holds" for prop in goals}
 
