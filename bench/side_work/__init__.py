@@ -18,6 +18,7 @@ from unittest.mock import patch
 
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
 from dsmc import Limits, Options, Report, Verdict, check, load
+from dsmc.checker.nested.purposes import REVIEWS
 from dsmc.checker.plan.schedule import Kind, Share, list_shares
 from dsmc.engine.stop import Cause
 from dsmc.frontend.lower import PASSES
@@ -94,6 +95,39 @@ MECHANISMS = (
             body="expect serializable violated",
         ),
         states=100_000,
+    ),
+    Mechanism(
+        "no timeouts first",
+        _unschedule(Kind.NO_TIMEOUTS),
+        Case(
+            "shard_reparent",
+            _BENCH / "side_work/shard_reparent.dsm",
+            body="expect atomic_commit_ac5 violated; explore until first violation",
+        ),
+        states=1_000_000,
+    ),
+    Mechanism(
+        "resent kinds from the program",
+        {"dsmc.checker.plan.variants.unbounded.list_resent_kinds": lambda _: frozenset()},
+        Case("six_steps", _BENCH / "side_work/six_steps.dsm", body="expect all hold"),
+        states=1_000_000,
+    ),
+    Mechanism(
+        "endless calls from the program",
+        {"dsmc.checker.inputs.endless_calls.list_repeated_kinds": lambda _, known: known},
+        Case("gateway", _BENCH / "side_work/gateway.dsm", body="expect all hold"),
+        states=300_000,
+    ),
+    Mechanism(
+        "explanations that start merged",
+        {"dsmc.checker.nested.STARTING_MERGED": REVIEWS},
+        Case(
+            "resent_deposits, unreduced",
+            _BENCH / "side_work/resent_deposits.dsm",
+            body="expect once violated; expect recorded holds",
+        ),
+        states=1_000_000,
+        reductions=NO_REDUCTIONS,
     ),
     Mechanism("a hunt before a proof", _unschedule(Kind.FIRST_HUNT), _PAXOS, states=3_000_000),
     Mechanism(

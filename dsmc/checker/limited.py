@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, suppress
 
 from dsmc.base.budget import hurry
@@ -12,9 +12,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, use_allowance
 from dsmc.checker.expectations import PropertyNode, unexpected
 from dsmc.checker.known import KnownResults
-from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.options import Options, Report
-from dsmc.checker.results import LogEntry, Result, Surprise
+from dsmc.checker.results import Result, Surprise
 from dsmc.checker.verdicts import has_counterexample
 from dsmc.engine.outcome import Limits, Statistics, Verdict
 from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, catch_stop, cause_of
@@ -61,7 +60,6 @@ def report_abandoned(
     job: Job,
     options: Options,
     known: KnownResults,
-    log: Sequence[LogEntry],
     stop: str,
     seconds: float,
 ) -> Report:
@@ -74,34 +72,8 @@ def report_abandoned(
         is_enough = options.first and has_counterexample(known.decided.values())
         if is_enough and cause_of(stop) is not Cause.INTERRUPTED:
             stop = FIRST_FOUND
-        report = _report_known(job, known.system, known.decided, stop, seconds)
-    else:
-        report = _report_undecided(job, options, stop, seconds)
-    return show_largest_search(report, log, report.statistics.stopped)
-
-
-def show_largest_search(report: Report, log: Sequence[LogEntry], stop: str) -> Report:
-    """Give a report that a `stop` has left unknown the counts of its largest search.
-
-    The last search may have begun just before the limit, so its counts would say nothing about the design.
-    """
-    searches = [entry.statistics for entry in log if entry.statistics and _seeks_verdicts(entry)]
-    reported = report.statistics
-    largest = max(searches, key=lambda search: search.states, default=reported)
-    if largest.states <= reported.states:
-        return report
-
-    notes = report.notes
-    if reported.reductions:
-        notes = tuple(largest.reductions if n == reported.reductions else n for n in notes)
-    statistics = replace(largest, complete=False, stopped=stop)
-    return replace(report, statistics=statistics, notes=tuple(filter(None, notes)))
-
-
-def _seeks_verdicts(entry: LogEntry) -> bool:
-    """Return whether an attempt is a search for the verdicts, unlike random runs and explanations."""
-    is_explanation = entry.variant.startswith(LABELS) and entry.reason != "stuck"
-    return entry.reason != "random" and not is_explanation
+        return _report_known(job, known.system, known.decided, stop, seconds)
+    return _report_undecided(job, options, stop, seconds)
 
 
 def _report_undecided(job: Job, options: Options, stop: str, seconds: float) -> Report:

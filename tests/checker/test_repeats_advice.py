@@ -6,7 +6,7 @@ import pytest
 
 from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
-from dsmc.checker.limited import show_largest_search
+from dsmc.checker.explanations.counts import show_largest_search
 from dsmc.checker.results import LogEntry
 from dsmc.engine.stop import time_limit
 from dsmc.reports.commands.check import report_text
@@ -91,7 +91,8 @@ def test_the_counts_are_those_of_the_largest_search(spec):
         log("random", "", 9_000),
         log("initial", "fault analysis", 9_000),
     ]
-    statistics = show_largest_search(report, attempts, time_limit(45)).statistics
+    late = replace(report, statistics=replace(report.statistics, states=0, stopped=time_limit(45)))
+    statistics = show_largest_search(late, attempts).statistics
     assert (statistics.states, statistics.stopped) == (700, time_limit(45))
 
 

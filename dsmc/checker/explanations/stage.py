@@ -25,6 +25,10 @@ def explain(check: Check, report: Report, clock: PhaseClock) -> Report:
     """Add advice on unknown results, and the details that the options ask for."""
     options = check.options
     watch = check.runner.watch
+    if report.statistics.stopped or report.is_limited:
+        from dsmc.checker.explanations.counts import show_largest_search
+
+        report = show_largest_search(report, check.runner.log)
     with contain_defect("the search for advice"):
         report = _add_advice(report, options)
     if options.counterexamples > 1 and options.explores_states:
