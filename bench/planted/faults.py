@@ -192,7 +192,8 @@ SIDE_CONDITIONS = {
         Edit("reduce.partial_order.analysis", "self._relations.list_finite(", "list("),
     ),
     "monitors: a node delivers a message once": Fault(
-        "reduce/test_monitors.py::test_random_events_violate_no_guarantee_without_an_alarm",
+        "reduce/test_monitors.py::test_random_events_violate_no_guarantee_without_an_alarm"
+        "[no_duplication]",
         Edit("reduce.monitors.broadcast", "alarm_if(is_duplicate)", "alarm_if(x.FALSE)"),
     ),
 }
@@ -268,7 +269,7 @@ CHOSEN_BLIND = {
         ),
     ),
     "capped messages: a full entry may stay full": Fault(
-        "laws/test_capping.py::test_the_capped_program_has_every_step",
+        "laws/test_capping.py::test_the_capped_program_has_every_step[crash-fifo]",
         Edit("frontend.lower.network.capping", "((removal,), stays)", "((removal,),)"),
     ),
     "safe states: no range error follows": Fault(

@@ -23,6 +23,7 @@ from bench.planted.edits import Fault
 from bench.planted.faults import FAULTS
 from bench.planted.planting import plant, prepare_forks
 from dsmc.backends.c.toolchain import build, selftest
+from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.cli.watch.preload import preload
 
 #: The exit code of a process whose test has failed. A stale fault or a crash gives another one.
@@ -46,7 +47,7 @@ class _Runner:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
         preload()
-        with suppress(build.CompileError):
+        with suppress(CompileError):
             selftest.require_tinycc(build.search_text())
         prepare_forks(edit for name in self._names for edit in FAULTS[name].edits)
         items = _group_items(session.items)

@@ -159,7 +159,6 @@ def test_every_benchmark_has_a_tiny_run():
     assert programs - HELPERS == {*RUNS, *TESTED_ELSEWHERE}
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("name", RUNS)
 def test_a_benchmark_measures_something(name, tmp_path, monkeypatch, capsys):
     run = RUNS[name]

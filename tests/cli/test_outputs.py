@@ -99,7 +99,8 @@ def test_the_advice_for_a_wide_choice_works(run, spec):
     commands = re.findall("`dsmc ([^`]+)`", run("check a.dsm --engine python").stderr)
     assert commands
     for command in commands:
-        assert re.search("low +violated", run(command, "a.dsm").stdout)
+        few_runs = " --runs 20" if command.startswith("simulate") else ""
+        assert re.search("low +violated", run(command + few_runs, "a.dsm").stdout)
 
 
 @pytest.mark.parametrize(

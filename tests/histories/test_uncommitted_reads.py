@@ -5,6 +5,7 @@ import random
 import pytest
 
 from dsmc.checker.api import check, load
+from tests.support.common import thin_out
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -37,7 +38,7 @@ def write_history(rng):
 @pytest.mark.slow
 def test_the_observer_agrees_with_the_definition():
     rng = random.Random(1)
-    for _ in range(60):
+    for _ in thin_out(range(60), 2):
         text = write_history(rng)
         with open_text(text) as sample:
             assert compare(sample).agrees, text

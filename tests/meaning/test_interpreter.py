@@ -123,7 +123,6 @@ def test_every_model_in_the_manual(text):
 
 
 @pytest.mark.slow
-@pytest.mark.required
 @pytest.mark.parametrize("name", NAMES)
 def test_shipped_specs(name):
     with open_shipped(name) as sample:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import functools
+from pathlib import Path
+
 import pytest
 
-from dsmc.checker.api import check
+from dsmc.checker.api import Report, check
 from dsmc.frontend.project import Job
 from dsmc.traces.render import svg
 from tests.support import catalogue, golden
@@ -14,20 +17,29 @@ from tests.support.headlines import list_undeclared_names
 from tests.support.laws.causes import confirm_report
 from tests.support.pictures.facts import find_falsehoods
 
-pytestmark = pytest.mark.required
+each_model = pytest.mark.parametrize("job", small_jobs(of=golden.may_be_violated))
 
 
-@pytest.mark.parametrize("job", small_jobs(of=golden.may_be_violated))
+@functools.lru_cache(maxsize=1)
+def get_reports(path: Path) -> dict[str, Report]:
+    """Return the known reports of a file's models. The tests are sorted by file, so the latest is enough."""
+    return {}
+
+
+def check_once(job: Job) -> Report:
+    """Check a model once for both of its tests."""
+    reports = get_reports(job.path)
+    if job.name not in reports:
+        reports[job.name] = check(job)
+    return reports[job.name]
+
+
+@pytest.mark.required
+@each_model
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     spec, _, name = request.node.callspec.id.partition("-")
-    report = check(job)
-    assert not report.surprises  # so the model itself is no test of its own: see `conftest.py`
-    for result in report.results:
-        if result.shown is not None:
-            picture = svg.render(result.shown)
-            assert not find_collisions(picture), result.name
-            assert not find_falsehoods(result.shown, picture), result.name
-    assert not [outcome for outcome in confirm_report(job, report) if outcome.differences]
+    report = check_once(job)
+    assert not report.surprises  # so the model itself is no test of its own: see `tiers.py`
     assert not list_undeclared_names(report)
     made = golden.counterexamples(report, f"{spec}/{name}")
     figures = made.keys() & golden.FIGURES.values()
@@ -36,6 +48,17 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     assert made.keys() == kept.keys(), "run `make golden`"
     changed = [place for place in made if made[place] != kept[place]]
     assert not changed, "run `make golden`, and look at what changed"
+
+
+@each_model
+def test_pictures_and_sentences_are_true(job: Job) -> None:
+    report = check_once(job)
+    for result in report.results:
+        if result.shown is not None:
+            picture = svg.render(result.shown)
+            assert not find_collisions(picture), result.name
+            assert not find_falsehoods(result.shown, picture), result.name
+    assert not [outcome for outcome in confirm_report(job, report) if outcome.differences]
 
 
 def test_nothing_is_left_of_other_models() -> None:

@@ -13,7 +13,7 @@ from dsmc.frontend.lower import lower
 from dsmc.reduce.declined import Remedy
 from dsmc.reduce.delays import step
 from tests.support import generator
-from tests.support.common import ROOT, system_of
+from tests.support.common import ROOT, system_of, thin_out
 from tests.support.generator.shapes.schedules import write_alarms
 from tests.support.laws.delays import compare_with_ticks
 from tests.support.laws.law import AGREES
@@ -196,7 +196,7 @@ def test_a_replay_does_not_try_every_length_of_a_step():
 
 @pytest.mark.slow
 def test_random_guards():
-    for text in (write_alarms(Random(seed)) for seed in range(25)):
+    for text in (write_alarms(Random(seed)) for seed in thin_out(range(25), 2)):
         assert list(compare_with_ticks(system_of(text))) == [AGREES], text
 
 

@@ -13,9 +13,9 @@ from typing import NamedTuple
 #: times, that is about 35 minutes on two cores. Scale it after recording on another one.
 BUDGET = 3_600.0
 #: A share may always take this long, so that the rotation stays short if the other tests grow.
-_SMALLEST_SHARE = 250.0
+_SMALLEST_SHARE = 200.0
 #: A case of fewer seconds is not worth leaving out.
-_CHEAP_SECONDS = 0.08
+_CHEAP_SECONDS = 0.03
 #: The budget counts this much for a case without a recorded time, which is about the mean.
 _UNRECORDED_SECONDS = 0.4
 
