@@ -41,6 +41,7 @@ _RARE_SHAPES = {
     9: "waiting servers",
     59: "waiting servers",
 }
+_ENDLESS_SHAPES = {46: "call chain", 66: "resent stages", 96: "resent stages"}
 
 
 def read_specs(path, label=None):
@@ -159,6 +160,8 @@ def generate(seed):
         return Spec(f"seed {seed}", write_shared_inbox_with_goal(rng))
     if seed % 100 == 49:  # likewise
         return Spec(f"seed {seed}", write_saga_start(rng))
+    if shape := _ENDLESS_SHAPES.get(seed % 100):  # likewise
+        return Spec(f"seed {seed}", generator.generate(rng.randrange(10**9), [shape]).text)
     while True:
         text = _write_draft(seed, rng)
         if "std/" not in text and rng.random() < _WITH_EXTRAS:  # components are slow to compile

@@ -31,6 +31,7 @@ from tests.support.generator.shapes import (
     quorums,
     records,
     remote,
+    repeats,
     replication,
     retries,
     schedules,
@@ -192,6 +193,17 @@ SHAPES = {
     ),
     "call loops": Shape(
         remote.write_call_loops, 1, ("lose",), is_unbounded=True, additions=0.0, variants=0.0
+    ),
+    "call chain": Shape(
+        repeats.write_call_chain, 1, mixes=_SAFETY, is_unbounded=True, additions=0.0, variants=0.0
+    ),
+    "resent stages": Shape(
+        repeats.write_resent_stages,
+        1,
+        ("lose", "restart"),
+        _LOOSE,
+        is_unbounded=True,
+        additions=0.2,
     ),
     "waits": Shape(waits.write_waits, 3, ("lose", "restart", "pause"), _SAFETY, additions=0.5),
     "persistent calls": Shape(
