@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from unittest import mock
 
 from dsmc import check
@@ -11,6 +12,7 @@ from dsmc.ir.protocol import NetworkKind
 from tests.support.laws.law import Law, compare_verdicts
 from tests.support.laws.subject import ORDINARY, list_verdicts, strip_model
 
+_ENDLESS = re.compile(r"const ENDLESS = true;?")
 _MERGED_GUESS = "dsmc.checker.plan.variants.unbounded.list_resent_kinds"
 _ENDLESS_GUESS = "dsmc.checker.inputs.endless_calls.list_repeated_kinds"
 
@@ -19,6 +21,9 @@ def check_guesses(subject, rng):
     """Compare a check that guesses nothing with the ordinary one, and with one that guesses at random."""
     job = strip_model(subject.job)
     report = subject.ordinary_report
+    if _ENDLESS.search(subject.text) and "CALLS" not in subject.text:  # leave it to be inferred
+        job = strip_model(subject.load(_ENDLESS.sub("", subject.text)))
+        report = check(job, ORDINARY, on_smaller=None)
     has_inferred_calls = program_of(report.job).call_instances != program_of(job).call_instances
     if not (report.shortcut or has_inferred_calls):
         return

@@ -36,8 +36,8 @@ def write_call_chain(rng):
     serve = rng.choice((inner, f"if got == 0 {{ {inner} }}"))
     return f"""spec call_chain
 import "std/rpc.dsm"
-use api: RemoteCall<Client, Front, bool, 0..2> {{ const WORKERS = 1 }}
-use inner: RemoteCall<Front, Back, 1..2, 0..2>
+use api: RemoteCall<Client, Front, bool, 0..2> {{ const ENDLESS = true; const WORKERS = 1 }}
+use inner: RemoteCall<Front, Back, 1..2, 0..2> {{ const ENDLESS = true }}
 role Client {{
 var got: 0..2 = 0
 process {{ while got != 2 {{ got := api.call_and_wait(Front.1, true) }} }}
