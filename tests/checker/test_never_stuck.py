@@ -48,6 +48,29 @@ def test_with_reductions(decide, name):
     assert decide(text, REDUCED).word in verdicts.split()
 
 
+@pytest.mark.parametrize(
+    ("bound", "verdict"), [("explore while Clock.beats < 2", "holds"), ("", "violated")]
+)
+def test_a_proof_says_that_it_takes_the_bound_for_a_way_out(spec, bound, verdict):
+    # A retry to a crashed node changes nothing, so it is no loop.
+    text = """message Ask
+    message Answer
+    role Client {
+      var done: bool
+      timeout retry when not done { send Ask to Server }
+      on Answer { done := true }
+    }
+    role Server { on Ask { reply Answer } }
+    role Clock { var beats: 0..3; timeout beat when beats < 3 { beats += 1 } }
+    faults { crash Server at most 1 }
+    never stuck answered { Client.done }
+    """
+    (job,) = load(spec(text + bound))
+    report = check(job, PLAIN)
+    assert report.result("answered").word == verdict
+    assert any("for a way out" in caveat for caveat in report.caveats) == bool(bound)
+
+
 def test_a_partial_graph_proves_nothing(decide):
     # The first graph ends long before the stuck states.
     text = """var lit: bool
