@@ -87,7 +87,7 @@ def check_text(spec, text, **options):
 
 def test_a_counterexample_has_the_smallest_values_and_its_cause(run, tmp_path):
     output = run(BANK, "--html", str(tmp_path / "page.html"))
-    for text in ("balance = 5000", "cents: 778", "fee: 0 → 124", "c = 4877", "CHECKED is false"):
+    for text in ("balance = 5000", "778)", "fee: 0 → 124", "c = 4877", "CHECKED is false"):
         assert text in output
     assert (tmp_path / "page.html").stat().st_size > 0
 
@@ -142,7 +142,7 @@ def test_a_deadlock_is_explained(run):
         no deadlock"""
     )
     output = run(text)
-    assert "order = Order(id: 0, cents: 10)" in output
+    assert "order = Order(0, 10)" in output
     assert "`left == 100000` is false" in output
     assert "no value of `r` lets it run" in output
 

@@ -141,12 +141,20 @@ def _is_among(result: Result | None, others: Sequence[Result]) -> bool:
 
 
 def _list_unmet_runs(report: Report) -> Iterator[Violation | str]:
-    """Yield the runs of other checks that contradict an expectation."""
+    """Yield the runs of other checks that contradict an expectation, except the report's own runs."""
+    if not report.surprises:
+        return
+    from dsmc.traces.render.text import find_same_run
+
+    violated = (result for result in report.results if is_counterexample(report.job, result))
+    own = [result.shown for result in violated if result.shown]
     for unmet in report.surprises:
         violations = list_unmet_violations(report.job, report.system, report.results, unmet)
-        if violations and not is_excused_run(unmet):
+        if is_excused_run(unmet):
+            yield from violations
+        elif new := [other for other in violations if not find_same_run(other.trace, own)]:
             yield f"A check with partitions contradicts `expect {unmet.expected}`:"
-        yield from violations
+            yield from new
 
 
 def _list_limiting_notes(report: Report) -> list[str]:
@@ -312,9 +320,8 @@ def _is_equivalent(trace: Trace, early: Trace) -> bool:
         return False
     if (trace.headline, trace.constants) != (early.headline, early.constants):
         return False
-    return Counter(step.title for step in trace.steps) == Counter(
-        step.title for step in early.steps
-    )
+    new, old = (Counter((step.lane, step.title) for step in run.steps) for run in (trace, early))
+    return new == old
 
 
 def _measure(trace: Trace) -> tuple[int, int]:
