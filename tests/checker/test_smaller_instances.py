@@ -291,9 +291,7 @@ def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypa
     monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
     report = check(*load(spec(QUEUES)), LIMITED)
     assert not report.smaller
-    assert report.explosion.advice[1] == (
-        "lower jobs.WORKERS or jobs.TIMEOUTS: the gain was not measured"
-    )
+    assert report.explosion.advice[1] == ("lower jobs.TIMEOUTS: the gain was not measured")
 
 
 def test_simulation_is_advised_for_the_same_instance_and_not_for_liveness(run_dsmc, run, spec):
@@ -413,7 +411,6 @@ def test_what_can_be_lowered(spec):
         "N": (2, 3, 4),
         "F": (0, 1),
         "QUORUM": (1, 2),
-        "jobs.WORKERS": (0, 1),  # the type checker rejects 0
         "jobs.TIMEOUTS": (0, 1),
     }
     assert [name for name, one in found.items() if one.is_threshold] == ["QUORUM"]
