@@ -22,7 +22,7 @@ from dsmc.checker.nested.purposes import REVIEWS
 from dsmc.checker.plan.schedule import Kind, Share, list_shares
 from dsmc.engine.stop import Cause
 from dsmc.frontend.lower import PASSES
-from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
 _BENCH = Path(__file__).parents[1]
 #: With equal verdicts, a mechanism must improve a figure by this factor.
@@ -72,7 +72,6 @@ _PAXOS = Case(
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
 _SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
-_MATRIX_CLOCK = Case("matrix_clock", _BENCH / "side_work/matrix_clock.dsm", body="expect all hold")
 _FIRST_RUNS = {"dsmc.search.native.space.NativeSpace._may_take_nearest": lambda *_: False}
 MECHANISMS = (
     Mechanism(
@@ -237,15 +236,14 @@ MECHANISMS = (
     Mechanism(
         "fresh messages",
         {"dsmc.checker.strategies.stuck.fresh.may_apply": lambda *_: False},
-        _MATRIX_CLOCK,
+        Case("matrix_clock", _BENCH / "side_work/matrix_clock.dsm", body="expect all hold"),
         states=150_000,
     ),
     Mechanism(
         "saturation without records",
         {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},
-        _MATRIX_CLOCK,
-        states=30_000,
-        reductions=at_once(Reductions()),
+        Case("skeen_multicast", _BENCH / "invariants/skeen_multicast.dsm", "target"),
+        states=1_000_000,
     ),
     Mechanism(
         "a budget for the test of vacuity",
