@@ -89,7 +89,7 @@ def test_the_catalogue_of_models_is_current() -> None:
     ("spec", "cause"),
     [
         ("paused_holder", "time passes in step 6 although Worker.1 could run"),
-        ("silent_duplicate", "`not is_stored` is false"),
+        ("silent_duplicate", "`is_stored` is true, so skips `is_stored := true; reply Ack`"),
     ],
 )
 def test_a_bug_without_a_switch_has_its_cause(spec, cause):
