@@ -49,6 +49,7 @@ BORROWED = {
     "clauses": "saga-starts",
     "component-budget": "declared-punctuality",
     "excuses": "saga-starts",
+    "guessed-repeats": "endless-retries",
     "merged-steps": "declared-punctuality",
     "merged-work": "availability",
     "nonblocking": "marked-ghosts",
