@@ -240,6 +240,15 @@ MECHANISMS = (
         states=150_000,
     ),
     Mechanism(
+        "a part of the graph after a failed proof",
+        {"dsmc.checker.strategies.stuck.search._Search._search_first_part": lambda _: None},
+        Case(
+            "forgetful_counter",
+            _BENCH / "side_work/forgetful_counter.dsm",
+            body="expect exact violated",
+        ),
+    ),
+    Mechanism(
         "saturation without records",
         {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},
         Case("skeen_multicast", _BENCH / "invariants/skeen_multicast.dsm", "target"),

@@ -7,7 +7,9 @@ from dsmc.base.frozen import replace
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.plan.schedule import VACUITY_WORK
 from dsmc.checker.review import antecedents
+from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import Reductions, at_once
+from tests.support.common import ROOT
 from tests.support.laws.fresh_messages import WAYS, prove
 
 GOSSIP = """message State(version: 0..2)
@@ -183,3 +185,13 @@ def test_the_test_of_vacuity_makes_way_for_the_stuck_states(job, monkeypatch, pr
     assert budgets == ([VACUITY_WORK, None] if premise else [VACUITY_WORK])
     result = report.result("agree")
     assert (result.word, result.vacuity_doubt, result.excuse_doubt) == ("holds", "", "")
+
+
+@pytest.mark.slow
+def test_after_a_failed_proof_a_part_of_the_graph_shows_the_stuck_state():
+    (job,) = load(ROOT / "bench/side_work/forgetful_counter.dsm")
+    options = Options(threads=1, hunt=False, minimise=False, limits=Limits(states=1_000_000))
+    report = check(job, options, on_smaller=None)
+    assert report.result("exact").word == "violated"
+    graphs = [entry.statistics for entry in report.attempts if entry.description == "state graph"]
+    assert graphs[-1].cause is Cause.STATE_BUDGET
