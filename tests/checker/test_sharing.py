@@ -284,7 +284,8 @@ invariant low { Receiver.n <= 20 }
 
 def test_faults_are_analysed_after_the_last_verdict():
     report = check(load_text(CRASHES))
-    assert list_variants(report)[:3] == ["", "identical messages merged", "fault analysis"]
+    merged = "identical messages merged"
+    assert list_variants(report)[:3] == ["", merged, f"fault analysis, {merged}"]
     assert report.result("young").trace.needs[0].text.startswith("needs: restart")
 
 
