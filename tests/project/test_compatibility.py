@@ -299,3 +299,10 @@ def test_a_moved_module_can_be_imported_from_its_moved_package():
         [sys.executable, "-c", program], capture_output=True, text=True, check=True
     )
     assert done.stdout == "dsmc.checker.run.runner\n"
+
+
+def test_the_hooks_leave_the_stages_and_the_version_of_pre_commit_to_the_user():
+    manifest = (ROOT / ".pre-commit-hooks.yaml").read_text(encoding="utf-8")
+    assert manifest.count("- id: ") == 2
+    assert "stages:" not in manifest
+    assert "minimum_pre_commit_version" not in manifest
