@@ -19,7 +19,7 @@ from unittest.mock import patch
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
 from dsmc import Limits, Options, Report, Verdict, check, load
 from dsmc.checker.nested.purposes import REVIEWS
-from dsmc.checker.plan.schedule import Kind, Share, list_shares
+from dsmc.checker.plan.schedule import Share, SideWorkKind, list_shares
 from dsmc.engine.stop import Cause
 from dsmc.frontend.lower import PASSES
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
@@ -43,17 +43,17 @@ class Mechanism:
     is_strict: bool = False
 
 
-def _edit_schedule(*kinds: Kind, **fields: Any) -> dict[str, object]:
+def _edit_schedule(*kinds: SideWorkKind, **fields: Any) -> dict[str, object]:
     """Return a replacement of the schedule, with other `fields` in the rows of some kinds of side work."""
 
-    def list_edited(allowed: Reductions, *, is_urgent: bool) -> dict[Kind, Share]:
+    def list_edited(allowed: Reductions, *, is_urgent: bool) -> dict[SideWorkKind, Share]:
         shares = list_shares(allowed, is_urgent=is_urgent)
         return shares | {kind: shares[kind]._replace(**fields) for kind in kinds}
 
     return {"dsmc.checker.plan.schedule.list_shares": list_edited}
 
 
-def _unschedule(*kinds: Kind) -> dict[str, object]:
+def _unschedule(*kinds: SideWorkKind) -> dict[str, object]:
     """Return the replacement of the schedule in which some kinds of side work never start."""
     return _edit_schedule(*kinds, starts=())
 
@@ -81,7 +81,7 @@ MECHANISMS = (
     ),
     Mechanism(
         "hunts",
-        _unschedule(Kind.HUNTS, Kind.VARIANT_HUNTS),
+        _unschedule(SideWorkKind.HUNTS, SideWorkKind.VARIANT_HUNTS),
         replace(_PAXOS, body=f"{_PAXOS.body}; explore until first violation"),
         states=3_000_000,
     ),
@@ -97,7 +97,7 @@ MECHANISMS = (
     ),
     Mechanism(
         "no timeouts first",
-        _unschedule(Kind.NO_TIMEOUTS),
+        _unschedule(SideWorkKind.NO_TIMEOUTS),
         Case(
             "shard_reparent",
             _BENCH / "side_work/shard_reparent.dsm",
@@ -128,10 +128,12 @@ MECHANISMS = (
         states=1_000_000,
         reductions=NO_REDUCTIONS,
     ),
-    Mechanism("a hunt before a proof", _unschedule(Kind.FIRST_HUNT), _PAXOS, states=3_000_000),
+    Mechanism(
+        "a hunt before a proof", _unschedule(SideWorkKind.FIRST_HUNT), _PAXOS, states=3_000_000
+    ),
     Mechanism(
         "boundary values",
-        _unschedule(Kind.BOUNDARIES),
+        _unschedule(SideWorkKind.BOUNDARIES),
         Case("checksum", _BENCH / "side_work/checksum.dsm", body="expect below_limit violated"),
     ),
     Mechanism(
@@ -141,17 +143,17 @@ MECHANISMS = (
     ),
     Mechanism(
         "several hunts in one pause",
-        _edit_schedule(Kind.BOUNDARIES, hurry=None),
+        _edit_schedule(SideWorkKind.BOUNDARIES, hurry=None),
         Case("digest", _BENCH / "side_work/digest.dsm", body="expect below_limit violated"),
     ),
     Mechanism(
         "coarse zones",
-        _unschedule(Kind.COARSE),
+        _unschedule(SideWorkKind.COARSE),
         Case("cluster_lease", _BENCH / "field/cluster_lease_fixed.dsm", body="expect all hold"),
     ),
     Mechanism(
         "few zones",
-        _unschedule(Kind.FEW_ZONES),
+        _unschedule(SideWorkKind.FEW_ZONES),
         Case(
             "cluster_lease with a bug",
             _BENCH / "field/cluster_lease_bug.dsm",
@@ -191,7 +193,7 @@ MECHANISMS = (
         Case("hold_back", _BENCH / "side_work/hold_back.dsm", body="const N = 4; expect all hold"),
         states=1_000_000,
     ),
-    Mechanism("three nodes", _unschedule(Kind.THREE_NODES), _RAFT, states=3_000_000),
+    Mechanism("three nodes", _unschedule(SideWorkKind.THREE_NODES), _RAFT, states=3_000_000),
     Mechanism(
         "scaling a run up",
         {"dsmc.checker.explanations.smaller.confirming.scale_up": lambda *_: None},

@@ -14,7 +14,7 @@ from dsmc.traces.model import Need
 from dsmc.traces.scenarios.enact import Enacted
 
 
-class Outcome(Frozen):
+class SearchOutcome(Frozen):
     """The result of one or more searches, in the states and property numbers of the original system.
 
     Verdicts come from the `ledger` alone. The statistics serve the report and the search plan.
@@ -32,19 +32,19 @@ class Outcome(Frozen):
     #: Whether the plan cut the search for lassos short, because a channel is unbounded.
     is_brief: bool = False
 
-    def add(self, ledger: Ledger) -> Outcome:
+    def add(self, ledger: Ledger) -> SearchOutcome:
         """Add evidence."""
         return replace(self, ledger=self.ledger + ledger)
 
-    def doubt(self, *doubts: Doubt) -> Outcome:
+    def doubt(self, *doubts: Doubt) -> SearchOutcome:
         """Add doubts."""
         return replace(self, doubts=(*self.doubts, *doubts))
 
-    def with_stop(self, stopped: str) -> Outcome:
+    def with_stop(self, stopped: str) -> SearchOutcome:
         """Report another reason for stopping, or none."""
         return replace(self, statistics=replace(self.statistics, stopped=stopped))
 
-    def retract_doubted(self) -> Outcome:
+    def retract_doubted(self) -> SearchOutcome:
         """Withdraw the proofs that the doubts touch, and drop the doubts.
 
         The search then no longer counts as complete. Nor can its depth be trusted, except after a monitor's
@@ -68,22 +68,22 @@ class Outcome(Frozen):
         """Return every run that it contains."""
         return [*self.ledger.runs.values(), *([self.pump.run] if self.pump else ())]
 
-    def map_runs(self, change: Callable[[Run], Run]) -> Outcome:
+    def map_runs(self, change: Callable[[Run], Run]) -> SearchOutcome:
         """Change every run that it contains."""
         ledger = self.ledger.with_runs({n: change(run) for n, run in self.ledger.runs.items()})
         pump = self.pump and replace(self.pump, run=change(self.pump.run))
         return replace(self, ledger=ledger, pump=pump)
 
 
-def summarise(found: SearchResult, ledger: Ledger, graph_note: str = "") -> Outcome:
+def summarise(found: SearchResult, ledger: Ledger, graph_note: str = "") -> SearchOutcome:
     """Return the outcome of one search, given the evidence that it yields."""
-    return Outcome(ledger, found.statistics, found.pump, found.notes, graph_note)
+    return SearchOutcome(ledger, found.statistics, found.pump, found.notes, graph_note)
 
 
-def skip_search(stopped: str = "", doubts: Iterable[Doubt] = ()) -> Outcome:
+def skip_search(stopped: str = "", doubts: Iterable[Doubt] = ()) -> SearchOutcome:
     """Return the outcome of a search that did not begin."""
     statistics = Statistics(0, 0, 0, 0, 0, 0.0, complete=False, stopped=stopped)
-    return Outcome(Ledger(), statistics, doubts=tuple(doubts))
+    return SearchOutcome(Ledger(), statistics, doubts=tuple(doubts))
 
 
 class FaultlessRun(Frozen):
@@ -96,7 +96,7 @@ class FaultlessRun(Frozen):
 class Findings(Frozen):
     """Everything that a check has found about one system, by property number. The cache stores it."""
 
-    outcome: Outcome
+    outcome: SearchOutcome
     #: How far a run follows each scenario.
     enacted: dict[int, Enacted] = {}  # noqa: RUF012 - immutable
     #: The faults that each violation needs.

@@ -136,7 +136,7 @@ class Skipped(Frozen):
     """The search for range errors ended early, because all other properties were decided."""
 
 
-class Source(Protocol):
+class EvidenceSource(Protocol):
     """The check of one system. Only it can interpret the states of its runs."""
 
     @property
@@ -161,12 +161,12 @@ class Transferred(Frozen):
     """An entry that was made for another system. Its run stays a run of that `source`."""
 
     entry: Proved | RunFound | CaseFound
-    source: Source
+    source: EvidenceSource
     #: The number of the property in the source.
     number: int
 
 
-class Relation(enum.Enum):
+class VariantRelation(enum.Enum):
     """How the runs of a variant relate to those of the program from which it was made."""
 
     #: It has every run of the program, and perhaps others.
@@ -323,7 +323,11 @@ class Ledger(Frozen):
         return Ledger(entries)
 
     def transfer(
-        self, relation: Relation, source: Source, target: y.System, spurious: Collection[int] = ()
+        self,
+        relation: VariantRelation,
+        source: EvidenceSource,
+        target: y.System,
+        spurious: Collection[int] = (),
     ) -> Ledger:
         """Return the entries of a variant, the `source`, that are valid for the `target`.
 
@@ -331,7 +335,7 @@ class Ledger(Frozen):
         * A proof is valid if it is conclusive in the variant and that has every run of the target.
         * Only the same program can explain why a property of the target is undecided.
         """
-        has_every_run = relation is not Relation.UNDER_APPROXIMATION
+        has_every_run = relation is not VariantRelation.UNDER_APPROXIMATION
         entries: dict[int, Entry] = {}
         matches = match_properties(source.probed.system.properties, target.properties)
         for number, target_number in matches.items():
@@ -345,7 +349,7 @@ class Ledger(Frozen):
                 case Skipped():
                     is_valid = has_every_run
                 case _:
-                    is_valid = relation is Relation.SAME_PROGRAM
+                    is_valid = relation is VariantRelation.SAME_PROGRAM
             if entry is not None and is_valid and number not in spurious:
                 if isinstance(entry, Proved | RunFound | CaseFound):
                     entry = Transferred(entry, source, number)

@@ -9,7 +9,7 @@ from bench.side_work import MECHANISMS, Run, disable, has_gain, list_verdicts
 from bench.side_work.__main__ import render_row
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.search.native import lookahead, space
 from tests.support.hunts import run_at_once
@@ -52,7 +52,7 @@ def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
 
 @pytest.mark.slow
 def test_hunts_can_be_disabled(check_digits, monkeypatch):
-    run_at_once(monkeypatch, Kind.HUNTS, first=0.001, factor=1)
+    run_at_once(monkeypatch, SideWorkKind.HUNTS, first=0.001, factor=1)
     monkeypatch.setattr("bench.side_work.list_shares", schedule.list_shares)
 
     def list_reasons():

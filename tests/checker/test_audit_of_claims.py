@@ -6,7 +6,7 @@ import pytest
 
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.audit.claims import refute_claims
-from dsmc.checker.plan.requests import Auditing
+from dsmc.checker.plan.requests import AuditRequest
 from dsmc.checker.run.incidents import STRICT
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import ReductionError
@@ -114,7 +114,7 @@ def test_a_check_in_which_everything_holds_notices_a_false_claim(spec, reused_va
 
 
 def test_a_refuted_claim_fails_every_later_audit(monkeypatch):
-    pending, request = PendingClaims(), Auditing(frozenset(), ("quorums",), 0, (), 1, False)
+    pending, request = PendingClaims(), AuditRequest(frozenset(), ("quorums",), 0, (), 1, False)
     false = c.Proved(c.Always(c.Evaluates(x.FALSE)), system_of(STEPS))
     for seed in range(2):
         with pending.collect():

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker import api
 from dsmc.checker.api import Options, check, compile_job, load, program_of
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
-from dsmc.checker.plan.variants import Variant
+from dsmc.checker.plan.variants import PlannedVariant
 from dsmc.checker.plan.variants.approximations import Approximation, Approximations
 from dsmc.engine.outcome import Limits
 from dsmc.engine.sampling import list_nearest, sample_successors
@@ -126,7 +126,7 @@ def test_walks_find_the_growth_of_abandoned_requests(lowered, client, grows):
 def test_a_guard_sees_every_copy_of_a_call_in_progress(spec):
     """If a retry merged with the first attempt, one loss would let the client retry again."""
     (job,) = load(spec(write(RETRY, "const ENDLESS = true")))
-    approximations = Approximations(Variant(program_of(job)), compile_job(job))
+    approximations = Approximations(PlannedVariant(program_of(job)), compile_job(job))
     variant = approximations.build(Approximation.NO_DUPLICATES, frozenset({"rpc.Call"}))
     machine = PythonMachine(lower(variant.program))
     (calls,) = machine.system.private_calls

@@ -7,7 +7,7 @@ from dsmc.backends.python.observed_values import estimate_observer_calls
 from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.explanation_budget import ExplanationBudget
-from dsmc.checker.plan.requests import Auditing, Snapshot, follow
+from dsmc.checker.plan.requests import AuditRequest, SearchSnapshot, follow
 from dsmc.checker.plan.unreduced import BreakEven, WorkLimit
 from dsmc.checker.run import runner
 from dsmc.checker.run.context import RunState
@@ -59,7 +59,7 @@ invariant first_term { Leader.token == 0 }
 
 
 def abandons(supervisor, *, work, states=100, growth=1.0):
-    now = Snapshot(states=states, growth=growth, work=work, own_work=work)
+    now = SearchSnapshot(states=states, growth=growth, work=work, own_work=work)
     return follow(supervisor.advise(None, now), lambda request: None)
 
 
@@ -133,7 +133,7 @@ def test_only_a_full_explanation_goes_beyond_the_budget(spec, monkeypatch, fully
 
 def test_a_symbolic_proof_does_not_wait_for_another_turn_to_be_audited():
     def plan():
-        return (yield Auditing(claims=frozenset(), switches=(), transitions=0))
+        return (yield AuditRequest(claims=frozenset(), switches=(), transitions=0))
 
     turns = SymbolicTurns(plan(), lambda request: skip_search(), RunState(Limits()))
     assert turns.proceed(work=0).has_ended

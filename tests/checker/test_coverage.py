@@ -14,7 +14,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.coverage.count import Coverage, coverage
 from dsmc.checker.coverage.points import Sort
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.review.covering import find_uncovered
 from dsmc.checker.run.runner import Runner
 from dsmc.cli import main
@@ -51,7 +51,7 @@ FAULTS = "crash B at most 1; lose Go at most 1; lose Never at most 1"
 
 
 def _uncovered(job, engine):
-    return find_uncovered(Check(job, Options(engine=engine), Runner(Limits())))
+    return find_uncovered(CheckContext(job, Options(engine=engine), Runner(Limits())))
 
 
 def _program(job: Job) -> Program:

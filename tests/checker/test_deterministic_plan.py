@@ -9,7 +9,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt, Budget, Reason
 from dsmc.checker.run import pauses
-from dsmc.checker.run.context import Context
+from dsmc.checker.run.context import QueryContext
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.run.searching import Searcher
 from dsmc.engine.outcome import Limits, SearchConfig
@@ -106,7 +106,7 @@ def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatc
             Budget(200_000),
             supervisors=(Observer(),),
         )
-        found = Searcher(Context(Runner(Limits()), machine, query)).explore(attempt).statistics
+        found = Searcher(QueryContext(Runner(Limits()), machine, query)).explore(attempt).statistics
         assert (found.cause, found.engine.threads) == (Cause.STATE_BUDGET, threads)
         assert found.states >= 200_000
         return seen

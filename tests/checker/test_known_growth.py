@@ -6,7 +6,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import check, load
 from dsmc.checker.ledger import record_stop
 from dsmc.checker.options import Limits, Options
-from dsmc.checker.plan.requests import Budget, Prepared
+from dsmc.checker.plan.requests import Budget, PreparedSystems
 from dsmc.engine.outcome import Pump
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
@@ -60,7 +60,7 @@ PUMP = Pump(RUN, 0)
 
 def follow_reduced_search(pump, *log):
     growing = replace(searched(Cause.UNBOUNDED_CHANNEL), pump=pump)
-    return follow_log(QUERY, Prepared(()), STATIC, growing, *log)
+    return follow_log(QUERY, PreparedSystems(()), STATIC, growing, *log)
 
 
 def test_only_confirmed_growth_bounds_the_unreduced_search():

@@ -17,15 +17,15 @@ from dsmc.checker.ledger import (
     Ledger,
     Open,
     Proved,
-    Relation,
     RunFound,
     Skipped,
+    VariantRelation,
     record_quiescence,
     record_reduced_search,
     record_search,
     record_static_proofs,
 )
-from dsmc.checker.plan.variants import Variant
+from dsmc.checker.plan.variants import PlannedVariant
 from dsmc.checker.plan.variants.approximations import Approximations
 from dsmc.checker.verdicts import add_details
 from dsmc.engine.outcome import Run, Verdict
@@ -154,26 +154,28 @@ def transfer(entries, relation, spurious=(), source=PROBED):
 @pytest.mark.parametrize(
     ("entry", "valid"),
     [
-        (Proved(), {Relation.OVER_APPROXIMATION, Relation.SAME_PROGRAM}),
-        (Skipped(), {Relation.OVER_APPROXIMATION, Relation.SAME_PROGRAM}),
-        (RunFound(SHORT), set(Relation)),
-        (Open("a limit"), {Relation.SAME_PROGRAM}),
+        (Proved(), {VariantRelation.OVER_APPROXIMATION, VariantRelation.SAME_PROGRAM}),
+        (Skipped(), {VariantRelation.OVER_APPROXIMATION, VariantRelation.SAME_PROGRAM}),
+        (RunFound(SHORT), set(VariantRelation)),
+        (Open("a limit"), {VariantRelation.SAME_PROGRAM}),
     ],
 )
 def test_which_entries_transfer(entry, valid):
-    assert {relation for relation in Relation if transfer({A: entry}, relation).entries} == valid
+    assert {
+        relation for relation in VariantRelation if transfer({A: entry}, relation).entries
+    } == valid
 
 
 def test_a_spurious_run_does_not_transfer_nor_a_proof_that_it_cuts_off():
     entries = {A: Proved(), ERROR: RunFound(SHORT)}
-    assert not transfer(entries, Relation.OVER_APPROXIMATION, spurious=[ERROR]).entries
+    assert not transfer(entries, VariantRelation.OVER_APPROXIMATION, spurious=[ERROR]).entries
 
 
 def test_a_transferred_run_stays_with_its_system_and_is_matched_by_name():
     reverse = replace(PROBED, system=replace(SYSTEM, properties=SYSTEM.properties[::-1]))
     there = len(NAMES) - 1 - A
-    ledger = transfer({there: RunFound(SHORT)}, Relation.SAME_PROGRAM, source=reverse)
-    again = transfer(ledger.entries, Relation.SAME_PROGRAM)
+    ledger = transfer({there: RunFound(SHORT)}, VariantRelation.SAME_PROGRAM, source=reverse)
+    again = transfer(ledger.entries, VariantRelation.SAME_PROGRAM)
     assert (again.entries[A].source.probed, again.entries[A].number) == (reverse, there)
     assert not again.runs
     assert again.judge(PROBED, A) is Verdict.VIOLATED
@@ -187,8 +189,8 @@ def test_a_proof_from_an_under_approximation_gives_unknown(monkeypatch):
     )
     job, silent = (load_text(text.replace("SENDS", sends)) for sends in ("true", "false"))
     verdicts = {}
-    for relation in (Relation.UNDER_APPROXIMATION, Relation.OVER_APPROXIMATION):
-        planted = Variant(program_of(silent), "planted", relation=relation)
+    for relation in (VariantRelation.UNDER_APPROXIMATION, VariantRelation.OVER_APPROXIMATION):
+        planted = PlannedVariant(program_of(silent), "planted", relation=relation)
         monkeypatch.setattr(Approximations, "build", lambda *_, planted=planted: planted)
         report = check(job, Options(engine="python", hunt=False, reductions=NO_REDUCTIONS))
         assert any(a.variant == "planted" and a.outcome == "complete" for a in report.attempts)

@@ -5,10 +5,10 @@ from types import SimpleNamespace
 import pytest
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import Ledger, RunFound
 from dsmc.checker.plan.attempts import PYTHON_STATES
-from dsmc.checker.plan.requests import Prepared, Reason, Snapshot, follow
+from dsmc.checker.plan.requests import PreparedSystems, Reason, SearchSnapshot, follow
 from dsmc.checker.plan.searches import plan_searches
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.engine.doubts import Doubt, DoubtKind
@@ -83,7 +83,7 @@ def test_decided_properties_stay_decided_and_are_not_searched_again():
     assert (found.statistics.complete_depth, found.statistics.cause) == (9, Cause.TIME_LIMIT)
 
 
-GROUPS = Prepared((), groups=(frozenset({0, ERROR}), frozenset({1, ERROR})))
+GROUPS = PreparedSystems((), groups=(frozenset({0, ERROR}), frozenset({1, ERROR})))
 SLICED = replace(QUERY, reductions=Reductions())
 
 
@@ -105,10 +105,12 @@ def test_a_slice_is_skipped_if_its_properties_are_decided_or_no_time_is_left():
 def test_a_large_search_restarts_only_if_the_solver_has_made_it_smaller(switch, left):
     part = replace(PART, system=replace(NOTHING, variables="ab"))
     hints = {"stubborn": True} if switch == "partial_order" else {}
-    answer = Prepared((part.add(record(switch), replace(NOTHING, variables="ab"[:left]), **hints),))
-    attempt = follow_log(QUERY, TOO_LARGE, Prepared((part,)))
-    assert not pause(attempt, Snapshot(400_000, 2.0, 1.0), None)
-    abandons = pause(attempt, Snapshot(500_000, 2.0, 1.0), lambda _: answer)
+    answer = PreparedSystems(
+        (part.add(record(switch), replace(NOTHING, variables="ab"[:left]), **hints),)
+    )
+    attempt = follow_log(QUERY, TOO_LARGE, PreparedSystems((part,)))
+    assert not pause(attempt, SearchSnapshot(400_000, 2.0, 1.0), None)
+    abandons = pause(attempt, SearchSnapshot(500_000, 2.0, 1.0), lambda _: answer)
     assert abandons == (bool(hints) or left == 1)
 
 
@@ -122,15 +124,17 @@ def test_a_limit_is_reported_with_the_largest_search():
 @pytest.mark.parametrize("switch", ["rounds", "quorums"])
 def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
     part = replace(PART, system=SimpleNamespace(channels=("network",), properties=()))
-    answer = Prepared((part.add(record(switch)),))
+    answer = PreparedSystems((part.add(record(switch)),))
     plan, requests = plan_searches(leave_out("saturation")), []
     next(plan)
     plan.send(TOO_LARGE)
-    attempt = plan.send(Prepared((part,)))
+    attempt = plan.send(PreparedSystems((part,)))
 
     def abandons(work):
         return pause(
-            attempt, Snapshot(10**5, 1.0, work), lambda request: requests.append(request) or answer
+            attempt,
+            SearchSnapshot(10**5, 1.0, work),
+            lambda request: requests.append(request) or answer,
         )
 
     assert [abandons(work) for work in (1.0, 5.0, 9.0)] == [False, switch == "rounds", False]
@@ -154,13 +158,13 @@ def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
     plan = plan_searches(leave_out("partial_order"))
     next(plan)
     plan.send(TOO_LARGE)
-    attempt = plan.send(Prepared((part,)))
+    attempt = plan.send(PreparedSystems((part,)))
 
     def abandons(states, growth):
         return pause(
             attempt,
-            Snapshot(states, growth, 1.0),
-            lambda _: Prepared((part.add(record("saturation")),)),
+            SearchSnapshot(states, growth, 1.0),
+            lambda _: PreparedSystems((part.add(record("saturation")),)),
         )
 
     assert [abandons(10**4, 2), abandons(10**6, 0.9), abandons(10**6, 2)] == [False, False, True]
@@ -172,11 +176,11 @@ def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
     else:
         again = plan.send(proof)
         assert (again.properties, again.part.applied) == ({0, 1}, part.applied)
-        assert not pause(again, Snapshot(10**6, 2, 9.0), None)  # no analysis is repeated
+        assert not pause(again, SearchSnapshot(10**6, 2, 9.0), None)  # no analysis is repeated
 
 
 def test_an_interrupted_preparation_keeps_earlier_results():
-    stopped = Prepared((), stopped=Stop(Cause.INTERRUPTED))
+    stopped = PreparedSystems((), stopped=Stop(Cause.INTERRUPTED))
     found = follow_log(QUERY, searched(Cause.STATE_BUDGET, {0: RUN}), stopped)
     assert (found.ledger.runs, found.statistics.cause) == ({0: RUN}, Cause.INTERRUPTED)
     assert not found.statistics.complete
@@ -184,7 +188,7 @@ def test_an_interrupted_preparation_keeps_earlier_results():
 
 def test_a_range_error_is_confirmed_without_reordering():
     fallback = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry",)))
-    symmetric = Prepared((PART.add(record("symmetry", fallback)),))
+    symmetric = PreparedSystems((PART.add(record("symmetry", fallback)),))
     log = (symmetric, doubted(searched(), DoubtKind.RANGE_ERROR, "symmetry"))
     assert follow_log(AT_ONCE, *log).reductions == AT_ONCE.reductions.without(("symmetry",))
     request = follow_log(AT_ONCE, *log, STATIC)
@@ -196,7 +200,7 @@ def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stoppe
     plan = plan_searches(replace(QUERY, policy=replace(QUERY.policy, hunts=True)))
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     hunted = searched(Cause.ABANDONED, {0: RUN})
-    assert not pause(attempt, Snapshot(1, 1.0, 20.0), lambda _: hunted)
+    assert not pause(attempt, SearchSnapshot(1, 1.0, 20.0), lambda _: hunted)
     with pytest.raises(StopIteration) as end:
         plan.send(searched(Cause.ABANDONED, proven=proven))
     assert end.value.value.ledger.runs == {0: RUN}
@@ -207,7 +211,9 @@ def test_only_the_last_search_proves_anything():
     plan = plan_searches(QUERY)
     *_, attempt = map(plan.send, (None, TOO_LARGE, replace(STATIC, is_partial=True)))
     assert pause(
-        attempt, Snapshot(10**5, 1.0, 40.0), lambda _: Prepared((PART.add(record("rounds")),))
+        attempt,
+        SearchSnapshot(10**5, 1.0, 40.0),
+        lambda _: PreparedSystems((PART.add(record("rounds")),)),
     )
     assert plan.send(searched(Cause.ABANDONED, proven={0})).properties == {0, 1}
     with pytest.raises(StopIteration) as end:
@@ -253,7 +259,7 @@ def test_no_costly_preparation_is_repeated_for_a_witness(work, expected, is_shor
     )
     long = searched(None, {0: RUN}, proven={1}, shortest=False)
     last = follow_log(query, TOO_LARGE, replace(STATIC, work=work), long)
-    assert isinstance(last, Outcome) != is_shortened
+    assert isinstance(last, SearchOutcome) != is_shortened
 
 
 def test_shortening_skips_the_traces_that_were_slow_to_find():
@@ -261,7 +267,8 @@ def test_shortening_skips_the_traces_that_were_slow_to_find():
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     for supervisor in attempt.supervisors:
         follow(
-            supervisor.advise(attempt, Snapshot(1, 1.0, 10.0, 10.0, decided=frozenset({0}))), None
+            supervisor.advise(attempt, SearchSnapshot(1, 1.0, 10.0, 10.0, decided=frozenset({0}))),
+            None,
         )
     request = plan.send(searched(None, {0: RUN, 1: RUN}, shortest=False))
     assert request.properties == {0}

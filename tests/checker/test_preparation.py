@@ -11,7 +11,14 @@ from dsmc.checker.api import compile_job
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.analyses import Reanalyser
 from dsmc.checker.plan.query import Query, Question
-from dsmc.checker.plan.requests import Attempt, Preparation, Prepared, Reason, Snapshot, follow
+from dsmc.checker.plan.requests import (
+    Attempt,
+    Preparation,
+    PreparedSystems,
+    Reason,
+    SearchSnapshot,
+    follow,
+)
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, cause_of
@@ -63,12 +70,12 @@ def test_an_analysis_may_be_cut_short_anywhere(spec, monkeypatch, name, work):
 def supervise(result, seconds):
     """Return the instalments during an invented search, and whether it was abandoned."""
     request = Preparation(Reason.STATIC_REDUCTIONS, frozenset({0}), Reductions())
-    finder = Reanalyser(request, Prepared((Reduced(None),), is_partial=True))
+    finder = Reanalyser(request, PreparedSystems((Reduced(None),), is_partial=True))
     scheduler = Scheduler(Query(Question(request.properties, 1)), [finder])
     scheduler.given[finder] = schedule.ANALYSIS_WORK
     attempt, works = Attempt(request.reason, request.properties, SearchConfig()), []
     for second in range(1, seconds + 1):
-        advice = scheduler.advise(attempt, Snapshot(second * 10**6, 1.0, second))
+        advice = scheduler.advise(attempt, SearchSnapshot(second * 10**6, 1.0, second))
         if follow(advice, lambda asked: works.append(asked.work) or result):
             return works, True
     return works, False
@@ -76,14 +83,14 @@ def supervise(result, seconds):
 
 @pytest.mark.parametrize("seconds", [20, 60, 600])
 def test_instalments_take_at_most_a_quarter_of_the_search(seconds):
-    works, is_abandoned = supervise(Prepared((Reduced(None),), is_partial=True), seconds)
+    works, is_abandoned = supervise(PreparedSystems((Reduced(None),), is_partial=True), seconds)
     assert seconds / 10 - schedule.ANALYSIS_WORK <= sum(works) <= seconds / 4
     assert not is_abandoned
 
 
 @pytest.mark.parametrize(("system", "is_abandoned"), [(None, False), ("smaller", True)])
 def test_a_search_restarts_only_for_another_system(system, is_abandoned):
-    assert supervise(Prepared((Reduced(system),)), 600) == ([4], is_abandoned)
+    assert supervise(PreparedSystems((Reduced(system),)), 600) == ([4], is_abandoned)
 
 
 @pytest.mark.slow

@@ -5,7 +5,7 @@ import pytest
 from dsmc import Limits, Options, Reductions, check
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run import hunts
 from dsmc.checker.strategies import counterexamples, side_checks
 from dsmc.engine import pumps
@@ -130,7 +130,7 @@ invariant low { sum(Receiver.x[i] for i in 0..11) < 25 }
 def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, first):
     hasten_hunts(monkeypatch, 20, first=0.02)
     monkeypatch.setattr("dsmc.checker.plan.hunts.BugHunter.list_options", lambda *_: ())
-    edit_share(monkeypatch, Kind.FEWER_PROPERTIES, starts=())
+    edit_share(monkeypatch, SideWorkKind.FEWER_PROPERTIES, starts=())
     monkeypatch.setattr(pumps, "ENOUGH", 1_000)
     reductions = replace(EARLY.reductions, saturation=False)
     options = replace(EARLY, reductions=reductions, first=first, limits=Limits(500_000))
@@ -160,7 +160,7 @@ quiescent full { forall i in 0..11: x[i] == 9 }
 @pytest.mark.parametrize("in_pause", [False, True])
 def test_a_hard_property_does_not_cost_another_its_verdict(monkeypatch, in_pause):
     if in_pause:
-        run_at_once(monkeypatch, Kind.FEWER_PROPERTIES)
+        run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
     job = load_text(HARD)
     options = replace(EARLY, limits=Limits(5_000))
     report = check(job, options, on_smaller=None)
@@ -183,7 +183,7 @@ def test_a_side_check_announces_no_proof_of_no_range_error():
 @pytest.mark.required
 @pytest.mark.slow
 def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
-    run_at_once(monkeypatch, Kind.FEWER_PROPERTIES)
+    run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
     text = """spec deep
     var x: map<0..11, 0..9>
     var n: 0..40
@@ -199,7 +199,7 @@ def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
 
 @pytest.mark.slow
 def test_an_announced_proof_survives_a_range_error_in_another_observer(monkeypatch):
-    run_at_once(monkeypatch, Kind.FEWER_PROPERTIES)
+    run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
     text = """history h: register<0..1>
     role A[3] {
       var n: 0..20 = 0

@@ -10,10 +10,10 @@ from dsmc.base.frozen import replace
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger, Proved, record_runs
 from dsmc.checker.plan.query import Query, Question
-from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, follow
-from dsmc.checker.plan.schedule import FIRST_WORK, Kind, list_shares
-from dsmc.checker.plan.side_work import DirectTask, Gain, Scheduler, find_stop
-from dsmc.checker.run.context import Context, RunState
+from dsmc.checker.plan.requests import Attempt, Reason, SearchSnapshot, follow
+from dsmc.checker.plan.schedule import FIRST_WORK, SideWorkKind, list_shares
+from dsmc.checker.plan.side_work import DirectTask, Scheduler, TurnFindings, find_stop
+from dsmc.checker.run.context import QueryContext, RunState
 from dsmc.checker.run.costs import make_meter
 from dsmc.checker.run.pauses import Pauses
 from dsmc.engine.outcome import Limits, Run, SearchConfig
@@ -27,7 +27,7 @@ from tests.support.common import system_of
 pytestmark = pytest.mark.quick
 
 #: A search that is expected to take 240 units of work.
-GROWING = Snapshot(10**6, 2.0, 30.0)
+GROWING = SearchSnapshot(10**6, 2.0, 30.0)
 WRITERS = """history h: register<0..1> = 0
 guarantee linearizable(h)
 var x: map<0..3, 0..3>
@@ -44,7 +44,7 @@ ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, QUERY.question.wanted, SearchConfig(
 
 
 def find_spare(now, had):
-    return max(work for work in range(99) if SHARES[Kind.HUNTS].is_due(now, work, had, had))
+    return max(work for work in range(99) if SHARES[SideWorkKind.HUNTS].is_due(now, work, had, had))
 
 
 def make_runs(*numbers):
@@ -52,7 +52,7 @@ def make_runs(*numbers):
 
 
 def test_every_kind_of_side_work_has_a_row():
-    assert list(SHARES) == list(Kind)
+    assert list(SHARES) == list(SideWorkKind)
 
 
 def test_the_clock_counts_only_under_a_time_limit():
@@ -76,13 +76,20 @@ def test_each_kind_of_side_work_gets_its_first_turn():
 def test_smaller_instances_start_late_and_only_while_the_levels_grow(
     work, growth, time_used, is_due
 ):
-    share, now = SHARES[Kind.SMALLER], Snapshot(10**6, growth, work, time_used=time_used)
+    share, now = (
+        SHARES[SideWorkKind.SMALLER],
+        SearchSnapshot(10**6, growth, work, time_used=time_used),
+    )
     assert share.is_due(now, share.first, 0, 0) == is_due
 
 
 def test_the_options_of_a_task_take_turns_of_growing_size():
     turns = []
-    task = DirectTask(Kind.FEWER_PROPERTIES, lambda _: "ab", lambda _, t: turns.append(t) or Gain())
+    task = DirectTask(
+        SideWorkKind.FEWER_PROPERTIES,
+        lambda _: "ab",
+        lambda _, t: turns.append(t) or TurnFindings(),
+    )
     scheduler = Scheduler(QUERY, [task])
     for _ in range(9):
         assert not follow(scheduler.advise(ATTEMPT, GROWING), None)
@@ -105,9 +112,9 @@ def test_hunts_do_not_wait_for_the_next_slow_state(states, work, successful, tri
 
     def hunt(_, turn):
         options.append(turn.option)
-        return Gain(make_runs(0, 1)) if turn.option == successful else Gain()
+        return TurnFindings(make_runs(0, 1)) if turn.option == successful else TurnFindings()
 
-    scheduler = Scheduler(QUERY, [DirectTask(Kind.BOUNDARIES, lambda _: "abcd", hunt)])
+    scheduler = Scheduler(QUERY, [DirectTask(SideWorkKind.BOUNDARIES, lambda _: "abcd", hunt)])
     symbolic = replace(ATTEMPT, config=SearchConfig(engine="symbolic"))
     now = replace(GROWING, states=states, growth=1.0, work=work, own_work=work)
     follow(scheduler.advise(symbolic, now), None)
@@ -137,7 +144,7 @@ def test_a_search_is_needed_while_a_verdict_depends_on_it(fields, waiting, gaine
     )
 
 
-def take_one_turn(query, gain, kind=Kind.HUNTS):
+def take_one_turn(query, gain, kind=SideWorkKind.HUNTS):
     scheduler = Scheduler(query, [DirectTask(kind, lambda _: "a", lambda *_: gain)])
     return scheduler, follow(scheduler.advise(ATTEMPT, GROWING), None)
 
@@ -146,19 +153,19 @@ def take_one_turn(query, gain, kind=Kind.HUNTS):
 def test_the_search_gets_less_work_to_shorten_a_witness(witnesses, work):
     scheduler, _ = take_one_turn(
         replace(QUERY, facts=replace(QUERY.facts, witnesses=frozenset(witnesses))),
-        Gain(make_runs(0, 1)),
+        TurnFindings(make_runs(0, 1)),
     )
     later = [replace(GROWING, work=GROWING.work + more) for more in (work - 0.1, work)]
     assert [follow(scheduler.advise(ATTEMPT, now), None) for now in later] == [False, True]
 
 
 def test_the_runs_of_a_smaller_instance_end_the_search_at_once():
-    assert take_one_turn(QUERY, Gain(make_runs(0, 1)), Kind.REPLAY)[1]
+    assert take_one_turn(QUERY, TurnFindings(make_runs(0, 1)), SideWorkKind.REPLAY)[1]
 
 
 @pytest.mark.parametrize("temporal", [frozenset(), frozenset({3})])
 def test_transferred_evidence_ends_no_search_that_liveness_must_follow(temporal):
-    gain = Gain(transferred=make_runs(0, 1))
+    gain = TurnFindings(transferred=make_runs(0, 1))
     scheduler, abandons = take_one_turn(
         replace(QUERY, question=replace(QUERY.question, temporal=temporal)), gain
     )
@@ -168,7 +175,7 @@ def test_transferred_evidence_ends_no_search_that_liveness_must_follow(temporal)
 
 @pytest.mark.parametrize(("stop", "reported"), [(Stop(Cause.ABANDONED), ""), (INTERRUPTED,) * 2])
 def test_the_runs_of_tasks_become_those_of_the_search(stop, reported):
-    scheduler, _ = take_one_turn(QUERY, Gain(make_runs(0, 1)))
+    scheduler, _ = take_one_turn(QUERY, TurnFindings(make_runs(0, 1)))
     found = scheduler.conclude(QUERY.question.wanted, skip_search(stop))
     assert (found.ledger, found.statistics.stopped) == (make_runs(0, 1), reported)
 
@@ -203,7 +210,7 @@ def test_an_observer_that_is_seldom_called_costs_little():
 
 def charge_after(earlier):
     """Return the work of a search that counts no calls, after one that ended at a milestone."""
-    context = Context(RunState(Limits()), PythonMachine(system_of(WRITERS)), QUERY)
+    context = QueryContext(RunState(Limits()), PythonMachine(system_of(WRITERS)), QUERY)
     pauses = Pauses(context, run=lambda _: None)
     for milestone in (earlier, Progress(10**5, 10**6, 9, 9, 0.0)):
         pauses.begin(Attempt(Reason.STATIC_REDUCTIONS, frozenset(), SearchConfig(engine="c")))

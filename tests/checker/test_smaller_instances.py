@@ -17,7 +17,7 @@ from dsmc.checker.explanations.smaller.dimensions import list_dimensions
 from dsmc.checker.explanations.smaller.order import FIRST_WORK, plan_trials
 from dsmc.checker.explanations.smaller.sizes import Size
 from dsmc.checker.options import Growth, SmallerInstance
-from dsmc.checker.plan.schedule import Funding, Kind, Start
+from dsmc.checker.plan.schedule import Funding, SideWorkKind, Start
 from dsmc.checker.results import LogEntry
 from dsmc.checker.strategies import searching
 from dsmc.engine.outcome import Limits, Statistics
@@ -53,7 +53,7 @@ def run(run_dsmc):
 @pytest.fixture
 def eager(monkeypatch):
     """Check smaller instances at the first pause of a search."""
-    run_at_once(monkeypatch, Kind.SMALLER, first=1e4)
+    run_at_once(monkeypatch, SideWorkKind.SMALLER, first=1e4)
 
 
 @pytest.mark.slow
@@ -245,7 +245,9 @@ def test_decided_properties_are_left_out(spec, eager):
 
 
 def test_a_time_limit_brings_the_first_instances_forward(spec, monkeypatch):
-    edit_share(monkeypatch, Kind.SMALLER, starts=(Start(time_used=1e-5),), funding=Funding.EXTRA)
+    edit_share(
+        monkeypatch, SideWorkKind.SMALLER, starts=(Start(time_used=1e-5),), funding=Funding.EXTRA
+    )
     (job,) = load(spec(DIGITS + DEEP))
     for seconds, is_tried in ((600, True), (1e9, False)):
         report = check(job, Options(engine="python", limits=Limits(seconds=seconds)))

@@ -11,9 +11,9 @@ from dsmc.checker.ledger import record_runs
 from dsmc.checker.plan import safety
 from dsmc.checker.plan.hunts import BugHunter
 from dsmc.checker.plan.policy import QueryPolicy
-from dsmc.checker.plan.query import Facts, Query, Question
-from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, follow
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.query import Query, Question, SystemFacts
+from dsmc.checker.plan.requests import Attempt, Reason, SearchSnapshot, follow
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.checker.run.hunts import count_most_faults, restrict_faults
 from dsmc.engine import pumps
@@ -28,7 +28,7 @@ from tests.support.hunts import edit_share, hasten_hunts
 pytestmark = pytest.mark.quick
 
 WANTED = frozenset({0, 1})
-QUERY = Query(Question(WANTED, 2), facts=Facts(most_faults=2), policy=QueryPolicy(hunts=True))
+QUERY = Query(Question(WANTED, 2), facts=SystemFacts(most_faults=2), policy=QueryPolicy(hunts=True))
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
 NOTHING = skip_search(Stop(Cause.ABANDONED))
 
@@ -38,7 +38,7 @@ def supervise(query, result, seconds, decided=frozenset(), growth=1.0, others=0.
     requests, scheduler = [], Scheduler(query, [BugHunter(query)])
     scheduler._charged = others
     for second in range(1, seconds + 1):
-        now = Snapshot(second * 10**6, growth, second, second, decided)
+        now = SearchSnapshot(second * 10**6, growth, second, second, decided)
         if follow(scheduler.advise(attempt, now), lambda r: requests.append(r) or result):
             return requests, second
     return requests, None
@@ -94,7 +94,8 @@ def test_each_round_repeats_the_hunts_that_a_checkpoint_may_have_saved():
     for _ in range(2):
         hunter.begin_round()
         follow(
-            scheduler.advise(ATTEMPT, Snapshot(1, 1.0, 99)), lambda r: hunts.append(r) or NOTHING
+            scheduler.advise(ATTEMPT, SearchSnapshot(1, 1.0, 99)),
+            lambda r: hunts.append(r) or NOTHING,
         )
     assert [(one.reason, one.seed, one.work) for one in hunts] == [(Reason.RANDOM, 0, 1.5)] * 2
 
@@ -176,7 +177,7 @@ invariant in_order { forall w in Worker: w.freed == {} or w.held == Lock }
 
 @pytest.mark.slow
 def test_random_runs_follow_a_large_search_of_an_unbounded_channel(spec, monkeypatch):
-    edit_share(monkeypatch, Kind.HUNTS, first=0.05)
+    edit_share(monkeypatch, SideWorkKind.HUNTS, first=0.05)
     for module in (pumps, safety):
         monkeypatch.setattr(module, "ENOUGH", 1_000)
     (job,) = load(spec(RETRANSMITS))

@@ -9,7 +9,7 @@ from dsmc.checker.explanations.smaller.confirming import ConfirmedRuns
 from dsmc.checker.explanations.smaller.dimensions import list_dimensions, lower_values
 from dsmc.checker.explanations.smaller.trials import Trials
 from dsmc.checker.known import KnownResults
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.frontend.variants import derive
 from dsmc.reports.smaller import describe_instance
 from tests.support.hunts import run_at_once
@@ -123,7 +123,7 @@ def test_undecided_three_nodes_are_reported_and_leave_work_for_other_instances(s
 @pytest.mark.slow
 @pytest.mark.parametrize("quiescence", [True, False])
 def test_a_lasso_from_three_nodes_ends_the_search(spec, monkeypatch, quiescence):
-    run_at_once(monkeypatch, Kind.THREE_NODES)
+    run_at_once(monkeypatch, SideWorkKind.THREE_NODES)
     text = """const X = 9
         role A[X] { var n: 0..9 = 0; fair action go when n < 9 { n += 1 } }
         eventually odd { sum(a.n for a in A) == 99 }"""

@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import SideWorkKind
 from tests.support.common import ROOT
 from tests.support.hunts import run_at_once
 
@@ -58,7 +58,7 @@ def test_a_budget_of_the_spec_is_not_raised(run):
 
 @pytest.mark.slow
 def test_a_long_search_pauses_for_them(run, monkeypatch):
-    run_at_once(monkeypatch, Kind.FEW_TIMEOUTS)
+    run_at_once(monkeypatch, SideWorkKind.FEW_TIMEOUTS)
     report = run(1, Options(threads=1, first=True, minimise=False, limits=Limits(states=500_000)))
     assert report.results[0].word == "violated"
     assert list_instances(report)[0] == "-D api.SLOW_TIMEOUTS=1"
@@ -67,7 +67,7 @@ def test_a_long_search_pauses_for_them(run, monkeypatch):
 
 @pytest.mark.slow
 def test_a_long_search_first_tries_no_timeouts_with_the_faults(spec, monkeypatch):
-    run_at_once(monkeypatch, Kind.NO_TIMEOUTS)
+    run_at_once(monkeypatch, SideWorkKind.NO_TIMEOUTS)
     text = CLIENT.replace("NEEDED", "1").replace("SETTINGS", "") + "faults { lose at most 1 }"
     options = Options(threads=1, first=True, minimise=False, limits=Limits(states=500_000))
     report = check(*load(spec(text)), options)

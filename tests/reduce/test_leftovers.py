@@ -9,7 +9,7 @@ from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.explanations.advice.refusals import list_declined
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run.reduced.leftovers import keep_if_it_pays
 from dsmc.engine.sampling import list_nearest, sample_successors
 from dsmc.ir import system as y
@@ -283,7 +283,7 @@ invariant forward { wall + 1 != 0 or S.1.unlocked }"""
 @pytest.mark.required
 def test_a_choice_that_is_too_wide_for_the_sample_is_no_error(spec, monkeypatch):
     """The walks that judge the pass enumerate choices, which a symbolic search never does."""
-    run_at_once(monkeypatch, Kind.REANALYSIS)
+    run_at_once(monkeypatch, SideWorkKind.REANALYSIS)
     monkeypatch.setattr("dsmc.checker.plan.analyses.LEFTOVERS_STATES", 0)
     text = locking(clients=3, rest=f"{AT_REST}\n{WALL_CLOCK}")
     (job,) = load(spec(text))
@@ -296,7 +296,7 @@ def test_a_choice_that_is_too_wide_for_the_sample_is_no_error(spec, monkeypatch)
 @pytest.mark.slow
 @pytest.mark.parametrize("sorting", [0.0, 1e-9], ids=["at once", "in a pause"])
 def test_a_discarded_message_is_not_reported_as_declined(spec, monkeypatch, sorting):
-    run_at_once(monkeypatch, Kind.REANALYSIS)
+    run_at_once(monkeypatch, SideWorkKind.REANALYSIS)
     monkeypatch.setattr("dsmc.checker.plan.analyses.LEFTOVERS_STATES", 0)
     (job,) = load(spec(locking(clients=3, rest=AT_REST)))
     reductions = replace(MESSAGES, after=0, sorting=sorting)

@@ -10,7 +10,7 @@ import pytest
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check_variant, load
-from dsmc.checker.plan.variants import Variant, with_copies
+from dsmc.checker.plan.variants import PlannedVariant, with_copies
 from dsmc.checker.plan.variants.approximations import Approximation, Approximations
 from dsmc.engine.liveness.properties import list_temporal
 from dsmc.engine.outcome import Limits, SearchConfig
@@ -129,7 +129,7 @@ def merge_all(program):
 def build_abstraction(path):
     """Return the system in which all messages are merged, and budgets of losses are removed."""
     exact = derive(*load(path))
-    approximations = Approximations(Variant(exact.program), exact.system)
+    approximations = Approximations(PlannedVariant(exact.program), exact.system)
     kinds = frozenset(exact.program.message_numbers)
     variant = approximations.build(Approximation.ANY_LOSSES, kinds) or approximations.build(
         Approximation.MERGED, kinds

@@ -3,7 +3,7 @@
 import math
 
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.schedule import Advance, Funding, Kind, Start
+from dsmc.checker.plan.schedule import Advance, Funding, SideWorkKind, Start
 
 
 def edit_share(monkeypatch, kind, **fields):
@@ -24,7 +24,7 @@ def run_at_once(monkeypatch, kind, **fields):
 
 def hasten_hunts(monkeypatch, share=2, first=0.01, shorten=schedule.SHORTEN_WORK):
     """Give hunts a `share` of the search's work, whatever else it is paused for."""
-    for kind in (Kind.HUNTS, Kind.VARIANT_HUNTS):
+    for kind in (SideWorkKind.HUNTS, SideWorkKind.VARIANT_HUNTS):
         edit_share(
             monkeypatch, kind, starts=(Start(),), first=first, advance=Advance(share, math.inf)
         )

@@ -10,7 +10,7 @@ import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.plan.schedule import Kind, Start
+from dsmc.checker.plan.schedule import SideWorkKind, Start
 from dsmc.checker.run.invariants import find_invariant
 from dsmc.ir import system as y
 from dsmc.search.invariants.api import Task, enter_workspace
@@ -67,8 +67,8 @@ def prove_at_once():
         pytest.MonkeyPatch.context() as patch,
     ):
         patch.setattr("dsmc.checker.plan.schedule.HOPELESS", (Start(),))
-        edit_share(patch, Kind.PROOF, first=WORK)
-        for other in (Kind.THREE_NODES, Kind.FIRST_HUNT):
+        edit_share(patch, SideWorkKind.PROOF, first=WORK)
+        for other in (SideWorkKind.THREE_NODES, SideWorkKind.FIRST_HUNT):
             edit_share(patch, other, starts=())
         yield
 

@@ -1,10 +1,10 @@
 """Runs the search plan on invented results, without any search."""
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import Ledger, Proved, RunFound
-from dsmc.checker.plan.query import Facts, Query, Question
-from dsmc.checker.plan.requests import Prepared
+from dsmc.checker.plan.query import Query, Question, SystemFacts
+from dsmc.checker.plan.requests import PreparedSystems
 from dsmc.checker.plan.searches import plan_searches
 from dsmc.engine.outcome import Engine, Run, SearchConfig, Statistics
 from dsmc.engine.stop import Stop
@@ -19,7 +19,7 @@ QUERY = Query(
     Question(frozenset({0, 1}), ERROR),
     SearchConfig(engine="c"),
     WHOLE,
-    facts=Facts(names=("a", "b", "error")),
+    facts=SystemFacts(names=("a", "b", "error")),
 )
 AT_ONCE = replace(QUERY, reductions=at_once(WHOLE))
 RUN = Run((1, 2))
@@ -32,7 +32,7 @@ def record(switch, *fallbacks):
 
 
 PART = Reduced(NOTHING, (record("slices"),))
-STATIC = Prepared((PART,))
+STATIC = PreparedSystems((PART,))
 
 
 def follow_log(query, *log):
@@ -51,4 +51,4 @@ def searched(cause=None, decided=None, *, depth=5, engine="c", proven=(), shorte
     stop = Stop(cause, 100) if cause else ""
     statistics = Statistics(10 * depth, 0, 1, depth, depth, 1.0, not cause, stop, Engine(engine))
     runs = {number: RunFound(run, shortest) for number, run in (decided or {}).items()}
-    return Outcome(Ledger(dict.fromkeys(proven, Proved()) | runs), statistics)
+    return SearchOutcome(Ledger(dict.fromkeys(proven, Proved()) | runs), statistics)

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.reduce.plan import Reductions
 from tests.support.hunts import run_at_once
 
@@ -45,5 +45,5 @@ def lower_plan_thresholds():
         for name, (value, _) in _THRESHOLDS.items():
             for module in modules[name]:
                 patch.setattr(module, name, value)
-        run_at_once(patch, Kind.REANALYSIS)
+        run_at_once(patch, SideWorkKind.REANALYSIS)
         yield

@@ -5,7 +5,7 @@ import pytest
 from dsmc import Limits, Options, check, load
 from dsmc.backends.symbolic.paths import Explorer, UnsupportedError
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.schedule import Kind, Start
+from dsmc.checker.plan.schedule import SideWorkKind, Start
 from dsmc.checker.run import boundaries
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.plan import NO_REDUCTIONS
@@ -161,7 +161,7 @@ invariant p { rounds < 60 }
 
 @pytest.fixture
 def hunts_early(monkeypatch):
-    for kind in (Kind.STALLS, Kind.BOUNDARIES):
+    for kind in (SideWorkKind.STALLS, SideWorkKind.BOUNDARIES):
         edit_share(monkeypatch, kind, starts=(Start(),), first=1e-4)
     monkeypatch.setattr(schedule, "SHORTEN_WORK", 0.0)
 
@@ -250,7 +250,7 @@ def test_without_fairness_any_state_is_a_stall(run):
 
 def test_a_stall_ends_an_endless_search_for_range_errors(run, hunts_early, monkeypatch):
     monkeypatch.setattr(space, "BATCH", 1)
-    edit_share(monkeypatch, Kind.STALLS, first=0.02)
+    edit_share(monkeypatch, SideWorkKind.STALLS, first=0.02)
     endless = "var count: Money = 0\naction up when count < TOP { count += 1 }\n"
     report = run(STALLS + endless + "eventually p { n == 2 }", hunt=False)
     assert words(report) == {"p": "violated"}

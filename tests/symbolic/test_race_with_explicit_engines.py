@@ -8,8 +8,15 @@ from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import race
-from dsmc.checker.plan.query import Facts, Query, Question
-from dsmc.checker.plan.requests import Attempt, Reason, Snapshot, SymbolicTurn, TurnResult, follow
+from dsmc.checker.plan.query import Query, Question, SystemFacts
+from dsmc.checker.plan.requests import (
+    Attempt,
+    Reason,
+    SearchSnapshot,
+    SymbolicTurn,
+    TurnResult,
+    follow,
+)
 from dsmc.checker.run.engines import choose_engine
 from dsmc.checker.run.turns import SymbolicTurns
 from dsmc.engine.outcome import SearchConfig
@@ -45,13 +52,15 @@ def test_both_engines_get_the_same_work(explicit_work, symbolic_work):
             spent["symbolic"] = min(request.work, symbolic_work)
             return TurnResult(skip_search(), has_ended=request.work >= symbolic_work)
         while spent["explicit"] < explicit_work:
-            now = Snapshot(1, 1.0, spent["explicit"])
+            now = SearchSnapshot(1, 1.0, spent["explicit"])
             if follow(request.supervisors[0].advise(request, now), execute):
                 return skip_search(Stop(Cause.ABANDONED))
             spent["explicit"] += 0.05
         return skip_search()
 
-    follow(race.race(Query(Question(frozenset(), 0), facts=Facts(width=1000)), search()), execute)
+    follow(
+        race.race(Query(Question(frozenset(), 0), facts=SystemFacts(width=1000)), search()), execute
+    )
     better = min(explicit_work, symbolic_work)
     assert sum(spent.values()) <= 2.125 * better + 1
     assert bool(spent["symbolic"]) == (explicit_work > race.HEAD_START)
@@ -123,7 +132,8 @@ def conclude(explicit_depth, symbolic_depth):
         return stop_at(100, explicit_depth)
 
     return follow(
-        race.race(Query(Question(frozenset({1}), 0), facts=Facts(width=1000)), search()), execute
+        race.race(Query(Question(frozenset({1}), 0), facts=SystemFacts(width=1000)), search()),
+        execute,
     ).statistics
 
 

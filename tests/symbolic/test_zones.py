@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker import ledger
 from dsmc.checker.api import compile_job
 from dsmc.checker.ledger import record_search
-from dsmc.checker.plan.schedule import Funding, Kind, Start
+from dsmc.checker.plan.schedule import Funding, SideWorkKind, Start
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.outcome import Precision
 from dsmc.reduce.delays.step import add_delays
@@ -207,12 +207,12 @@ def check_with(kind, text, monkeypatch):
 
 
 def test_a_coarse_proof_ends_the_search(monkeypatch):
-    report, results = check_with(Kind.COARSE, WIDE, monkeypatch)
+    report, results = check_with(SideWorkKind.COARSE, WIDE, monkeypatch)
     assert results["near"].verdict is Verdict.HOLDS
     assert any("those of a coarse search" in note for note in report.notes)
 
 
-@pytest.mark.parametrize("kind", [Kind.COARSE, Kind.FEW_ZONES])
+@pytest.mark.parametrize("kind", [SideWorkKind.COARSE, SideWorkKind.FEW_ZONES])
 def test_the_exact_search_decides_the_rest(kind, monkeypatch):
     text = f"""{WIDE}invariant spurious {{ n < 9 or x <= 500 or y <= 500 }}
     invariant narrow {{ n < 9 or x <= 500 }}
@@ -226,23 +226,23 @@ def test_the_exact_search_decides_the_rest(kind, monkeypatch):
 
 def test_a_coarse_search_with_a_range_error_proves_nothing(monkeypatch):
     _, results = check_with(
-        Kind.COARSE, f"{WIDE}action over when n == 9 {{ x += 1 }}\n", monkeypatch
+        SideWorkKind.COARSE, f"{WIDE}action over when n == 9 {{ x += 1 }}\n", monkeypatch
     )
     assert results["near"].verdict is Verdict.UNKNOWN
 
 
 def test_a_coarse_proof_leaves_vacuity_to_the_exact_search(monkeypatch):
     text = f"{WIDE}invariant idle {{ (n == 9 and x > 500 and y > 500) implies x > 400 }}\n"
-    assert check_with(Kind.COARSE, text, monkeypatch)[1]["idle"].vacuity
+    assert check_with(SideWorkKind.COARSE, text, monkeypatch)[1]["idle"].vacuity
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
-    report, results = check_with(Kind.COARSE, text, monkeypatch)
+    report, results = check_with(SideWorkKind.COARSE, text, monkeypatch)
     assert results["idle"].vacuity_doubt
     assert any("unknown whether idle holds vacuously" in note for note in report.notes)
 
 
 def test_a_failed_audit_gives_a_warning_and_no_proof(monkeypatch):
     plant(monkeypatch, *FAULTS["hull: one side is left out"][2:])
-    report, _ = check_with(Kind.COARSE, WIDE, monkeypatch)
+    report, _ = check_with(SideWorkKind.COARSE, WIDE, monkeypatch)
     assert "D825" in [warning.code for warning in report.warnings]
     assert not any(entry.decided for entry in report.attempts if entry.reason == "coarse")
 
@@ -261,7 +261,7 @@ def test_a_run_that_the_coarse_search_has_missed_voids_its_proofs(is_noticed_in_
     text = f"""{WIDE.replace("9", "60")}invariant early {{ n < 20 }}
     invariant late {{ n < 60 }}
     reachable halfway {{ n == 30 }}\n"""
-    report, results = check_with(Kind.COARSE, text, monkeypatch)
+    report, results = check_with(SideWorkKind.COARSE, text, monkeypatch)
     assert [warning.code for warning in report.warnings] == ["D825"]
     expected = ["holds", "violated"] if is_noticed_in_time else ["unknown", "unknown"]
     assert [results[name].word for name in ("early", "near", "late")] == ["violated", *expected]
@@ -285,7 +285,7 @@ quiescent q { R.n < 60 or R.x + R.x + R.x != 77001 }
 @pytest.mark.slow
 def test_an_alarm_that_a_hunt_has_found_still_voids_coarse_proofs(monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
-    run_at_once(monkeypatch, Kind.BOUNDARIES)
-    edit_share(monkeypatch, Kind.COARSE, starts=(Start(states=20),), funding=Funding.EXTRA)
+    run_at_once(monkeypatch, SideWorkKind.BOUNDARIES)
+    edit_share(monkeypatch, SideWorkKind.COARSE, starts=(Start(states=20),), funding=Funding.EXTRA)
     report = check(load_text(ALARM), Options(engine="symbolic", reductions=Reductions(after=0)))
     assert {result.verdict for result in report.results} == {Verdict.VIOLATED}

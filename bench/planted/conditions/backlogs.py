@@ -90,7 +90,7 @@ FAULTS = {
     ),
     "approximations: an observer stays until range errors are decided": Fault(
         f"{_RETRIES}the_observer_of_a_decided_guarantee_can_still_fail",
-        Skip(f"{_VARIANTS}.decisions", "Decision.may_hide_range_error", "False"),
+        Skip(f"{_VARIANTS}.decisions", "CombinedEvidence.may_hide_range_error", "False"),
     ),
     "approximations: a range error replaces a skipped search": Fault(
         f"{_RETRIES}a_finer_program_reports_its_range_error",

@@ -9,7 +9,11 @@ _TEST = "frontend/test_joint_outages.py::test_"
 FAULTS = {
     "torn writes: the hunt with one survivor proves": Fault(
         "checker/test_torn_hunt.py::test_the_hunt_changes_no_verdict",
-        Edit("checker.plan.variants.torn", "Relation.UNDER_APPROXIMATION", "Relation.SAME_PROGRAM"),
+        Edit(
+            "checker.plan.variants.torn",
+            "VariantRelation.UNDER_APPROXIMATION",
+            "VariantRelation.SAME_PROGRAM",
+        ),
     ),
     "joint outage: only one role stops": Fault(
         f"{_TEST}only_together_stops_both_roles",

@@ -13,7 +13,7 @@ from dsmc.checker.api import Report, program_of
 from dsmc.checker.comparison.cap.classes import Class, Classification, Row, combine_verdicts
 from dsmc.checker.comparison.cap.pins import compare_class
 from dsmc.checker.expectations import find_expected_class
-from dsmc.checker.inputs.partitions import Faults, Partitions, Scope
+from dsmc.checker.inputs.partitions import Faults, Partitions, PartitionScope
 from dsmc.checker.results import Result, Surprise, Vacuous
 from dsmc.checker.review.availability import find_failed_request
 from dsmc.engine.outcome import Verdict
@@ -220,12 +220,12 @@ def _summarise_ap(rows: Sequence[Row]) -> str:
     return _OUTCOMES[_VIOLATED, _HOLDS].summary
 
 
-def _explain_missing_class(rows: Sequence[Row], scope: Scope) -> str:
+def _explain_missing_class(rows: Sequence[Row], scope: PartitionScope) -> str:
     if names := [row.name for row in rows if is_vacuous(row.during)]:
         return f"no class: the result of {' and '.join(names)} is vacuous"
     if names := [row.name for row in rows if row.during.vacuous is Vacuous.UNKNOWN]:
         return f"no class: it is unknown whether the result of {' and '.join(names)} is vacuous"
-    if scope is Scope.NONE:
+    if scope is PartitionScope.NONE:
         return "no class: there are no nodes that a partition could separate"
     consistent = combine_verdicts(row.evidence for row in rows if not row.availability)
     available = combine_verdicts(row.evidence for row in rows if row.availability)

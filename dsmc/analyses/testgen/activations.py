@@ -45,7 +45,7 @@ class _ProgramCounter(NamedTuple):
 _Thread: TypeAlias = frozenset[_ProgramCounter]
 
 
-class Driven(NamedTuple):
+class DrivenRoutines(NamedTuple):
     """The routines that the code performs as a whole, rather than label by label."""
 
     routines: Collection[Routine] = ()
@@ -57,7 +57,7 @@ class Driven(NamedTuple):
     can_wait: bool = False
 
 
-NOTHING_DRIVEN = Driven()
+NOTHING_DRIVEN = DrivenRoutines()
 
 
 @dataclass(eq=False)
@@ -116,10 +116,12 @@ class Part(NamedTuple):
     crashed: Sequence[Activation] = ()
 
 
-class Tracker:
+class ActivationTracker:
     """Follows the activations of the `driven` routines along one run."""
 
-    def __init__(self, machine: PythonMachine, probes: Mapping[str, Probe], driven: Driven) -> None:
+    def __init__(
+        self, machine: PythonMachine, probes: Mapping[str, Probe], driven: DrivenRoutines
+    ) -> None:
         self._machine = machine
         self._probes = probes
         self._driven = driven

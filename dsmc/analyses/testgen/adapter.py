@@ -9,7 +9,7 @@ import enum
 from collections.abc import Collection, Container, Hashable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, Protocol
 
-from dsmc.analyses.testgen.operations import Operation, Outcome, Script
+from dsmc.analyses.testgen.operations import Operation, OperationOutcome, OperationScript
 from dsmc.base.aliases import forward
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -43,7 +43,7 @@ class SpecNode(NamedTuple):
     role: str
 
 
-class Op(enum.Enum):
+class CallKind(enum.Enum):
     """What a node is asked to do."""
 
     CREATE = "create"
@@ -61,10 +61,10 @@ class Op(enum.Enum):
     @property
     def is_lifecycle(self) -> bool:
         """Does it bring a node up or down?"""
-        return self in (Op.CREATE, Op.START, Op.CRASH, Op.RESTART)
+        return self in (CallKind.CREATE, CallKind.START, CallKind.CRASH, CallKind.RESTART)
 
 
-class Effect(NamedTuple):
+class NodeOutput(NamedTuple):
     """A sent message, or an event if `to` is empty."""
 
     node: str
@@ -77,13 +77,13 @@ class Stage(NamedTuple):
     """The effects of a handler from the end of one operation that waits to the end of the next."""
 
     operation: Operation
-    effects: Sequence[Effect]
+    effects: Sequence[NodeOutput]
 
 
-class Call(NamedTuple):
+class NodeCall(NamedTuple):
     """The part of a step that one node performs. Values are encoded by the adapter."""
 
-    op: Op
+    op: CallKind
     node: SpecNode
     #: The name of the message, action, label or callback.
     name: str = ""
@@ -91,7 +91,7 @@ class Call(NamedTuple):
     arguments: Mapping[str, Any] = {}
     sender: str = ""
     #: The messages that a routine has taken with `receive`.
-    received: Sequence[Effect] = ()
+    received: Sequence[NodeOutput] = ()
     #: How many waits of a routine have timed out.
     timeouts: int = 0
     #: The locals that a labelled statement sees.
@@ -110,8 +110,8 @@ class Call(NamedTuple):
     #: The spec refuses this message or action.
     is_refused: bool = False
     #: The outcomes of the operations in this call, and their `script` if they are compared.
-    outcomes: Sequence[Outcome] = ()
-    script: Script | None = None
+    outcomes: Sequence[OperationOutcome] = ()
+    script: OperationScript | None = None
     #: The same for a call that waits and for those that resume it.
     handler: Hashable = None
     #: The run ends while the handler waits, so no call will resume it.
@@ -144,7 +144,7 @@ class Adapter(Protocol):
     def names_step(self, node: SpecNode, name: str) -> bool:
         """Has the user explicitly listed this step as one that the code performs?"""
 
-    def implements(self, op: Op, node: SpecNode, name: str) -> bool:
+    def implements(self, op: CallKind, node: SpecNode, name: str) -> bool:
         """Does the code of a running node perform this step, which the spec could also play?"""
 
     def begin_run(self) -> None:
@@ -153,16 +153,16 @@ class Adapter(Protocol):
     def begin_step(self, choices: list[dict[str, Any]]) -> None:
         """Prepare for the calls of one step, in which all nodes together make these choices."""
 
-    def perform(self, call: Call) -> Any:
+    def perform(self, call: NodeCall) -> Any:
         """Run the code. Return its result if the call `returns` one."""
 
     def list_stages(self) -> Sequence[Stage]:
         """Return the stages that have ended in the last call, if the adapter sees the order inside one."""
 
-    def duplicate(self, message: Effect) -> None:
+    def duplicate(self, message: NodeOutput) -> None:
         """Note that the network has copied a message."""
 
-    def take_effects(self) -> list[Effect]:
+    def take_effects(self) -> list[NodeOutput]:
         """Return the messages and events of the code in this step, without the ignored ones."""
 
     def read_state(self, busy: Container[SpecNode]) -> Iterable[Reading]:

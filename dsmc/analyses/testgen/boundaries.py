@@ -20,7 +20,7 @@ from dsmc.analyses.testgen.concolic import (
     TracedComparisons,
     make_concrete,
 )
-from dsmc.analyses.testgen.cues import Cue, Decision
+from dsmc.analyses.testgen.cues import ChosenValue, Cue
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.symbolic.paths import Choice
 from dsmc.engine.machine import State
@@ -324,7 +324,7 @@ def _is_implied(outcome: Constraint, target: Constraint) -> bool:
 def _fill_unknowns(cue: Cue, values: Sequence[int]) -> Cue:
     """Return the cue with each unknown replaced by its value."""
 
-    def fill(decision: Decision) -> Decision:
+    def fill(decision: ChosenValue) -> ChosenValue:
         return decision._replace(value=make_concrete(decision.type, decision.value, values))
 
     arguments = [fill(argument) for argument in cue.arguments]

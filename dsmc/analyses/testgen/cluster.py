@@ -16,25 +16,25 @@ from typing import Any
 from dsmc.analyses.testgen.activations import (
     NOTHING_DRIVEN,
     Activation,
-    Driven,
+    ActivationTracker,
+    DrivenRoutines,
     Part,
-    Tracker,
     is_crash,
 )
 from dsmc.analyses.testgen.adapter import (
     OPERATIONS,
     Adapter,
     AdapterError,
-    Call,
-    Effect,
-    Op,
+    CallKind,
+    NodeCall,
+    NodeOutput,
     SpecNode,
     Stage,
 )
 from dsmc.analyses.testgen.comparison import compare_effects, compare_variable
 from dsmc.analyses.testgen.division import Division, find_op
 from dsmc.analyses.testgen.mismatches import Mismatch, OperationMismatch
-from dsmc.analyses.testgen.operations import Script, Transcript, read_operations
+from dsmc.analyses.testgen.operations import OperationScript, Transcript, read_operations
 from dsmc.analyses.testgen.probes import RETURN, THROW, Probe, Routine
 from dsmc.analyses.testgen.steps import (
     describe_events,
@@ -64,14 +64,14 @@ class Cluster:
         machine: PythonMachine,
         names: Vocabulary,
         adapter: Adapter,
-        driven: Driven = NOTHING_DRIVEN,
+        driven: DrivenRoutines = NOTHING_DRIVEN,
     ) -> None:
         self._machine = machine
         self._names = names
         self._adapter = adapter
         self._compares_operations = OPERATIONS in adapter.compares
         self._played = driven.played
-        self.tracker = Tracker(machine, names.probes, driven)
+        self.tracker = ActivationTracker(machine, names.probes, driven)
         #: The nodes that have code and are up.
         self._running: set[SpecNode] = set()
         self._division = Division(names, adapter, self._running)
@@ -112,15 +112,17 @@ class Cluster:
         }
 
         for node in self._names.nodes:
-            call = self._add_events(Call(Op.START, node, is_optional=True), events_by_node[node])
-            is_named = self._adapter.names_step(node, Op.START.value)
+            call = self._add_events(
+                NodeCall(CallKind.START, node, is_optional=True), events_by_node[node]
+            )
+            is_named = self._adapter.names_step(node, CallKind.START.value)
             is_requested = is_named and node.role not in roles_with_hook
             has_operations = call.script and call.outcomes
             if node.name in nodes_with_effects or is_requested or has_operations:
                 self._call_if_running(call)
         self._compare(events, state)
 
-    def select_driven(self) -> Driven:
+    def select_driven(self) -> DrivenRoutines:
         """Create the nodes, and ask the code what it performs."""
         initial_states = self._machine.initial()[0]
         if initial_states:
@@ -160,7 +162,7 @@ class Cluster:
         if self._called:
             self._compare((), state)
 
-    def offer(self, state: State, call: Call) -> None:
+    def offer(self, state: State, call: NodeCall) -> None:
         """Make a call that the spec refuses in a state. The code may fail, but must have no effect."""
         self._begin_step(state)
         self._call_catching(self._add_events(call._replace(is_refused=True), ()))
@@ -188,10 +190,10 @@ class Cluster:
         self._adapter.begin_run()
         self._begin_step(state, self._machine.starts[state])
         for node in self._names.nodes:
-            self._bring_up(Op.CREATE, node, self._initial_values)
+            self._bring_up(CallKind.CREATE, node, self._initial_values)
 
     def _bring_up(
-        self, op: Op, node: SpecNode, values: dict[str, t.Value], events: Sequence[Event] = ()
+        self, op: CallKind, node: SpecNode, values: dict[str, t.Value], events: Sequence[Event] = ()
     ) -> None:
         """Create or restart a node, if it has code."""
         if node.role not in self._names.roles:
@@ -200,17 +202,17 @@ class Cluster:
             name: self._read_variable(variable, node, values)
             for name, variable in self._names.list_variables(node.role).items()
         }
-        call = Call(op, node, variables=variables, is_optional=True)
+        call = NodeCall(op, node, variables=variables, is_optional=True)
         self._call(self._add_events(call, events))
         self._running.add(node)
         self._active.add(node)
 
-    def _call_if_running(self, call: Call) -> None:
+    def _call_if_running(self, call: NodeCall) -> None:
         if call.node in self._running:
             self._catch_up_before(call.node)
             self._call(call)
 
-    def _call(self, call: Call) -> Any:
+    def _call(self, call: NodeCall) -> Any:
         """Run the code, require all operations of the call's script, and return the result."""
         self._called.add(call.node)
         self._behind.discard(call.node)
@@ -218,7 +220,7 @@ class Cluster:
         self._finish_script(call)
         return result
 
-    def _call_catching(self, call: Call) -> bool:
+    def _call_catching(self, call: NodeCall) -> bool:
         """Make a call in which the code may fail, and return whether it does."""
         try:
             self._call(call)
@@ -229,12 +231,12 @@ class Cluster:
             return True
         return False
 
-    def _finish_script(self, call: Call) -> None:
+    def _finish_script(self, call: NodeCall) -> None:
         if call.script:
             for instance in call.script.finish():
                 self._count("operations", call.node, instance)
 
-    def _add_events(self, call: Call, events: Sequence[Event]) -> Call:
+    def _add_events(self, call: NodeCall, events: Sequence[Event]) -> NodeCall:
         """Return the call with the choices in some events, and the operations that its node completes."""
         ordinal = self._names.nodes.index(call.node)
         probed = [event for event in events if event.text in self._names.probes]
@@ -245,11 +247,11 @@ class Cluster:
         return self._add_script(call, transcript._replace(operations=complete))
 
     def _add_script(
-        self, call: Call, transcript: Transcript, made: int = 0, acknowledgement: str = ""
-    ) -> Call:
-        """Return the call with the outcomes of its operations, and with a `Script` to compare them."""
+        self, call: NodeCall, transcript: Transcript, made: int = 0, acknowledgement: str = ""
+    ) -> NodeCall:
+        """Return the call with the outcomes of its operations, and with a script to compare them."""
         subject = f"`{call.name or call.op.value}` at {call.node.name}"
-        script = Script(
+        script = OperationScript(
             subject, transcript, self._adapter.show, self._names.rollbacks, made, acknowledgement
         )
         call = call._replace(outcomes=script.list_outcomes())
@@ -259,7 +261,7 @@ class Cluster:
         played = {instance for role, instance in self._played if role == node.role}
         return read_operations(events, self._names.probes, self._adapter.encode, played)
 
-    def _add_observations(self, call: Call, state: State) -> Call:
+    def _add_observations(self, call: NodeCall, state: State) -> NodeCall:
         """Return the call with the timers, clocks and suspicions that its node has in a state."""
         node = call.node
         timers = [timer for timer in self._names.times if find_role(timer) == node.role]
@@ -283,14 +285,16 @@ class Cluster:
         acting = [self._names.nodes[n] for n in list_step_nodes(self._machine.system, step)]
         if is_crash(step.action):
             for node in acting:
-                call = Call(Op.CRASH, node, is_optional=True)
+                call = NodeCall(CallKind.CRASH, node, is_optional=True)
                 self._call_if_running(self._add_events(call, own.events))
                 self._running.discard(node)
         elif origin.construct is y.Construct.RESTART:
-            self._bring_up(Op.RESTART, acting[0], self._machine.decode(before), own.events)
+            self._bring_up(CallKind.RESTART, acting[0], self._machine.decode(before), own.events)
         elif origin.construct is y.Construct.LATE_QUORUM:
             arguments = list_arguments(step, self._adapter.encode)
-            call = Call(Op.QUORUM, acting[0], origin.receives, arguments, is_optional=True)
+            call = NodeCall(
+                CallKind.QUORUM, acting[0], origin.receives, arguments, is_optional=True
+            )
             self._call_if_running(self._add_events(call, own.events))
         elif not (origin.fault or origin.receives or own.is_continued):
             top_level = self._names.nodes[-1]
@@ -306,11 +310,11 @@ class Cluster:
 
         origin = step.action.origin
         if origin.construct is y.Construct.START:
-            call = Call(Op.START, node, is_optional=True)
+            call = NodeCall(CallKind.START, node, is_optional=True)
         elif origin.labels or not origin.starts or self._division.claims(node, name):
-            op = Op.LABEL if origin.kind is y.Kind.STEP else Op.ACTION
+            op = CallKind.LABEL if origin.kind is y.Kind.STEP else CallKind.ACTION
             arguments = list_arguments(step, self._adapter.encode)
-            call = Call(op, node, name, arguments, scope=self._find_scope(own, name))
+            call = NodeCall(op, node, name, arguments, scope=self._find_scope(own, name))
         else:
             return  # the step only starts a routine
         self._call_if_running(self._add_events(call, own.events))
@@ -321,7 +325,7 @@ class Cluster:
             if probe.waits:
                 node = self._names.nodes[locate(event)]
                 scope = self._read_probe(event)
-                call = Call(Op.LABEL, node, probe.label, scope=scope, is_optional=True)
+                call = NodeCall(CallKind.LABEL, node, probe.label, scope=scope, is_optional=True)
                 self._call_if_running(self._add_events(call, part.events))
 
         if part.interrupted:
@@ -339,10 +343,12 @@ class Cluster:
         for activation in part.ended:
             self._call_routine(activation)
 
-    def _deliver(self, message: Effect, events: Sequence[Event]) -> None:
+    def _deliver(self, message: NodeOutput, events: Sequence[Event]) -> None:
         receiver = self._names.node_by_name[message.to]
         if not self._division.is_played(receiver, message.name):
-            call = Call(Op.DELIVER, receiver, message.name, message.fields, sender=message.node)
+            call = NodeCall(
+                CallKind.DELIVER, receiver, message.name, message.fields, sender=message.node
+            )
             self._call_if_running(self._add_events(call, events))
 
     # ------------------------------------------------------------ routines
@@ -374,7 +380,7 @@ class Cluster:
             self._call(call)
         self._note_stages(activation, activation.performed)
 
-    def _call_expecting(self, call: Call, result: TypedValue) -> None:
+    def _call_expecting(self, call: NodeCall, result: TypedValue) -> None:
         """Make a call, and raise `Mismatch` unless it returns the spec's result."""
         expected = self._adapter.encode(result.type, result.value)
         actual = self._call(call._replace(returns=result.type))
@@ -385,7 +391,7 @@ class Cluster:
             )
         self._count("results", call.node)
 
-    def _build_call(self, activation: Activation, stop: int) -> Call:
+    def _build_call(self, activation: Activation, stop: int) -> NodeCall:
         """Return the call that takes the code from where it is to the event `stop` of an activation."""
         routine = activation.routine
         node = self._get_node(activation)
@@ -395,12 +401,16 @@ class Cluster:
 
         receipts = self._select_effects(events, kinds=("receive",))
         if first > 0:
-            call = Call(Op.RESUME, node, routine.name)
+            call = NodeCall(CallKind.RESUME, node, routine.name)
         elif routine.is_handler:
             message = receipts.pop(0)
-            call = Call(Op.DELIVER, node, routine.name, message.fields, sender=message.node)
+            call = NodeCall(
+                CallKind.DELIVER, node, routine.name, message.fields, sender=message.node
+            )
         else:
-            call = Call(find_op(routine), node, routine.name, self._read_probe(activation.begin))
+            call = NodeCall(
+                find_op(routine), node, routine.name, self._read_probe(activation.begin)
+            )
 
         received = [
             receipt for receipt in receipts if not self._division.is_played(node, receipt.name)
@@ -479,7 +489,7 @@ class Cluster:
 
     def _changes_observations(self, node: SpecNode, after: State) -> bool:
         """Does the current step change the timers, clocks or suspicions of a node?"""
-        call = Call(Op.RESUME, node)
+        call = NodeCall(CallKind.RESUME, node)
         return self._add_observations(call, self._before) != self._add_observations(call, after)
 
     def _interrupt(self, activation: Activation) -> None:
@@ -519,11 +529,11 @@ class Cluster:
         real = [event for event in events if event.text not in self._names.probes]
         return describe_events(real, self._machine.system, self._adapter.encode)
 
-    def _select_effects(self, events: Sequence[Event], kinds: Sequence[str]) -> list[Effect]:
+    def _select_effects(self, events: Sequence[Event], kinds: Sequence[str]) -> list[NodeOutput]:
         described = self._describe(events)
         return [make_effect(event) for event in described if event["kind"] in kinds]
 
-    def _list_effects(self, events: Sequence[Event]) -> list[Effect]:
+    def _list_effects(self, events: Sequence[Event]) -> list[NodeOutput]:
         """Return the sent messages and emitted events that the code must produce too."""
         expected = []
         for effect in self._select_effects(events, kinds=("send", EMIT)):
@@ -563,7 +573,7 @@ class Cluster:
             )
             self._count("variables", reading.node)
 
-    def _compare_effects(self, expected: list[Effect]) -> None:
+    def _compare_effects(self, expected: list[NodeOutput]) -> None:
         """Raise `Mismatch` unless the code has sent and emitted the same as the spec in this step."""
         nodes = self._names.node_by_name
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from dsmc.analyses.testgen.adapter import Effect, Reading
+from dsmc.analyses.testgen.adapter import NodeOutput, Reading
 from dsmc.analyses.testgen.mismatches import Mismatch
 from dsmc.analyses.testgen.operations import render_arguments
 from dsmc.analyses.testgen.vocabulary import find_type
@@ -22,14 +22,14 @@ class _Channel(NamedTuple):
 
 
 def compare_effects(
-    actual: Sequence[Effect],
-    expected: Sequence[Effect],
+    actual: Sequence[NodeOutput],
+    expected: Sequence[NodeOutput],
     networks: Mapping[str, NetworkKind],
     show: Callable[[Any], str],
 ) -> None:
     """Raise `Mismatch` unless the effects are the same, and in the same order where that matters."""
 
-    def find_channel(effect: Effect) -> _Channel:
+    def find_channel(effect: NodeOutput) -> _Channel:
         network = networks.get(effect.name) if effect.to else None
         return _Channel(effect.node, effect.to, network)
 
@@ -64,14 +64,14 @@ def compare_variable(
         raise Mismatch(f"spec: {name} is {show(wanted)}\ncode: {name} is {show(actual)}")
 
 
-def _render_effects(effects: Sequence[Effect], show: Callable[[Any], str]) -> str:
+def _render_effects(effects: Sequence[NodeOutput], show: Callable[[Any], str]) -> str:
     """List the messages before the events, since their order among each other is not compared."""
     messages = [effect for effect in effects if effect.to]
     events = [effect for effect in effects if not effect.to]
     return "; ".join(_render_effect(effect, show) for effect in messages + events) or "nothing"
 
 
-def _render_effect(effect: Effect, show: Callable[[Any], str]) -> str:
+def _render_effect(effect: NodeOutput, show: Callable[[Any], str]) -> str:
     content = f"{effect.name}({render_arguments(effect.fields, show)})"
     if effect.to:
         return f"{effect.node} sends {content} to {effect.to}"

@@ -11,7 +11,7 @@ from itertools import compress, count
 from operator import is_not
 from typing import Any, NamedTuple
 
-from dsmc.analyses.testgen.cues import Cue, Decision, make_cue, make_start_cue
+from dsmc.analyses.testgen.cues import ChosenValue, Cue, make_cue, make_start_cue
 from dsmc.analyses.testgen.steps import EITHER
 from dsmc.backends.python.events import CHOICE
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -116,11 +116,11 @@ class _GuidedExplorer(Explorer):
         self.values = tuple(start.values)
         self.comparisons: list[Comparison] = []
         #: The arguments of the step, and then its choices so far.
-        self._decisions: list[Decision] = []
+        self._decisions: list[ChosenValue] = []
         #: The site of the next comparison, or None outside the comparing operators.
         self._site: Site | None = None
         #: The guide's value for the current choice, and its wide integers that have no unknown yet.
-        self._expected: Decision | None = None
+        self._expected: ChosenValue | None = None
         self._integers: Iterator[int] = iter(())
 
     def copy_prefix(self) -> Prefix:
@@ -157,7 +157,7 @@ class _GuidedExplorer(Explorer):
             raise BlockedError
         is_parameter = len(self._decisions) < self._parameter_count
         if self._expected or is_parameter:
-            self._decisions.append(Decision(name, value, of))
+            self._decisions.append(ChosenValue(name, value, of))
 
     # ------------------------------------------------------------ see `Explorer`
 

@@ -25,7 +25,7 @@ from dsmc.ir.width import WideChoices, chooses_widely, has_wide_integer
 WideValues: TypeAlias = Callable[[str, t.Type, int], t.Value | None]
 
 
-class Decision(NamedTuple):
+class ChosenValue(NamedTuple):
     """The value of a parameter or a `pick`, or the branch of an `either`."""
 
     name: str
@@ -37,13 +37,13 @@ class Cue(NamedTuple):
     """A step apart from its states. Without an action, it is the initialisation."""
 
     action: Action | None
-    arguments: Sequence[Decision]
-    choices: Sequence[Decision]
+    arguments: Sequence[ChosenValue]
+    choices: Sequence[ChosenValue]
     #: Those of the original step, which break ties between steps with the same decisions.
     events: Sequence[Event] = ()
 
     @property
-    def decisions(self) -> tuple[Decision, ...]:
+    def decisions(self) -> tuple[ChosenValue, ...]:
         """The arguments, and then the choices."""
         return (*self.arguments, *self.choices)
 
@@ -52,7 +52,7 @@ class Cue(NamedTuple):
         values = [wide.value for wide in self.list_wide_decisions() if wide.name == name]
         return values[turn] if turn < len(values) else None
 
-    def list_wide_decisions(self) -> list[Decision]:
+    def list_wide_decisions(self) -> list[ChosenValue]:
         """Return the decisions that contain wide integers, in order."""
         return [decision for decision in self.decisions if has_wide_integer(decision.type)]
 
@@ -60,14 +60,14 @@ class Cue(NamedTuple):
 def make_cue(step: TracedStep) -> Cue:
     """Return the cue that repeats a step."""
     parameters = step.labels[: len(step.action.params)]
-    arguments = [Decision(written(name), value, of) for name, value, of in parameters]
+    arguments = [ChosenValue(written(name), value, of) for name, value, of in parameters]
     return make_start_cue(step.events)._replace(action=step.action, arguments=arguments)
 
 
 def make_start_cue(events: Sequence[Event]) -> Cue:
     """Return the cue that repeats the initialisation with these events."""
     marks = (mark for mark in Chosen.among(events) if mark.kind in (CHOICE, INTERNAL_CHOICE))
-    choices = [Decision(mark.text, mark.value, mark.type) for mark in marks]
+    choices = [ChosenValue(mark.text, mark.value, mark.type) for mark in marks]
     return Cue(action=None, arguments=(), choices=choices, events=events)
 
 

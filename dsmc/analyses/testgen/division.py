@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Container, Mapping
 
-from dsmc.analyses.testgen.activations import Driven
-from dsmc.analyses.testgen.adapter import OPERATIONS, Adapter, AdapterError, Op, SpecNode
+from dsmc.analyses.testgen.activations import DrivenRoutines
+from dsmc.analyses.testgen.adapter import OPERATIONS, Adapter, AdapterError, CallKind, SpecNode
 from dsmc.analyses.testgen.probes import Routine
 from dsmc.analyses.testgen.vocabulary import Vocabulary
 
@@ -18,7 +18,7 @@ class Division:
         self._adapter = adapter
         self._running = running
 
-    def select_driven(self) -> Driven:
+    def select_driven(self) -> DrivenRoutines:
         """Return the routines that the code performs as a whole. Raises `AdapterError`."""
         # All nodes of a role have the same code, so any of them can answer for it.
         node_by_role = {node.role: node for node in self._names.nodes if node in self._running}
@@ -34,7 +34,9 @@ class Division:
                 inlined.add(routine)
             elif self._is_driven(node, routine):
                 driven.add(routine)
-        return Driven(driven, inlined, played, can_wait=OPERATIONS in self._adapter.compares)
+        return DrivenRoutines(
+            driven, inlined, played, can_wait=OPERATIONS in self._adapter.compares
+        )
 
     def _select_played(self, node_by_role: Mapping[str, SpecNode]) -> set[tuple[str, str]]:
         """Return each role with each instance of a component that the spec plays for its code."""
@@ -48,14 +50,17 @@ class Division:
 
     def claims(self, node: SpecNode, label: str) -> bool:
         """Does the code perform this statement of a thread as a step of its own?"""
-        return node in self._running and self._adapter.implements(Op.LABEL, node, label)
+        return node in self._running and self._adapter.implements(CallKind.LABEL, node, label)
 
     def is_played(self, node: SpecNode, name: str) -> bool:
         """Does a name belong to a component of which the code implements no message and no action?"""
         instance = self._names.find_instance(name)
         if not instance or node not in self._running:
             return False
-        for op, steps in ((Op.DELIVER, self._names.messages), (Op.ACTION, self._names.actions)):
+        for op, steps in (
+            (CallKind.DELIVER, self._names.messages),
+            (CallKind.ACTION, self._names.actions),
+        ):
             for step in steps:
                 if step.startswith(f"{instance}.") and self._adapter.implements(op, node, step):
                     return False
@@ -81,10 +86,10 @@ class Division:
         return self._adapter.implements(find_op(routine), node, name) and not labels
 
 
-def find_op(routine: Routine) -> Op:
+def find_op(routine: Routine) -> CallKind:
     """Return the kind of call with which a routine begins."""
     if routine.is_process:
-        return Op.PROCESS
+        return CallKind.PROCESS
     if routine.is_callback:
-        return Op.CALLBACK
-    return Op.DELIVER if routine.is_handler else Op.ACTION
+        return CallKind.CALLBACK
+    return CallKind.DELIVER if routine.is_handler else CallKind.ACTION

@@ -55,7 +55,7 @@ class _Goal(NamedTuple):
     path: int
 
 
-class Candidate(NamedTuple):
+class CandidateStep(NamedTuple):
     """A step that a run could take next."""
 
     choice: Choice
@@ -87,7 +87,7 @@ class Candidate(NamedTuple):
 class TakenStep(NamedTuple):
     """A step of a run, with the features that `Coverage.record` has returned for it."""
 
-    candidate: Candidate
+    candidate: CandidateStep
     step: TracedStep
     features: Sequence[Hashable]
 
@@ -126,7 +126,7 @@ class Coverage:
         self._probes = probes
         #: The roles whose code makes operations.
         self._callers = {probe.role for probe in probes.values() if probe.port}
-        #: The `Candidate.decision` for the mark of each branch.
+        #: The `CandidateStep.decision` for the mark of each branch.
         self._eithers = {
             text: (BRANCH, probe.either) for text, probe in probes.items() if probe.kind == BRANCH
         }
@@ -149,7 +149,7 @@ class Coverage:
         """Return the number of goals that have been covered."""
         return sum(map(len, self._covered.values()))
 
-    def make_candidates(self, steps: Iterable[tuple[Choice, RawStep]]) -> Iterator[Candidate]:
+    def make_candidates(self, steps: Iterable[tuple[Choice, RawStep]]) -> Iterator[CandidateStep]:
         """Yield the steps that fail no assertion, with the goals that they would cover now."""
         for choice, step in steps:
             _, _, events, _ = step
@@ -167,7 +167,7 @@ class Coverage:
             self._points_by_path.append(points)
         return path
 
-    def _make_candidate(self, choice: Choice, step: RawStep, path: int) -> Candidate:
+    def _make_candidate(self, choice: Choice, step: RawStep, path: int) -> CandidateStep:
         """Describe a step by its nodes, its goals, and the kind of failure that it is, if any."""
         _, labels, events, _ = step
         action = self._system.actions[choice.action]
@@ -177,7 +177,7 @@ class Coverage:
         concerns_code = origin.kind is y.Kind.FAULT or origin.role in self._callers
         stops_nodes = (origin.interrupted_by or origin.fault) in STOPPING
         eithers = (self._eithers[text] for *_, text in events if text in self._eithers)
-        return Candidate(
+        return CandidateStep(
             choice,
             step,
             origin,
@@ -205,15 +205,15 @@ class Coverage:
             goals.append(_Goal(_Repetition(path, times), path))
         return goals
 
-    def is_new(self, candidate: Candidate) -> bool:
+    def is_new(self, candidate: CandidateStep) -> bool:
         """Return whether a step covers a new goal."""
         return any(goal.path not in self._covered[goal.earlier] for goal in candidate.goals)
 
-    def is_untaken(self, candidate: Candidate) -> bool:
+    def is_untaken(self, candidate: CandidateStep) -> bool:
         """Return whether no run has taken the path of a step."""
         return candidate.path not in self._taken_paths
 
-    def list_aims(self, candidate: Candidate) -> list[_Write]:
+    def list_aims(self, candidate: CandidateStep) -> list[_Write]:
         """Return the writes that make a crash worthwhile: some path has read them, but never after one."""
         aims = []
         for node in candidate.victims:
@@ -227,7 +227,7 @@ class Coverage:
         return aims
 
     def record(
-        self, taken: Candidate, step: TracedStep, before: _Values, after: _Values
+        self, taken: CandidateStep, step: TracedStep, before: _Values, after: _Values
     ) -> list[Hashable]:
         """Record a step. Return its *features*: how often the run has taken its path, and what it reads."""
         path = taken.path
@@ -248,7 +248,7 @@ class Coverage:
         reads = [goal for goal in goals if isinstance(goal.earlier, _Write)]
         return [repetition, *reads]
 
-    def _record_variables(self, taken: Candidate, before: _Values, after: _Values) -> None:
+    def _record_variables(self, taken: CandidateStep, before: _Values, after: _Values) -> None:
         """Note which variables a step writes, and which earlier writes it follows with a crash."""
         for name, role in self._owners.items():
             pairs = zip(before[name], after[name], strict=True)

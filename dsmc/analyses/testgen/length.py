@@ -7,7 +7,7 @@ steps: they get no further request or fault, and are cut off if even that does n
 
 from __future__ import annotations
 
-from dsmc.analyses.testgen.goals import Candidate
+from dsmc.analyses.testgen.goals import CandidateStep
 
 #: The most steps of a run without an explicit depth, and the fewest after which one is drained.
 MOST_STEPS = 1000
@@ -45,11 +45,11 @@ class Length:
         is_stuck = self._is_draining and not self._is_long and self._repeated >= _REPEATED_STEPS
         return is_stuck or self._steps >= self._depth
 
-    def allows(self, candidate: Candidate) -> bool:
+    def allows(self, candidate: CandidateStep) -> bool:
         """Return whether the run may still take a step of this kind."""
         return candidate.origin.kind.is_work or not self._is_draining
 
-    def record(self, taken: Candidate, *, is_given: bool) -> None:
+    def record(self, taken: CandidateStep, *, is_given: bool) -> None:
         """Count a step. One that `is_given` by a plan or a parent does not count as a repetition."""
         self._steps += 1
         if taken.path in self._paths and not is_given:

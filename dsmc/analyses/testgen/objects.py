@@ -26,16 +26,21 @@ from dsmc.analyses.testgen.adapter import (
     GUARDS,
     OPERATIONS,
     AdapterError,
-    Call,
-    Effect,
-    Op,
+    CallKind,
+    NodeCall,
+    NodeOutput,
     Reading,
     RunAbandoned,
     SpecNode,
     Stage,
 )
 from dsmc.analyses.testgen.mismatches import Mismatch, OperationMismatch
-from dsmc.analyses.testgen.operations import Operation, Outcome, Script, render_arguments
+from dsmc.analyses.testgen.operations import (
+    Operation,
+    OperationOutcome,
+    OperationScript,
+    render_arguments,
+)
 from dsmc.analyses.testgen.steps import EITHER
 from dsmc.analyses.testgen.stubs import Abandoned, Errors, Stub, name_arguments
 from dsmc.analyses.testgen.tasks import LoopRunner, Task, ThreadRunner, Wait
@@ -124,7 +129,7 @@ class ObjectAdapter:
         self._choices: list[dict[str, Any]] = []
         #: The methods that have waited in this run, and the script and task of the current call.
         self._tasks: dict[Hashable, Task] = {}
-        self._script: Script | None = None
+        self._script: OperationScript | None = None
         self._task: Task | None = None
         #: The `async` operation in progress.
         self._pending = ""
@@ -132,7 +137,7 @@ class ObjectAdapter:
         self._operation: Operation | None = None
         #: The stages that have ended in the current call, and the effects since the last one.
         self._stages: list[Stage] = []
-        self._stage_effects: list[Effect] = []
+        self._stage_effects: list[NodeOutput] = []
         #: Whether `async` methods stop in a stub that is not `async`, which would block the shared loop.
         self._needs_own_loops = False
         self.begin_run()
@@ -149,7 +154,7 @@ class ObjectAdapter:
         """Is the step in `steps`?"""
         return bool(self._find_step(node, name))
 
-    def implements(self, op: Op, node: SpecNode, name: str) -> bool:
+    def implements(self, op: CallKind, node: SpecNode, name: str) -> bool:
         """Does the node's object have a method for the step?"""
         return self._find_method(op, node, name) is not None
 
@@ -158,7 +163,7 @@ class ObjectAdapter:
         self.close()
         self._nodes = {node: Node(node.name, node.role, self) for node in self.names.nodes}
         self._objects: dict[SpecNode, Any] = {}
-        self._effects: list[Effect] = []
+        self._effects: list[NodeOutput] = []
         self._mismatch: Mismatch | None = None
         self._is_run_abandoned = False
         #: Whether the current method could not stop, so that whatever it still does is ignored.
@@ -177,7 +182,7 @@ class ObjectAdapter:
         """Keep the choices. Any object may ask for them, also while it is built."""
         self._choices = choices
 
-    def perform(self, call: Call) -> Any:
+    def perform(self, call: NodeCall) -> Any:
         """Run the code of a call. A wrong operation is reported even if the code catches the error."""
         self._script = call.script
         self._task = self._tasks.get(call.handler)
@@ -205,7 +210,7 @@ class ObjectAdapter:
             raise self._mismatch
         return None if call.returns is None else _normalise(result)
 
-    def _run(self, call: Call) -> Any:
+    def _run(self, call: NodeCall) -> Any:
         """Build the node's object if it comes up, and call or resume the method of the step."""
         op = call.op
         node = call.node
@@ -216,11 +221,11 @@ class ObjectAdapter:
                 self._task.choices += call.choices
             return self._task.resume(call.script.awaited)
 
-        if op in (Op.CREATE, Op.RESTART):
+        if op in (CallKind.CREATE, CallKind.RESTART):
             self._nodes[node].variables = dict(call.variables)
             build_object = self._roles[node.role]
             self._objects[node] = build_object(self._nodes[node])
-        if op is Op.CREATE:
+        if op is CallKind.CREATE:
             return None
 
         name = call.name or op.value
@@ -231,11 +236,11 @@ class ObjectAdapter:
             result = self._begin_method(_bind_arguments(method, call), call)
         elif not call.is_optional:
             raise _report_missing(node, name, _list_method_names(op, name)[0])
-        if op is Op.CRASH:
+        if op is CallKind.CRASH:
             del self._objects[node]
         return result
 
-    def _begin_method(self, method: Callable[[], Any], call: Call) -> Any:
+    def _begin_method(self, method: Callable[[], Any], call: NodeCall) -> Any:
         """Run a method to its end, or to the operation in which the call stops."""
         if not (call.script and call.script.pauses):
             return self._invoke(method, self._wait)
@@ -269,10 +274,10 @@ class ObjectAdapter:
         """Return what the last method has recorded before each operation that waits."""
         return self._stages
 
-    def duplicate(self, message: Effect) -> None:
+    def duplicate(self, message: NodeOutput) -> None:
         """Do nothing: a message of an object has only the fields that the spec keeps."""
 
-    def take_effects(self) -> list[Effect]:
+    def take_effects(self) -> list[NodeOutput]:
         """Return what the objects have recorded, or raise the mismatch that one has caught."""
         if self._mismatch:
             raise self._mismatch
@@ -303,7 +308,7 @@ class ObjectAdapter:
         elif not to:
             return  # the code may have further events, but no further messages
 
-        effect = Effect(node.name, self._correct_case(to), name, _normalise(fields))
+        effect = NodeOutput(node.name, self._correct_case(to), name, _normalise(fields))
         self._effects.append(effect)
         self._stage_effects.append(effect)
 
@@ -321,7 +326,9 @@ class ObjectAdapter:
         if not self.names.find_instance(f"{instance}."):
             check_names("instance of a component", [instance], self.names.instances)
 
-    def operate(self, name: str, values: Sequence[Any], named: Mapping[str, Any]) -> Outcome:
+    def operate(
+        self, name: str, values: Sequence[Any], named: Mapping[str, Any]
+    ) -> OperationOutcome:
         """Compare an operation of the code, and return its outcome once the spec has one."""
         outcome = self._begin_operation(name, values, named)
         self._end_operation()
@@ -329,7 +336,7 @@ class ObjectAdapter:
 
     async def operate_async(
         self, name: str, values: Sequence[Any], named: Mapping[str, Any]
-    ) -> Outcome:
+    ) -> OperationOutcome:
         """Like `operate`, but other tasks run between the operation and its outcome."""
         outcome = self._begin_operation(name, values, named)
         self._pending = name
@@ -347,7 +354,7 @@ class ObjectAdapter:
 
     def _begin_operation(
         self, name: str, values: Sequence[Any], named: Mapping[str, Any]
-    ) -> Outcome | None:
+    ) -> OperationOutcome | None:
         """Compare an operation with the script. Return its outcome, or None if the code must wait."""
         if (
             self._script is None
@@ -379,7 +386,7 @@ class ObjectAdapter:
             self._stages.append(Stage(self._operation, self._stage_effects))
             self._stage_effects = []
 
-    def _block(self) -> Outcome:
+    def _block(self) -> OperationOutcome:
         """Block the method's thread until the spec has an outcome for its operation."""
         runner = self._task.runner if self._task else None
         if isinstance(runner, LoopRunner):
@@ -413,11 +420,11 @@ class ObjectAdapter:
     def _find_step(self, node: SpecNode, name: str) -> Member | None:
         return self._steps.get(f"{node.role}.{name}", self._steps.get(name))
 
-    def _find_method(self, op: Op, node: SpecNode, name: str) -> Callable[..., Any] | None:
+    def _find_method(self, op: CallKind, node: SpecNode, name: str) -> Callable[..., Any] | None:
         """Return the method for a step: the one given in `steps`, or else one with a conventional name."""
         target = self._objects[node]
         # An entry in `steps` with the name of a message is for its delivery, not for its quorum.
-        member = None if op is Op.QUORUM else self._find_step(node, name)
+        member = None if op is CallKind.QUORUM else self._find_step(node, name)
         if callable(member):
             return partial(member, target)
 
@@ -430,13 +437,13 @@ class ObjectAdapter:
             return method  # type: ignore[no-any-return]
         if member:
             raise _report_missing(node, name, member)
-        if op is Op.CALLBACK:  # `jobs.deliver` may simply be `deliver`
+        if op is CallKind.CALLBACK:  # `jobs.deliver` may simply be `deliver`
             _, _, short_name = name.rpartition(".")
-            return self._find_method(Op.ACTION, node, short_name)
+            return self._find_method(CallKind.ACTION, node, short_name)
         return None
 
 
-def _bind_arguments(method: Callable[..., Any], call: Call) -> Callable[[], Any]:
+def _bind_arguments(method: Callable[..., Any], call: NodeCall) -> Callable[[], Any]:
     """Give a method its arguments. Further parameters get the sender or the locals of their names."""
     arguments = call.arguments.values()
     scope = {"sender": call.sender} if call.sender else call.scope
@@ -468,10 +475,10 @@ def open_event_loop() -> Iterator[Wait]:
             call(runner.close)
 
 
-def _list_method_names(op: Op, name: str) -> list[str]:
+def _list_method_names(op: CallKind, name: str) -> list[str]:
     """Return the conventional names of a step's method, such as `on_vote_request` for `VoteRequest`."""
     snake = re.sub(r"(?<=[a-z\d])(?=[A-Z])|\.", "_", name).lower()
-    prefix = {Op.DELIVER: "on_", Op.QUORUM: "on_quorum_of_"}.get(op)
+    prefix = {CallKind.DELIVER: "on_", CallKind.QUORUM: "on_quorum_of_"}.get(op)
     return [prefix + snake, prefix + name] if prefix else [name, snake]
 
 

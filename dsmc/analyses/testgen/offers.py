@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from itertools import islice
 
-from dsmc.analyses.testgen.adapter import Adapter, Call, Op
+from dsmc.analyses.testgen.adapter import Adapter, CallKind, NodeCall
 from dsmc.analyses.testgen.cluster import Cluster
 from dsmc.analyses.testgen.guards import Guards, Refusal
 from dsmc.analyses.testgen.mismatches import Mismatch
@@ -77,7 +77,7 @@ class Offers:
                 raise Mismatch(f"after this step, the spec refuses {title}\n{error}") from None
             self._passed.append(f"{title} after step {self._steps}")
 
-    def _select(self, state: State) -> Iterator[tuple[Call, str]]:
+    def _select(self, state: State) -> Iterator[tuple[NodeCall, str]]:
         """Yield the calls that idle nodes must refuse and have not been offered, each with its title."""
         if self._guards is None:
             return
@@ -93,7 +93,7 @@ class Offers:
 
     def _list_new(
         self, refusals: list[Refusal], local_state: tuple[t.Value, ...]
-    ) -> Iterator[tuple[Call, str]]:
+    ) -> Iterator[tuple[NodeCall, str]]:
         """Yield the refusals of one message or action that are new for the state of their node."""
         # Only the first few are offered, so each step begins at another one.
         first = self._steps * _MOST_VALUES % len(refusals)
@@ -112,16 +112,20 @@ class Offers:
             local_state.append(value[node - variable.owner.first] if variable.owner else value)
         return tuple(local_state)
 
-    def _build_call(self, refusal: Refusal) -> Call:
+    def _build_call(self, refusal: Refusal) -> NodeCall:
         node = self._names.nodes[refusal.node]
         encode = self._adapter.encode
         if not refusal.is_message:
-            return Call(Op.ACTION, node, refusal.name, list_arguments(refusal.step, encode))
+            return NodeCall(
+                CallKind.ACTION, node, refusal.name, list_arguments(refusal.step, encode)
+            )
         described = describe_events(refusal.step.events, self._machine.system, encode)
         receipt = next(event for event in described if event["kind"] == "receive")
-        return Call(Op.DELIVER, node, refusal.name, receipt["fields"], sender=receipt["from"])
+        return NodeCall(
+            CallKind.DELIVER, node, refusal.name, receipt["fields"], sender=receipt["from"]
+        )
 
-    def _render(self, call: Call) -> str:
+    def _render(self, call: NodeCall) -> str:
         arguments = render_arguments(call.arguments, self._adapter.show)
         source = f" from {call.sender}" if call.sender else ""
         return f"{call.name}({arguments}){source} at {call.node.name}"

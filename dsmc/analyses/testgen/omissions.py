@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Container
 from typing import NamedTuple
 
-from dsmc.analyses.testgen.activations import Driven
+from dsmc.analyses.testgen.activations import DrivenRoutines
 from dsmc.analyses.testgen.guards import Guards, SkippedCondition, list_guards
 from dsmc.analyses.testgen.vocabulary import Vocabulary
 
@@ -31,7 +31,7 @@ class Omissions(NamedTuple):
 
 def list_omissions(
     names: Vocabulary,
-    driven: Driven,
+    driven: DrivenRoutines,
     tested: Container[object],
     cancelling: Collection[str],
     guards: Guards | None = None,
@@ -49,7 +49,7 @@ def list_omissions(
 
 
 def _list_untested_instances(
-    names: Vocabulary, driven: Driven, tested: Container[object]
+    names: Vocabulary, driven: DrivenRoutines, tested: Container[object]
 ) -> set[str]:
     """Return the instances that the spec plays for a role, unless all their operations were compared."""
     in_skipped_routines = {

@@ -16,7 +16,7 @@ from dsmc.ir.names import split_qualified
 _MOST_IDLE_ROLLBACKS = 10
 
 
-class Outcome(NamedTuple):
+class OperationOutcome(NamedTuple):
     """How an operation such as `db.read` ends: with a `result`, or with the name of an `error`."""
 
     name: str
@@ -32,7 +32,7 @@ class Operation(NamedTuple):
     types: Mapping[str, t.Type] = {}
     #: The parameters that the code may leave out.
     optional: frozenset[str] = frozenset()
-    outcome: Outcome | None = None
+    outcome: OperationOutcome | None = None
     #: The databases in which its thread has a transaction when it begins.
     transactions: frozenset[str] = frozenset()
     #: Whether a handler can stop in it, and how many events of its thread precede it.
@@ -83,7 +83,7 @@ def read_operations(
             operation = operations.pop()
             result = encode(*event.fields[0]) if event.fields else None
             error = "" if port.phase is Phase.RETURNS else port.error
-            outcome = Outcome(operation.name, result, error)
+            outcome = OperationOutcome(operation.name, result, error)
             operations.append(operation._replace(outcome=outcome))
             transactions = _update_transactions(transactions, port, outcome)
             if port.phase is Phase.REPEATS:
@@ -94,7 +94,7 @@ def read_operations(
 
 
 def _update_transactions(
-    transactions: frozenset[str], port: Port, outcome: Outcome
+    transactions: frozenset[str], port: Port, outcome: OperationOutcome
 ) -> frozenset[str]:
     """Return the databases in which a thread has a transaction after an operation has ended."""
     if port.component == DATABASE:
@@ -106,7 +106,7 @@ def _update_transactions(
     return transactions
 
 
-class Script:
+class OperationScript:
     """The operations that the code of `subject` must make in one call, and their outcomes.
 
     Earlier calls have made the first `made` of them, and the code still waits for the last of those.
@@ -136,7 +136,7 @@ class Script:
         #: Whether the spec's thread is still in its last operation.
         self.pauses = any(operation.outcome is None for operation in self._operations)
         if acknowledgement:
-            outcome = Outcome(acknowledgement)
+            outcome = OperationOutcome(acknowledgement)
             last = Operation(acknowledgement, outcome=outcome, transactions=self._transactions)
             self._operations.append(last)
         #: The number of the spec's operations that the code has made.
@@ -148,13 +148,13 @@ class Script:
         """The operations that the code has yet to make."""
         return self._operations[self._made :]
 
-    def list_outcomes(self) -> list[Outcome]:
+    def list_outcomes(self) -> list[OperationOutcome]:
         """Return the outcomes of the operations that the code has yet to make."""
         return [operation.outcome for operation in self.remaining if operation.outcome]
 
     def take(
         self, name: str, read_arguments: Callable[[Operation], Mapping[str, Any]], given: str
-    ) -> Outcome | None:
+    ) -> OperationOutcome | None:
         """Compare an operation of the code, and return its outcome. Without one, the code must wait.
 
         `read_arguments` returns the arguments in the types of the spec's operation, and `given` shows
@@ -173,7 +173,7 @@ class Script:
         if name in self._rollbacks and self._rollbacks[name] not in transactions:
             self._idle_rollbacks += 1
             if self._idle_rollbacks <= _MOST_IDLE_ROLLBACKS:
-                return Outcome(name)
+                return OperationOutcome(name)
         raise self._report(f"it calls {name}({given})")
 
     def finish(self) -> list[str]:
@@ -220,7 +220,7 @@ class Script:
     def _describe_end(self) -> str:
         return "makes no further operation" if self._made else "makes no operation"
 
-    def _describe_outcome(self, outcome: Outcome) -> str:
+    def _describe_outcome(self, outcome: OperationOutcome) -> str:
         if outcome.error:
             return f"{outcome.name} failed with {outcome.error}"
         if outcome.result is None:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Sequence
 
-from dsmc.analyses.testgen.goals import Candidate, Coverage
-from dsmc.analyses.testgen.stepper import Source
+from dsmc.analyses.testgen.goals import CandidateStep, Coverage
+from dsmc.analyses.testgen.stepper import StepSource
 from dsmc.engine.simulate import SCHEDULERS, Plan
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.system import Kind
@@ -70,11 +70,15 @@ class Selector:
         return self._faults is _Faults.RANDOM
 
     @property
-    def sources(self) -> list[Source]:
+    def sources(self) -> list[StepSource]:
         """Where the candidates for this run must come from."""
-        sources = [Source.SPEC, Source.NODE_FAULTS] if self._has_node_faults else [Source.SPEC]
+        sources = (
+            [StepSource.SPEC, StepSource.NODE_FAULTS]
+            if self._has_node_faults
+            else [StepSource.SPEC]
+        )
         if self._faults in (_Faults.AIMED, _Faults.RANDOM) or not self._can_fail:
-            sources.append(Source.COMPONENT_FAULTS)
+            sources.append(StepSource.COMPONENT_FAULTS)
         return sources
 
     @property
@@ -83,8 +87,11 @@ class Selector:
         return self._faults is _Faults.AIMED
 
     def select(
-        self, candidates: Sequence[Candidate], number: int, passes: Callable[[Candidate], bool]
-    ) -> Candidate | None:
+        self,
+        candidates: Sequence[CandidateStep],
+        number: int,
+        passes: Callable[[CandidateStep], bool],
+    ) -> CandidateStep | None:
         """Return step `number` of the run, which must be one that `passes`."""
         if not self._can_fail:
             self._can_fail = any(candidate.is_failure for candidate in candidates)
@@ -105,11 +112,11 @@ class Selector:
         self._next_actor = None
         return chosen
 
-    def expect(self, struck: Candidate) -> None:
+    def expect(self, struck: CandidateStep) -> None:
         """Let the node of a step that a fault has struck go next, so that it notices the fault."""
         self._next_actor = struck.actor
 
-    def _allows(self, candidate: Candidate) -> bool:
+    def _allows(self, candidate: CandidateStep) -> bool:
         """May a run with these faults take a step at all?"""
         if candidate.is_component_fault:
             is_aimed = self._faults is _Faults.AIMED and self._coverage.is_untaken(candidate)
@@ -118,7 +125,9 @@ class Selector:
             return self._coverage.is_new(candidate)
         return True
 
-    def _prefer(self, candidates: list[Candidate], *, avoids_faults: bool) -> list[Candidate]:
+    def _prefer(
+        self, candidates: list[CandidateStep], *, avoids_faults: bool
+    ) -> list[CandidateStep]:
         """Narrow the candidates by each preference that leaves some."""
         expected = [
             step
@@ -136,10 +145,10 @@ class Selector:
                 return caused
         return wanted or usual or candidates
 
-    def _list_newly_enabled(self, steps: list[Candidate]) -> list[Candidate]:
+    def _list_newly_enabled(self, steps: list[CandidateStep]) -> list[CandidateStep]:
         return [step for step in steps if (step.choice.action, step.actor) not in self._enabled]
 
-    def _is_wanted(self, candidate: Candidate) -> bool:
+    def _is_wanted(self, candidate: CandidateStep) -> bool:
         """Would a step cover something new, with only the timeouts and failures that suit this run?"""
         if candidate.is_component_fault:
             return self._coverage.is_untaken(candidate)
@@ -149,7 +158,7 @@ class Selector:
             return False
         return self._coverage.is_new(candidate) or bool(self._coverage.list_aims(candidate))
 
-    def _is_postponed(self, candidate: Candidate, avoids_faults: bool) -> bool:
+    def _is_postponed(self, candidate: CandidateStep, avoids_faults: bool) -> bool:
         """Is it a timeout or fault that should happen now only if nothing else can?"""
         if candidate.is_impatient:
             return self._is_patient

@@ -5,9 +5,9 @@ from __future__ import annotations
 import enum
 from collections.abc import Iterable
 
-from dsmc.analyses.testgen.activations import Tracker
+from dsmc.analyses.testgen.activations import ActivationTracker
 from dsmc.analyses.testgen.cues import Cue, CuedMachine, make_cue
-from dsmc.analyses.testgen.goals import Candidate, Coverage
+from dsmc.analyses.testgen.goals import CandidateStep, Coverage
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
@@ -19,7 +19,7 @@ from dsmc.ir.width import chooses_widely
 _OUTPUTS = (EMIT, "send")
 
 
-class Source(enum.Enum):
+class StepSource(enum.Enum):
     """Where a step comes from. Faults are costly to list, and most runs need only some."""
 
     SPEC = enum.auto()
@@ -27,14 +27,14 @@ class Source(enum.Enum):
     COMPONENT_FAULTS = enum.auto()
 
 
-def _find_source(origin: y.Origin) -> Source:
+def _find_source(origin: y.Origin) -> StepSource:
     if origin.kind is not y.Kind.FAULT:
-        return Source.SPEC
+        return StepSource.SPEC
     is_in_component = origin.faultless_kind or origin.component_fault
-    return Source.COMPONENT_FAULTS if is_in_component else Source.NODE_FAULTS
+    return StepSource.COMPONENT_FAULTS if is_in_component else StepSource.NODE_FAULTS
 
 
-def _has_output(candidate: Candidate) -> bool:
+def _has_output(candidate: CandidateStep) -> bool:
     _, _, events, _ = candidate.step
     return any(kind in _OUTPUTS for kind, *_ in events)
 
@@ -55,7 +55,7 @@ class Stepper:
 
         actions = machine.system.actions
         #: The numbers of the actions from each source.
-        self._actions: dict[Source, list[int]] = {source: [] for source in Source}
+        self._actions: dict[StepSource, list[int]] = {source: [] for source in StepSource}
         for number, action in enumerate(actions):
             self._actions[_find_source(action.origin)].append(number)
         work = (n for n, action in enumerate(actions) if action.origin.kind.is_work)
@@ -72,7 +72,7 @@ class Stepper:
         failed = any(event.kind == "assert" for event in self._machine.starts[state])
         return not failed and self._is_good(state)
 
-    def list_candidates(self, state: State, sources: Iterable[Source]) -> list[Candidate]:
+    def list_candidates(self, state: State, sources: Iterable[StepSource]) -> list[CandidateStep]:
         """Return the steps that fail no assertion. One without any effect must cover a new goal."""
         actions = (action for source in sources for action in self._actions[source])
         steps = self._machine.generate_choices(state, actions)
@@ -84,20 +84,20 @@ class Stepper:
             or self._coverage.is_new(candidate)
         ]
 
-    def follow(self, state: State, cue: Cue, tracker: Tracker) -> Candidate | None:
+    def follow(self, state: State, cue: Cue, tracker: ActivationTracker) -> CandidateStep | None:
         """Return the step of a cue, if a run may take it."""
         candidates = self.continue_routines(state, self._list_cued(state, cue), tracker)
         return next((candidate for candidate in candidates if self.passes(state, candidate)), None)
 
-    def prevents(self, fault: Candidate, target: Candidate) -> bool:
+    def prevents(self, fault: CandidateStep, target: CandidateStep) -> bool:
         """Return whether `target` can no longer take its path after `fault`. Both leave the same state."""
         cue = make_cue(self._machine.decode_step(target.step))
         after_fault = self._list_cued(fault.choice.target, cue)
         return all(candidate.path != target.path for candidate in after_fault)
 
     def continue_routines(
-        self, state: State, candidates: list[Candidate], tracker: Tracker
-    ) -> list[Candidate]:
+        self, state: State, candidates: list[CandidateStep], tracker: ActivationTracker
+    ) -> list[CandidateStep]:
         """Keep the steps of the `busy` routines, if any. While these wait, other nodes may move too."""
         if not tracker.busy:
             return candidates
@@ -118,7 +118,7 @@ class Stepper:
         elsewhere = [candidate for candidate in crashless if candidate.actor not in busy_nodes]
         return continuing + elsewhere
 
-    def passes(self, state: State, candidate: Candidate) -> bool:
+    def passes(self, state: State, candidate: CandidateStep) -> bool:
         """Return whether a step and its target violate no property."""
         target = candidate.choice.target
         deciders = self._machine.step_deciders.values()
@@ -129,7 +129,7 @@ class Stepper:
         steps = self._machine.generate_choices(state, self._work)
         return any(choice.target != state for choice, _ in steps)
 
-    def _list_cued(self, state: State, cue: Cue) -> list[Candidate]:
+    def _list_cued(self, state: State, cue: Cue) -> list[CandidateStep]:
         step = self._cued.follow(state, cue)
         return list(self._coverage.make_candidates([step] if step else []))
 

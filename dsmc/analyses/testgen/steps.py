@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
-from dsmc.analyses.testgen.adapter import Effect, SpecNode
+from dsmc.analyses.testgen.adapter import NodeOutput, SpecNode
 from dsmc.backends import acting
 from dsmc.backends.python.events import (
     CHOICE,
@@ -121,10 +121,10 @@ def describe_events(
             yield {"kind": s.EMIT, "name": event.text, "node": node, "fields": fields}
 
 
-def make_effect(description: dict[str, Any]) -> Effect:
+def make_effect(description: dict[str, Any]) -> NodeOutput:
     """Return the message or event that `describe_events` has yielded."""
     node = description.get("node") or description["from"]
-    return Effect(node, description.get("to", ""), description["name"], description["fields"])
+    return NodeOutput(node, description.get("to", ""), description["name"], description["fields"])
 
 
 def locate(event: Event) -> int:

@@ -13,7 +13,7 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from dsmc.analyses.testgen.goals import MOST_TIMEOUTS, Candidate, TakenStep
+from dsmc.analyses.testgen.goals import MOST_TIMEOUTS, CandidateStep, TakenStep
 from dsmc.analyses.testgen.stepper import Stepper
 from dsmc.engine.machine import State
 
@@ -44,7 +44,7 @@ class StrikePlanner:
         self._is_repetition_planned: dict[int, bool] = {}
         #: The runs to those timeouts and repetitions, and the last step of the one in progress.
         self._queue: list[Approach] = []
-        self._planned: Candidate | None = None
+        self._planned: CandidateStep | None = None
 
     def record(self, first: State, steps: Sequence[TakenStep]) -> None:
         """Note how a run reaches each action and each timeout."""
@@ -99,8 +99,8 @@ class StrikePlanner:
         return faults <= self._affordable_faults and faults < self._exhausted.get(action, math.inf)
 
     def find_fault(
-        self, state: State, target: Candidate, candidates: Sequence[Candidate], faults: int
-    ) -> Candidate | None:
+        self, state: State, target: CandidateStep, candidates: Sequence[CandidateStep], faults: int
+    ) -> CandidateStep | None:
         """Return a fault that strikes a step for the first time. `faults` counts the run's earlier ones."""
         enabled = [candidate for candidate in candidates if candidate.is_component_fault]
         if enabled:

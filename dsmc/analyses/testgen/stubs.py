@@ -6,10 +6,10 @@ from collections.abc import Callable, Mapping, Sequence
 from inspect import iscoroutinefunction
 from typing import Any, TypeAlias
 
-from dsmc.analyses.testgen.operations import Operation, Outcome
+from dsmc.analyses.testgen.operations import Operation, OperationOutcome
 from dsmc.analyses.testgen.ports import CONNECTION_LOST, TIMEOUT
 
-#: Makes the operation of a name with some positional and named arguments, and gives its `Outcome`.
+#: Makes the operation of a name with some positional and named arguments, and gives its `OperationOutcome`.
 Operate: TypeAlias = Callable[[str, Sequence[Any], Mapping[str, Any]], Any]
 #: Builds the exception for the error of each name.
 Errors: TypeAlias = Mapping[str, Callable[[str], BaseException]]
@@ -48,7 +48,7 @@ class Stub:
 
         return call_async if iscoroutinefunction(self._operate) else call
 
-    def _unwrap(self, outcome: Outcome) -> Any:
+    def _unwrap(self, outcome: OperationOutcome) -> Any:
         if outcome.error:
             raise self._errors.get(outcome.error, RuntimeError)(outcome.error)
         return outcome.result

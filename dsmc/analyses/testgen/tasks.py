@@ -16,7 +16,7 @@ from queue import SimpleQueue
 from threading import Thread
 from typing import Any, TypeAlias
 
-from dsmc.analyses.testgen.operations import Outcome
+from dsmc.analyses.testgen.operations import OperationOutcome
 
 #: Runs a coroutine, and returns its result.
 Wait: TypeAlias = Callable[[Coroutine[Any, Any, Any]], object]
@@ -44,7 +44,7 @@ class Task:
         self.runner = ThreadRunner()
         return self._follow(self.runner.start(method))
 
-    def resume(self, outcome: Outcome | None) -> Any:
+    def resume(self, outcome: OperationOutcome | None) -> Any:
         """Like `start`, for a method that has stopped. Without an outcome, the method is unwound."""
         assert self.runner is not None
         return self._follow(self.runner.resume(outcome))
@@ -61,7 +61,7 @@ class ThreadRunner:
     """Runs blocking code in a thread of its own."""
 
     def __init__(self) -> None:
-        self._outcomes: SimpleQueue[Outcome | None] = SimpleQueue()
+        self._outcomes: SimpleQueue[OperationOutcome | None] = SimpleQueue()
         self._stops: SimpleQueue[tuple[Any, BaseException | None]] = SimpleQueue()
         self.is_stopped = False
 
@@ -70,13 +70,13 @@ class ThreadRunner:
         Thread(target=partial(copy_context().run, self._run, method), daemon=True).start()
         return self._join()
 
-    def resume(self, outcome: Outcome | None) -> Any:
+    def resume(self, outcome: OperationOutcome | None) -> Any:
         """See `Task.resume`."""
         self.is_stopped = False
         self._outcomes.put(outcome)
         return self._join()
 
-    def stop(self) -> Outcome | None:
+    def stop(self) -> OperationOutcome | None:
         """In the method: hand control back to the test, and return the outcome of `resume`."""
         self.is_stopped = True
         self._stops.put((None, None))
@@ -100,7 +100,7 @@ class LoopRunner:
 
     def __init__(self, wait: Wait) -> None:
         self._wait = wait
-        self._outcome: Outcome | None = None
+        self._outcome: OperationOutcome | None = None
         self._resumed = asyncio.Event()
         self._stopped_or_ended = asyncio.Event()
         self.is_stopped = False
@@ -115,14 +115,14 @@ class LoopRunner:
         self._wait(self._begin(coroutine))
         return None if self.is_stopped else self._task.result()
 
-    def resume(self, outcome: Outcome | None) -> Any:
+    def resume(self, outcome: OperationOutcome | None) -> Any:
         """See `Task.resume`."""
         self._outcome = outcome
         self.is_stopped = False
         self._wait(self._wake())
         return None if self.is_stopped else self._task.result()
 
-    async def stop(self) -> Outcome:
+    async def stop(self) -> OperationOutcome:
         """In the method: hand control back to the test, and return the outcome of `resume`."""
         self.is_stopped = True
         self._resumed.clear()

@@ -13,8 +13,8 @@ from itertools import count
 from random import Random
 from typing import NamedTuple, TypeVar
 
-from dsmc.analyses.testgen.cues import Cue, Decision, make_cue
-from dsmc.analyses.testgen.goals import Candidate, TakenStep
+from dsmc.analyses.testgen.cues import ChosenValue, Cue, make_cue
+from dsmc.analyses.testgen.goals import CandidateStep, TakenStep
 from dsmc.analyses.testgen.probes import BRANCH
 from dsmc.backends.python.events import CHOICE
 from dsmc.backends.python.machine import TracedStep
@@ -49,7 +49,7 @@ class Parent(ABC):
             self._similar[taken.candidate.decision].append(taken)
 
     @abstractmethod
-    def vary(self, candidate: Candidate, step: TracedStep, turn: int) -> Cue | None:
+    def vary(self, candidate: CandidateStep, step: TracedStep, turn: int) -> Cue | None:
         """Return an alternative to a random step, if any. Its node has made this decision `turn` times."""
 
 
@@ -73,7 +73,7 @@ class Mutation(Parent):
         open_decisions = sum(fork >= end for fork in forks)
         self._departure_rate = min(_DEPARTURES / max(open_decisions, 1), _MOST_DEPARTING)
 
-    def vary(self, candidate: Candidate, step: TracedStep, turn: int) -> Cue | None:
+    def vary(self, candidate: CandidateStep, step: TracedStep, turn: int) -> Cue | None:
         """Return the cue to decide as the same node did at this turn in the parent, or to depart from it."""
         random = self._random
         similar = self._similar[candidate.decision]
@@ -127,7 +127,7 @@ class Echo(Parent):
         self._counted = random.choice(fields) if fields else None
         self._distances = count()
 
-    def vary(self, candidate: Candidate, step: TracedStep, turn: int) -> Cue | None:
+    def vary(self, candidate: CandidateStep, step: TracedStep, turn: int) -> Cue | None:
         """Return the cue to repeat the parent's request, with the next value of the counted field."""
         model = self._models.get(candidate.decision)
         if model is None:
@@ -143,7 +143,7 @@ class Echo(Parent):
         return _build_cue(step, model.action, inputs)
 
 
-def _list_inputs(step: TracedStep) -> list[Decision]:
+def _list_inputs(step: TracedStep) -> list[ChosenValue]:
     """Return the values of a step's declared parameters, and then its choices."""
     cue = make_cue(step)
     pairs = zip(step.action.params, cue.arguments, strict=True)
@@ -151,7 +151,7 @@ def _list_inputs(step: TracedStep) -> list[Decision]:
     return [*declared, *cue.choices]
 
 
-def _build_cue(step: TracedStep, action: Action, inputs: list[Decision]) -> Cue | None:
+def _build_cue(step: TracedStep, action: Action, inputs: list[ChosenValue]) -> Cue | None:
     """Return the cue for the node and thread of a step to take an action, unless that is the same step."""
     if action is step.action and inputs == _list_inputs(step):
         return None
@@ -183,7 +183,7 @@ def _has_alternatives(taken: TakenStep) -> bool:
     return CHOICE in kinds and DESCRIBE not in kinds
 
 
-def _list_neighbours(inputs: Sequence[Decision], distance: int) -> list[list[Decision]]:
+def _list_neighbours(inputs: Sequence[ChosenValue], distance: int) -> list[list[ChosenValue]]:
     """Return for each narrow field a copy of the inputs in which it is counted up by `distance`."""
     return [
         _replace_at(inputs, position, decision._replace(value=value))
@@ -205,7 +205,9 @@ def _count_up(of: t.Type, value: t.Value, distance: int) -> Iterator[t.Value]:
             yield low + (value - low + distance) % size
 
 
-def _list_mutants(old: Sequence[Decision], new: Sequence[Decision]) -> Iterator[list[Decision]]:
+def _list_mutants(
+    old: Sequence[ChosenValue], new: Sequence[ChosenValue]
+) -> Iterator[list[ChosenValue]]:
     """Yield the copies of the old decisions in which one field comes from the new ones."""
     for position, (kept, drawn) in enumerate(zip(old, new, strict=False)):
         if (kept.name, kept.type) == (drawn.name, drawn.type):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from dsmc.analyses.testgen.adapter import AdapterError, Op, SpecNode
+from dsmc.analyses.testgen.adapter import AdapterError, CallKind, SpecNode
 from dsmc.analyses.testgen.ports import DATABASE, list_queues
 from dsmc.analyses.testgen.probes import Probe
 from dsmc.base.diagnostics import did_you_mean
@@ -17,7 +17,7 @@ from dsmc.ir.show import show
 
 #: The name of the role, and of its node, that has the actions and variables outside roles.
 TOP_LEVEL = "spec"
-_HOOKS = (Op.START, Op.CRASH, Op.RESTART)
+_HOOKS = (CallKind.START, CallKind.CRASH, CallKind.RESTART)
 
 
 class Vocabulary:
@@ -171,7 +171,7 @@ def name_step(action: y.Action) -> str:
     """Return the name of a step that takes no message, or nothing if the code has no such step."""
     origin = action.origin
     if origin.construct is y.Construct.START:
-        return Op.START.value
+        return CallKind.START.value
     if origin.kind is y.Kind.STEP:
         return origin.labels[-1] if origin.labels else ""
     if origin.kind is y.Kind.RECOVERY:

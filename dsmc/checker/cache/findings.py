@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any, TypeAlias
 
 from dsmc.backends.python.machine import TracedStep
-from dsmc.checker.findings import FaultlessRun, Findings, Outcome
+from dsmc.checker.findings import FaultlessRun, Findings, SearchOutcome
 from dsmc.checker.ledger import Bounded, CaseFound, Entry, Ledger, Open, Proved, RunFound
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, ReductionList, Run, Statistics
@@ -59,7 +59,7 @@ def from_data(
 
 def _findings(data: Any, steps_from: Steps, renumber: Renumber) -> Findings:
     pump = data["pump"]
-    outcome = Outcome(
+    outcome = SearchOutcome(
         Ledger({n: _load_entry(entry) for n, *entry in data["ledger"]}),
         _statistics(**data["statistics"]),
         Pump(_run(*pump[1:]), pump[0]) if pump is not None else None,

@@ -42,7 +42,7 @@ from dsmc.checker.checkpoints.saved_library import (
 )
 from dsmc.checker.checkpoints.saved_work import SavedWork
 from dsmc.checker.expectations import refuse_unknown
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Hunt, Reason
@@ -89,7 +89,7 @@ class Engine(Protocol):
 
     def __call__(
         self, attempt: Attempt, watch: Watcher, saved: inherited.SavedSearch | None = None
-    ) -> Outcome:
+    ) -> SearchOutcome:
         """Return what the search finds."""
 
 
@@ -318,8 +318,8 @@ class CheckFolder:
         attempt: Attempt,
         watch: Watcher,
         run: Engine,
-        search: Callable[[Attempt], Outcome] | None,
-    ) -> Outcome:
+        search: Callable[[Attempt], SearchOutcome] | None,
+    ) -> SearchOutcome:
         """Carry out one search of the check's plan (`attempt`), with as much saved work as possible.
 
         In order of preference, this returns its saved result, uses what another version found for the
@@ -370,7 +370,7 @@ class CheckFolder:
             milestones.extend(list_milestones(now))
             watch(now)
 
-        def search_rest(rest: frozenset[int]) -> Outcome:
+        def search_rest(rest: frozenset[int]) -> SearchOutcome:
             assert search is not None
             plain = replace(attempt, properties=rest, supervisors=(), liveness=False)
             return search(replace(plain, reason=Reason.SHORTEST_TRACE))
@@ -399,7 +399,9 @@ class CheckFolder:
             self._save_result(entry, machine, outcome, milestones, provenance, labels)
         return outcome
 
-    def _note_resumption(self, outcome: Outcome, provenance: Provenance, attempt: Attempt) -> None:
+    def _note_resumption(
+        self, outcome: SearchOutcome, provenance: Provenance, attempt: Attempt
+    ) -> None:
         """Keep the notes of a search for the report, and record whether it continued from saved states.
 
         If it did, those states were usable after all, and are removed from `_outdated_searches`.
@@ -423,8 +425,8 @@ class CheckFolder:
         self,
         provenance: Provenance,
         labels: tuple[str, ...],
-        resume: Callable[[inherited.SavedSearch], Outcome],
-    ) -> Iterator[tuple[Path, Outcome]]:
+        resume: Callable[[inherited.SavedSearch], SearchOutcome],
+    ) -> Iterator[tuple[Path, SearchOutcome]]:
         """Yield what another version of dsmc has found for the same properties, each with its file or folder.
 
         That version compiled the spec differently, but its proofs are about the same spec. Its finished
@@ -504,8 +506,8 @@ class CheckFolder:
         )
 
     def hunt(
-        self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Outcome]
-    ) -> Outcome:
+        self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], SearchOutcome]
+    ) -> SearchOutcome:
         """Return the saved result of a search for violations only (a *hunt*), or `run` it and save that.
 
         A hunt that a limit interrupted is not saved, so a resumed check repeats it.
@@ -610,7 +612,7 @@ class CheckFolder:
         request: Attempt | Hunt,
         part: Reduced | None,
         asked: Collection[int] = (),
-    ) -> tuple[Outcome, tuple[Progress, ...]] | None:
+    ) -> tuple[SearchOutcome, tuple[Progress, ...]] | None:
         """Return the saved result of a request, with the milestones of its progress, or None.
 
         It is looked for in the file `entry`, and then under the names that earlier formats gave it. A
@@ -648,7 +650,7 @@ class CheckFolder:
         self,
         entry: Path,
         machine: PythonMachine,
-        outcome: Outcome,
+        outcome: SearchOutcome,
         milestones: Sequence[Progress],
         provenance: Provenance,
         labels: Sequence[str],
@@ -666,7 +668,9 @@ class CheckFolder:
             self._notes.append(Caveat(CaveatKind.UNSAVED_WORK, text))
 
 
-def _replay_progress(outcome: Outcome, milestones: tuple[Progress, ...], watch: Watcher) -> None:
+def _replay_progress(
+    outcome: SearchOutcome, milestones: tuple[Progress, ...], watch: Watcher
+) -> None:
     """Report the progress of a saved search to `watch`, as if it had just run.
 
     The plan of a check reacts to that progress, for example by starting other searches. It must do the

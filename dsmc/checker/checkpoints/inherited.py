@@ -16,7 +16,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.checkpoints.inputs import normalise
-from dsmc.checker.findings import Outcome, summarise
+from dsmc.checker.findings import SearchOutcome, summarise
 from dsmc.checker.ledger import (
     Ledger,
     Proved,
@@ -113,7 +113,9 @@ class SavedSearch(Frozen):
     claims: Mapping[str, Any]
     labels: tuple[str, ...]
 
-    def resume(self, query: Query, attempt: Attempt, limits: Limits, watch: Watcher) -> Outcome:
+    def resume(
+        self, query: Query, attempt: Attempt, limits: Limits, watch: Watcher
+    ) -> SearchOutcome:
         """Continue another version's search on its stored system, and return the outcome.
 
         Only the proofs that its reductions support are kept, under the present numbers of their
@@ -213,7 +215,7 @@ def load_search(
     return SavedSearch(folder, provenance, machine, hints, numbers, claims, labels)
 
 
-def renumber(found: Outcome, stored: Sequence[str], labels: Sequence[str]) -> Outcome:
+def renumber(found: SearchOutcome, stored: Sequence[str], labels: Sequence[str]) -> SearchOutcome:
     """Return a stored outcome with the present numbers of its properties, and without unknown ones.
 
     `stored` has the label of each property when the outcome was saved, and `labels` has the present ones.
@@ -227,8 +229,11 @@ def renumber(found: Outcome, stored: Sequence[str], labels: Sequence[str]) -> Ou
 
 
 def complete(
-    found: Outcome, query: Query, attempt: Attempt, search: Callable[[frozenset[int]], Outcome]
-) -> Outcome | None:
+    found: SearchOutcome,
+    query: Query,
+    attempt: Attempt,
+    search: Callable[[frozenset[int]], SearchOutcome],
+) -> SearchOutcome | None:
     """Keep the proofs that another version has `found`, and `search` the present system for the rest.
 
     A proof is about the spec, and so carries over. A counterexample is in the states of the old system,

@@ -13,7 +13,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.cache.findings import as_data, from_data
 from dsmc.checker.checkpoints import lost_self_loops
 from dsmc.checker.checkpoints.corrections import FAILED_OBSERVER
-from dsmc.checker.findings import Findings, Outcome
+from dsmc.checker.findings import Findings, SearchOutcome
 from dsmc.checker.ledger import Proved, RunFound
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.progress import Progress
@@ -63,7 +63,7 @@ class Summary(Frozen):
 def write_entry(
     path: Path,
     machine: PythonMachine,
-    found: Outcome,
+    found: SearchOutcome,
     milestones: Sequence[Progress],
     provenance: Provenance,
     labels: Sequence[str],
@@ -123,7 +123,7 @@ def _list_corrections(data: JsonObject) -> tuple[str, ...]:
     return (*corrections, FAILED_OBSERVER.name)
 
 
-def read_outcome(path: Path, data: JsonObject) -> tuple[Outcome, tuple[Progress, ...]]:
+def read_outcome(path: Path, data: JsonObject) -> tuple[SearchOutcome, tuple[Progress, ...]]:
     """Return a result and its milestones as they were written. Raises `Mistakes` if it is damaged."""
     try:
         findings = from_data(data["findings"], _list_no_steps)
@@ -140,7 +140,7 @@ def read_outcome(path: Path, data: JsonObject) -> tuple[Outcome, tuple[Progress,
 
 def read_entry(
     path: Path, data: JsonObject, machine: PythonMachine
-) -> tuple[Outcome, tuple[Progress, ...]]:
+) -> tuple[SearchOutcome, tuple[Progress, ...]]:
     """Return a saved result and its milestones, with runs that this machine can replay.
 
     States refer to the states of history observers by numbers, which differ between processes and are

@@ -17,7 +17,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.expectations import describe_count, surprises_in
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Options
 from dsmc.checker.results import Surprise
@@ -176,7 +176,7 @@ def _compare_earlier(
     # The expectations stay, because a search gives exact counts only if the job asks for them.
     compiled = ProgramVariant.compile(variant)._replace(job=job)
     runner = Runner(options.limits)
-    report = run_nested(Check(job, options, runner), compiled, CheckPurpose.EARLIER_COUNTS)
+    report = run_nested(CheckContext(job, options, runner), compiled, CheckPurpose.EARLIER_COUNTS)
     if runner.interrupted:
         raise KeyboardInterrupt
     known = tuple(prop.name for prop in variant.system.properties)

@@ -9,7 +9,7 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, overtime, use_allowance
 from dsmc.base.phases import PhaseClock
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options, Report
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Verdict
@@ -21,7 +21,7 @@ _URGENT_STOPS = (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY, Cause.INTERRUPTED)
 _NO_ADVICE = "advice may be missing, because the time or memory for it ran out"
 
 
-def explain(check: Check, report: Report, clock: PhaseClock) -> Report:
+def explain(check: CheckContext, report: Report, clock: PhaseClock) -> Report:
     """Add advice on unknown results, and the details that the options ask for."""
     options = check.options
     watch = check.runner.watch

@@ -18,7 +18,7 @@ _HEALS = "heals"
 _ONCE = "at most 1"
 
 
-class Scope(enum.Enum):
+class PartitionScope(enum.Enum):
     """Which nodes a partition separates. The value explains it."""
 
     NONE = "none, because there are fewer than two nodes to separate"
@@ -83,7 +83,7 @@ class Partitions(Frozen):
     """The partitions of a spec, and its other faults."""
 
     topology: Topology
-    scope: Scope
+    scope: PartitionScope
     others: tuple[ast.FaultClause, ...]
     lines: tuple[_Line, ...]
     is_declared: bool
@@ -94,7 +94,7 @@ class Partitions(Frozen):
         If the scope is all nodes, a declared `partition servers` is widened to those.
         """
         lines = self.lines
-        if self.scope in (Scope.CLIENTS, Scope.ALL):
+        if self.scope in (PartitionScope.CLIENTS, PartitionScope.ALL):
             lines = tuple(replace(line, only_servers=False) for line in lines)
         return Faults(self.others, tuple(line.render(heals=heals) for line in lines))
 
@@ -104,7 +104,7 @@ class Partitions(Frozen):
         Usually only the servers are split. But consistency must hold under a declared partition in full, as
         it must in `check`.
         """
-        if self.scope is not Scope.SERVERS or (heals and self.is_declared):
+        if self.scope is not PartitionScope.SERVERS or (heals and self.is_declared):
             return self.build_widest(heals=heals)
         lines = [line.limit_to_servers().render(heals=heals) for line in self.lines]
         return Faults(self.others, tuple(dict.fromkeys(lines)))
@@ -125,15 +125,15 @@ def find_partitions(job: Job, program: Program, topology: Topology) -> Partition
     servers = list_nodes(topology.servers)
     clients = list_nodes(topology.clients)
     if any(line.groups for line in declared):
-        scope = Scope.DECLARED
+        scope = PartitionScope.DECLARED
     elif len(servers) + len(clients) < 2:
-        return Partitions(topology, Scope.NONE, others, declared, bool(declared))
+        return Partitions(topology, PartitionScope.NONE, others, declared, bool(declared))
     elif len(servers) == 1:
-        scope = Scope.ONE_SERVER
+        scope = PartitionScope.ONE_SERVER
     elif clients and topology != find_cap_topology(program):
-        scope = Scope.ALL  # the fault would miss some splits of these servers
+        scope = PartitionScope.ALL  # the fault would miss some splits of these servers
     else:
-        scope = Scope.SERVERS if clients else Scope.ANY
+        scope = PartitionScope.SERVERS if clients else PartitionScope.ANY
     return Partitions(topology, scope, others, declared or (_Line(),), bool(declared))
 
 

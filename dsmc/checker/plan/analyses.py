@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.checker.plan.requests import Preparation, Prepared, Reason, Steps
-from dsmc.checker.plan.schedule import LEFTOVERS_STATES, Kind
-from dsmc.checker.plan.side_work import Gain, Pause, Turn
+from dsmc.checker.plan.requests import Preparation, PreparedSystems, Reason, Steps
+from dsmc.checker.plan.schedule import LEFTOVERS_STATES, SideWorkKind
+from dsmc.checker.plan.side_work import PausedSearch, Turn, TurnFindings
 from dsmc.ir.system import AT_REST, System
 from dsmc.reduce.interface import Reduced, uses_switch
 
@@ -20,7 +20,7 @@ from dsmc.reduce.interface import Reduced, uses_switch
 class _Analysis:
     """Continues the `request` for the `static` reductions. A `better` system restarts the search."""
 
-    def __init__(self, request: Preparation, static: Prepared) -> None:
+    def __init__(self, request: Preparation, static: PreparedSystems) -> None:
         self._request = request
         self._static_result = static
         self._allowed = request.reductions
@@ -28,7 +28,7 @@ class _Analysis:
         self._may_find_more = True
         self.better: tuple[Reduced, ...] = ()
 
-    def _conclude(self, prepared: Prepared, *, is_better: bool) -> Gain:
+    def _conclude(self, prepared: PreparedSystems, *, is_better: bool) -> TurnFindings:
         """Store the system that an analysis has prepared if it `is_better`, and then restart the search.
 
         A doubt about the analysis is reported, but withdraws no proof: the search has not used its result.
@@ -36,26 +36,26 @@ class _Analysis:
         self.better = prepared.parts if is_better else ()
         self._may_find_more = prepared.is_partial
         doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
-        return Gain(doubts=doubts, restarts=bool(self.better), work=prepared.work)
+        return TurnFindings(doubts=doubts, restarts=bool(self.better), work=prepared.work)
 
 
 class OrderFinder(_Analysis):
     """Lets the solver prepare a partial-order reduction and a smaller slice."""
 
-    kind = Kind.STUBBORN_SETS
+    kind = SideWorkKind.STUBBORN_SETS
 
-    def list_options(self, pause: Pause) -> Iterator[Reason]:
+    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
         """Offer a turn, unless the solver has run already or a protocol reduction applies."""
         is_needless = self._allowed.solves or self._static_result.parts[0].is_rewritten
         if self._may_find_more and self._allowed.partial_order and not is_needless:
             yield Reason.SOLVER_REDUCTIONS
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Run the solver's analyses, and restart the search if they give a smaller state space.
 
         They do if they find stubborn sets (a partial-order reduction), or remove further variables.
         """
-        prepared: Prepared = yield replace(
+        prepared: PreparedSystems = yield replace(
             self._request,
             reason=turn.option,
             properties=pause.attempt.properties - pause.hit,
@@ -71,9 +71,9 @@ class OrderFinder(_Analysis):
 class Reanalyser(_Analysis):
     """Asks the questions that the static analysis left open, and tries the expensive reductions."""
 
-    kind = Kind.REANALYSIS
+    kind = SideWorkKind.REANALYSIS
 
-    def list_options(self, pause: Pause) -> Iterator[Reason]:
+    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
         """Offer a turn if the static analysis ran out of work, or an expensive one is untried."""
         if not self._may_find_more:
             return
@@ -106,7 +106,7 @@ class Reanalyser(_Analysis):
         was_tried = was_due_at_once or uses_switch("rounds", self._static_result.parts)
         return not was_tried and part is not None and _can_sort(part.system)
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Repeat the static reductions with more work, and restart the search if they now do more.
 
         That is so if `rounds` or `discard_leftovers` applies, or if an analysis that had run out of work
@@ -116,7 +116,7 @@ class Reanalyser(_Analysis):
         request = replace(self._request, reductions=sort_now, work=turn.work)
         if not self._needs_all_passes(pause.attempt.part):
             request = replace(request, parts=self._static_result.parts)
-        prepared: Prepared = yield request
+        prepared: PreparedSystems = yield request
 
         has_finished = self._static_result.is_partial and not prepared.is_partial
         is_new = has_finished and prepared.parts != self._static_result.parts
@@ -135,9 +135,9 @@ def _can_sort(system: System) -> bool:
 class SaturationFinder(_Analysis):
     """Tries once to saturate the system that is searched."""
 
-    kind = Kind.SATURATION
+    kind = SideWorkKind.SATURATION
 
-    def list_options(self, pause: Pause) -> Iterator[Reason]:
+    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
         """Offer a turn if saturation may help: the system has messages, and no stubborn sets.
 
         Saturation treats a message that can be resent as always in flight. That adds runs, so it is not
@@ -150,10 +150,10 @@ class SaturationFinder(_Analysis):
         if self._may_find_more and may_try and is_suitable:
             yield Reason.SATURATION
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Saturate the system. The result has no parts if that changes nothing."""
         assert pause.attempt.part is not None
-        prepared: Prepared = yield replace(
+        prepared: PreparedSystems = yield replace(
             self._request,
             reason=turn.option,
             properties=pause.attempt.properties - pause.hit,

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Auditing, Steps
+from dsmc.checker.plan.requests import AuditRequest, Steps
 from dsmc.reduce.interface import Reduced, list_switches
 
 _UNAUDITED = (
@@ -20,7 +20,9 @@ _UNAUDITED = (
 )
 
 
-def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps[Outcome]:
+def audit_round(
+    query: Query, found: SearchOutcome, parts: Sequence[Reduced]
+) -> Steps[SearchOutcome]:
     """Have the reductions tested on random runs before the proofs of a reduced search are accepted.
 
     A failed test becomes a doubt, so that `retry` searches again without the suspect reductions. If a limit
@@ -31,7 +33,7 @@ def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps
     if not (query.policy.audits and used_reductions and claims):
         return found
 
-    audited: Outcome = yield Auditing(
+    audited: SearchOutcome = yield AuditRequest(
         claims=claims,
         switches=used_reductions,
         transitions=found.statistics.transitions,
@@ -45,7 +47,7 @@ def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps
     return found
 
 
-def _withdraw_proofs(query: Query, found: Outcome, stopped: str) -> Outcome:
+def _withdraw_proofs(query: Query, found: SearchOutcome, stopped: str) -> SearchOutcome:
     """Withdraw the proofs of a search whose audit was `stopped`, and add a note that says why.
 
     Its counterexamples and witnesses stay, because each was replayed in the original system.
@@ -62,7 +64,7 @@ def _withdraw_proofs(query: Query, found: Outcome, stopped: str) -> Outcome:
     )
 
 
-def _list_claims(query: Query, found: Outcome) -> frozenset[int]:
+def _list_claims(query: Query, found: SearchOutcome) -> frozenset[int]:
     """Return the safety properties for which the search claims that there is no run.
 
     The audit tries to refute these claims with random runs of the original system.

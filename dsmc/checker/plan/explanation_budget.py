@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Supervisor
+from dsmc.checker.plan.requests import Advice, Attempt, SearchSnapshot, Supervisor
 
 
 class ExplanationBudget:
@@ -58,7 +58,7 @@ class _TotalLimit(Supervisor):
         self._budget = budget
         self._most = most
 
-    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
         """Return whether to abandon the search, because the check's total work has reached the limit."""
         yield from ()  # a generator that makes no request
         return self._budget.total + now.own_work >= self._most

@@ -10,11 +10,11 @@ import itertools
 from collections import defaultdict
 from collections.abc import Iterator
 
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Cut, Hunt, Reason, Steps
-from dsmc.checker.plan.schedule import Kind
-from dsmc.checker.plan.side_work import Gain, Pause, Task, Turn
+from dsmc.checker.plan.schedule import SideWorkKind
+from dsmc.checker.plan.side_work import PausedSearch, SideTask, Turn, TurnFindings
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.stop import Cause
 
@@ -22,7 +22,7 @@ from dsmc.engine.stop import Cause
 class BugHunter:
     """Accompanies an explicit search. After an alarm or a defect, it leaves the rest to the retry loop."""
 
-    kind = Kind.HUNTS
+    kind = SideWorkKind.HUNTS
 
     def __init__(self, query: Query) -> None:
         self._query = query
@@ -41,7 +41,7 @@ class BugHunter:
         self._exhausted: set[Reason] = set()
         self._round += 1
 
-    def list_options(self, pause: Pause) -> Iterator[int]:
+    def list_options(self, pause: PausedSearch) -> Iterator[int]:
         """Offer a turn while a property is open. The option is the round.
 
         All methods thus share one count of turns, which gives each turn a new seed.
@@ -51,23 +51,23 @@ class BugHunter:
         if may_hunt and self._list_targets(pause):
             yield self._round
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Hunt with the next method."""
         targets = self._list_targets(pause)
         method = self._choose_method(pause)
-        result: Outcome = yield Hunt(
+        result: SearchOutcome = yield Hunt(
             method, targets, turn.work, seed=turn.number, part=pause.attempt.part
         )
 
         runs = result.ledger.select(result.ledger.runs.keys() & targets)
         if any(doubt.kind is DoubtKind.ALARM or doubt.kind.is_defect for doubt in result.doubts):
             # The paused search uses the same reductions, and would meet the same doubt later.
-            return Gain(runs, doubts=result.doubts, restarts=True)
+            return TurnFindings(runs, doubts=result.doubts, restarts=True)
         if result.statistics.cause is not Cause.ABANDONED and not result.ledger.runs:
             self._exhausted.add(method)
-        return Gain(runs)
+        return TurnFindings(runs)
 
-    def _choose_method(self, pause: Pause) -> Reason:
+    def _choose_method(self, pause: PausedSearch) -> Reason:
         if pause.attempt.reason is Reason.UNBOUNDED_CHANNEL:
             return Reason.RANDOM  # the growing channel would trap every other method
         useless = self._exhausted - {Reason.RANDOM}  # another seed may always find more
@@ -75,7 +75,7 @@ class BugHunter:
             useless |= {Reason.NO_FAULTS, Reason.FEWER_FAULTS}
         return next(method for method in self._methods if method not in useless)
 
-    def _list_targets(self, pause: Pause) -> frozenset[int]:
+    def _list_targets(self, pause: PausedSearch) -> frozenset[int]:
         question = self._query.question
         undecided = pause.attempt.properties - pause.decided
         return undecided - question.probes - question.shortest
@@ -84,13 +84,13 @@ class BugHunter:
 class FirstHunter(BugHunter):
     """Takes one turn, of random runs, just before that of the `proof`."""
 
-    kind = Kind.FIRST_HUNT
+    kind = SideWorkKind.FIRST_HUNT
 
-    def __init__(self, query: Query, proof: Task) -> None:
+    def __init__(self, query: Query, proof: SideTask) -> None:
         super().__init__(query)
         self._proof = proof
 
-    def list_options(self, pause: Pause) -> Iterator[int]:
+    def list_options(self, pause: PausedSearch) -> Iterator[int]:
         """Offer a turn only if the proof is about to take one."""
         if any(self._proof.list_options(pause)):
             yield from super().list_options(pause)
@@ -99,12 +99,12 @@ class FirstHunter(BugHunter):
 class WideHunter:
     """Accompanies a symbolic search: it hunts for stalls, or among the boundary values of wide choices."""
 
-    def __init__(self, kind: Kind, query: Query, sought: frozenset[int]) -> None:
+    def __init__(self, kind: SideWorkKind, query: Query, sought: frozenset[int]) -> None:
         self.kind = kind
         self._query = query
         self._sought = sought - query.question.shortest
         self._options: list[tuple[Reason, Cut | None]] = []
-        if kind is Kind.STALLS:
+        if kind is SideWorkKind.STALLS:
             self._options.append((Reason.STALLS, None))
         else:
             for cut in Cut:
@@ -112,18 +112,18 @@ class WideHunter:
         #: For each cut, the properties that no further hunt would decide.
         self._given_up = defaultdict[Cut | None, frozenset[int]](frozenset)
 
-    def list_options(self, pause: Pause) -> list[tuple[Reason, Cut | None]]:
+    def list_options(self, pause: PausedSearch) -> list[tuple[Reason, Cut | None]]:
         """Offer each method and cut that may still decide a property."""
         return [(method, cut) for method, cut in self._options if self._list_targets(pause, cut)]
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Hunt, and note the properties for which this cut is of no further use."""
         method, cut = turn.option
         targets = self._list_targets(pause, cut)
-        result: Outcome = yield Hunt(method, targets, turn.work, seed=turn.number, cut=cut)
+        result: SearchOutcome = yield Hunt(method, targets, turn.work, seed=turn.number, cut=cut)
         self._given_up[cut] |= result.ledger.open.keys()
-        return Gain(result.ledger.select(result.ledger.runs))
+        return TurnFindings(result.ledger.select(result.ledger.runs))
 
-    def _list_targets(self, pause: Pause, cut: Cut | None) -> frozenset[int]:
+    def _list_targets(self, pause: PausedSearch, cut: Cut | None) -> frozenset[int]:
         searched = pause.attempt.properties | self._query.question.temporal
         return (self._sought & searched) - pause.decided - self._given_up[cut]

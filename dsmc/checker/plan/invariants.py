@@ -5,18 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Announcement, Proving, Reason, Steps
-from dsmc.checker.plan.schedule import Kind
-from dsmc.checker.plan.side_work import Gain, Pause, Turn
+from dsmc.checker.plan.requests import Announcement, ProofRequest, Reason, Steps
+from dsmc.checker.plan.schedule import SideWorkKind
+from dsmc.checker.plan.side_work import PausedSearch, Turn, TurnFindings
 
 
 class InvariantFinder:
     """Takes one turn in the safety searches of a query. `known` has what the first of them has decided."""
 
-    kind = Kind.PROOF
+    kind = SideWorkKind.PROOF
 
     def __init__(self, query: Query, known: Ledger) -> None:
         self._query = query
@@ -25,7 +25,7 @@ class InvariantFinder:
         self._may_try = query.policy.learns_invariant and not query.config.checkpoint
         self.found = skip_search()
 
-    def list_options(self, pause: Pause) -> Iterator[Reason]:
+    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
         """Offer to learn an invariant, if that is untried and one of the user's properties is undecided."""
         undecided = self._undecided - pause.decided - self._query.question.probes
         if not (self._may_try and undecided):
@@ -35,18 +35,18 @@ class InvariantFinder:
             return  # only a search can judge full histories
         yield Reason.INVARIANT
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Try to learn an inductive invariant that implies the open properties, and return the proofs."""
         self._may_try = False
-        self.found = yield Proving(self._undecided - pause.decided, turn.work)
+        self.found = yield ProofRequest(self._undecided - pause.decided, turn.work)
         if self._query.question.error in self.found.ledger.proved:
             # Without range errors, no later search can void the proofs.
             yield Announcement(self.found)
         # The probes that it reached need no trace, so the search must not wait to shorten them.
         ledger = self.found.ledger
-        return Gain(ledger.select(ledger.proved))
+        return TurnFindings(ledger.select(ledger.proved))
 
-    def conclude(self, found: Outcome) -> Outcome:
+    def conclude(self, found: SearchOutcome) -> SearchOutcome:
         """Add what the learnt invariant has proved to the outcome of the searches.
 
         This is done after all retries. A doubt about a search's reductions withdraws the proofs in its

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.ledger import Ledger, record_stop
 from dsmc.checker.plan import totals
 from dsmc.checker.plan.attempts import CUT_SHORT, is_over_budget, search_with_tasks
@@ -25,11 +25,11 @@ from dsmc.checker.plan.requests import (
     Budget,
     Plan,
     Preparation,
-    Prepared,
+    PreparedSystems,
     Reason,
     Steps,
 )
-from dsmc.checker.plan.retry import Round, retry
+from dsmc.checker.plan.retry import SearchRound, retry
 from dsmc.checker.plan.safety import check_safety
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.pumps import ENOUGH
@@ -86,7 +86,7 @@ def check_separately(query: Query, scheduler: Scheduler) -> Plan:
 
 
 def _check_after_safety(
-    query: Query, temporal: frozenset[int], found: Outcome, scheduler: Scheduler
+    query: Query, temporal: frozenset[int], found: SearchOutcome, scheduler: Scheduler
 ) -> Plan:
     """Decide the open `temporal` properties: with reductions if possible, and otherwise without.
 
@@ -118,7 +118,7 @@ def _check_after_safety(
 
 
 def _check_unreduced(
-    query: Query, attempt: Attempt, scheduler: Scheduler, earlier: Sequence[Outcome]
+    query: Query, attempt: Attempt, scheduler: Scheduler, earlier: Sequence[SearchOutcome]
 ) -> Plan:
     """Check liveness without reductions, but only briefly if a channel is known to be unbounded.
 
@@ -147,12 +147,12 @@ def _check_unreduced(
     return replace(found, ledger=ledger, pump=growing.pump, notes=notes, is_brief=True)
 
 
-def _shows_growth(found: Outcome) -> bool:
+def _shows_growth(found: SearchOutcome) -> bool:
     """Return whether a search ended with a run (the `pump`) along which a channel grows without bound."""
     return found.statistics.cause is Cause.UNBOUNDED_CHANNEL and found.pump is not None
 
 
-def announce_safety(query: Query, found: Outcome) -> Steps[None]:
+def announce_safety(query: Query, found: SearchOutcome) -> Steps[None]:
     """Announce the proofs so far. The liveness search cannot overturn them once range errors are excluded."""
     if query.question.error in found.ledger.proved:
         yield Announcement(found)
@@ -177,7 +177,7 @@ def reduce_liveness(query: Query, scheduler: Scheduler) -> Plan:
     return found.add(record_stop(query.question.temporal, statistics.stopped))
 
 
-def _search_for_lassos(query: Query, scheduler: Scheduler) -> Steps[Round]:
+def _search_for_lassos(query: Query, scheduler: Scheduler) -> Steps[SearchRound]:
     """Try once to decide the temporal properties with the query's reductions, and audit any proof.
 
     If every run provably ends, it is enough to check the last states, which is a safety check. Otherwise the
@@ -188,29 +188,31 @@ def _search_for_lassos(query: Query, scheduler: Scheduler) -> Steps[Round]:
     refusals = Ledger()
 
     if question.fair and query.reductions.quiescence:
-        restated: Prepared = yield Preparation(Reason.QUIESCENCE, properties, query.reductions)
+        restated: PreparedSystems = yield Preparation(
+            Reason.QUIESCENCE, properties, query.reductions
+        )
         if restated.stopped or restated.doubts:
-            return Round(skip_search(restated.stopped, restated.doubts))
+            return SearchRound(skip_search(restated.stopped, restated.doubts))
         refusals = restated.refusals
         if restated.parts:  # every run ends
             part = restated.parts[0]
             found = yield Attempt(Reason.QUIESCENCE, question.wanted, query.config, part=part)
             found = yield from audit_round(query, found.add(refusals), restated.parts)
-            return Round(found, restated.parts)
+            return SearchRound(found, restated.parts)
 
     if query.config.engine == "symbolic":  # it has no state graph
-        return Round(skip_search().add(refusals))
+        return SearchRound(skip_search().add(refusals))
 
-    prepared: Prepared = yield Preparation(Reason.LIVENESS, properties, query.reductions)
+    prepared: PreparedSystems = yield Preparation(Reason.LIVENESS, properties, query.reductions)
     if not prepared.parts:
-        return Round(skip_search(prepared.stopped, prepared.doubts))
+        return SearchRound(skip_search(prepared.stopped, prepared.doubts))
 
     attempt = Attempt(
         Reason.LIVENESS, question.wanted, query.config, liveness=True, supervisors=query.supervisors
     )
     found = yield from search_with_tasks(query, attempt, scheduler, prepared.parts)
     found = yield from audit_round(query, found, prepared.parts)
-    return Round(found, prepared.parts)
+    return SearchRound(found, prepared.parts)
 
 
 def check_liveness(query: Query, attempt: Attempt, scheduler: Scheduler) -> Plan:
@@ -235,6 +237,6 @@ def check_liveness(query: Query, attempt: Attempt, scheduler: Scheduler) -> Plan
     # The search did not keep the graph, so Python builds it.
     yield from announce_safety(query, found)
     python = replace(query.config, engine="python", depth_first=False)
-    graph: Outcome = yield Attempt(Reason.LIVENESS, temporal, python, after=statistics)
+    graph: SearchOutcome = yield Attempt(Reason.LIVENESS, temporal, python, after=statistics)
     ledger = found.ledger + record_stop(temporal, graph.statistics.stopped) + graph.ledger
     return replace(found, ledger=ledger, graph_note=graph.graph_note)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.plan.requests import Attempt
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import AFTER
@@ -47,7 +47,7 @@ def find_obstacle(attempt: Attempt) -> Obstacle | None:
     return None
 
 
-def note_obstacle(found: Outcome, obstacle: Obstacle) -> Outcome:
+def note_obstacle(found: SearchOutcome, obstacle: Obstacle) -> SearchOutcome:
     """Say in the report that the search was not partitioned."""
     engine = found.statistics.engine
     place = "one worker" if obstacle.on_worker else "this machine alone"

@@ -13,7 +13,7 @@ from __future__ import annotations
 import math
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import (
     Advice,
@@ -21,7 +21,7 @@ from dsmc.checker.plan.requests import (
     Budget,
     Preparation,
     Reason,
-    Snapshot,
+    SearchSnapshot,
     Steps,
     Supervisor,
     SymbolicTurn,
@@ -54,7 +54,7 @@ _BUDGET_GROWTH = 4
 _MAY_NEED_FEWER_STATES = (Cause.STATE_LIMIT, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
-def race(query: Query, explicit: Steps[Outcome]) -> Steps[Outcome]:
+def race(query: Query, explicit: Steps[SearchOutcome]) -> Steps[SearchOutcome]:
     """Follow the `explicit` plan for a query, unless the symbolic engine decides the query first.
 
     The requests of that plan pass through this generator, which inserts turns of the symbolic engine
@@ -111,7 +111,7 @@ class _Rival(Supervisor):
         piles_up = self._query.facts.has_delays and statistics.cause is Cause.UNBOUNDED_CHANNEL
         return is_finished or has_all_runs or piles_up or question.is_ended_by(ledger.runs)
 
-    def accompany(self, attempt: Attempt) -> Steps[Outcome]:
+    def accompany(self, attempt: Attempt) -> Steps[SearchOutcome]:
         """Run one search of the explicit engines, and give the symbolic engine its turns meanwhile.
 
         Turns are normally taken when the search pauses. Work during which it cannot pause, such as
@@ -132,14 +132,14 @@ class _Rival(Supervisor):
         # search is repeated with ever larger budgets, and the symbolic engine gets a turn in between.
         states = _MANY_STATES
         while not self._has_ended and states < min(self._query.facts.width, most_states):
-            found: Outcome = yield replace(attempt, budget=Budget(states, is_exact=True))
+            found: SearchOutcome = yield replace(attempt, budget=Budget(states, is_exact=True))
             if found.statistics.cause is not Cause.STATE_BUDGET:
                 return found
             yield from self.charge(_STATE_WORK * states)
             if self.has_won:
                 return found
             states *= _BUDGET_GROWTH
-        final: Outcome = yield attempt
+        final: SearchOutcome = yield attempt
         if not self._has_begun and self._is_far_from_deadline(final):
             yield from self.charge(self._next_turn_at)  # this ends the head start
         return final
@@ -154,7 +154,7 @@ class _Rival(Supervisor):
             self._unpaid_observing -= work
             yield from self.charge(work)
 
-    def _is_far_from_deadline(self, found: Outcome) -> bool:
+    def _is_far_from_deadline(self, found: SearchOutcome) -> bool:
         """Return whether a search tick by tick ran out of states long before the longest timeout expires.
 
         Example: it has finished 40 levels, and a wait takes 10,000 ticks. It will hardly get there.
@@ -183,7 +183,7 @@ class _Rival(Supervisor):
         self._other_work += work
         yield from self._take_turn_if_due(self._search_work)
 
-    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
         """In a pause of the explicit search, run the symbolic engine if due. Return whether it has won."""
         self._search_work = now.work
         yield from self._take_turn_if_due(max(now.work, _STATE_WORK * now.states))
@@ -210,7 +210,7 @@ class _Rival(Supervisor):
             self._has_ended = result.has_ended
             self._has_begun = True
 
-    def conclude(self, explicit: Outcome) -> Steps[Outcome]:
+    def conclude(self, explicit: SearchOutcome) -> Steps[SearchOutcome]:
         """Join the outcome of the explicit plan, which has ended, with that of the symbolic one.
 
         If the explicit engines ran out of states or memory, the symbolic one first runs to its end, since it

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.plan import totals
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Incident, Reason, Steps
@@ -33,16 +33,16 @@ from dsmc.reduce.interface import (
 _FINAL = (Cause.TIME_LIMIT, Cause.INTERRUPTED)
 
 
-class Round(Frozen):
+class SearchRound(Frozen):
     """The result of searching for a query once, and the reduced systems that were searched last."""
 
-    found: Outcome
+    found: SearchOutcome
     parts: tuple[Reduced, ...] = ()
 
 
 def retry(
-    query: Query, search: Callable[[Query], Steps[Round]], found: Outcome
-) -> Steps[tuple[Outcome, Query]]:
+    query: Query, search: Callable[[Query], Steps[SearchRound]], found: SearchOutcome
+) -> Steps[tuple[SearchOutcome, Query]]:
     """Repeat a `search` with ever weaker reductions, until its outcome has no doubts.
 
     A doubt says that a reduction may have falsified the result, as when a counterexample does not replay.
@@ -53,7 +53,7 @@ def retry(
     # The reductions that were turned off because they may have made the state space infinite.
     growth_doubt: Doubt | None = None
     # The last complete search that proved a property. The report shows its counts.
-    proving_search: Outcome | None = None
+    proving_search: SearchOutcome | None = None
     while True:
         query = _drop_decided(query, found)
         last = yield from search(query)
@@ -97,7 +97,7 @@ def retry(
         query = weaker
 
 
-def _report_incidents(last: Round, growth: Doubt | None) -> Steps[None]:
+def _report_incidents(last: SearchRound, growth: Doubt | None) -> Steps[None]:
     """Request a warning for each bug in a reduction that the last round has revealed.
 
     `growth` names the reductions that were turned off because a search with them grew without bound. If the
@@ -123,7 +123,7 @@ def _list_doubted(query: Query, doubts: tuple[Doubt, ...]) -> frozenset[int]:
     return doubted
 
 
-def _drop_decided(query: Query, found: Outcome) -> Query:
+def _drop_decided(query: Query, found: SearchOutcome) -> Query:
     """Return the query for the properties that are still open."""
     if found.statistics.engine.name == "c":  # the next search will be too large for Python as well
         query = replace(query, config=replace(query.config, engine="c"))

@@ -9,19 +9,19 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.attempts import search_with_tasks
 from dsmc.checker.plan.escalation import list_settled
 from dsmc.checker.plan.liveness import check_liveness, check_separately
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Hunt, Plan, Preparation, Prepared, Reason
+from dsmc.checker.plan.requests import Hunt, Plan, Preparation, PreparedSystems, Reason
 from dsmc.checker.plan.safety import check_safety
-from dsmc.checker.plan.side_work import Scheduler, Task
+from dsmc.checker.plan.side_work import Scheduler, SideTask
 from dsmc.engine.stop import Cause, Stop
 
 
-def plan_searches(query: Query, tasks: Sequence[Task] = ()) -> Plan:
+def plan_searches(query: Query, tasks: Sequence[SideTask] = ()) -> Plan:
     """Decide a query. The `tasks` use the pauses of its searches, besides the plan's own."""
     if query.config.engine == "symbolic":
         from dsmc.checker.plan.symbolic import check_symbolically
@@ -62,9 +62,9 @@ def _hunt_once(query: Query, hunt: Hunt) -> Plan:
         query.reductions,
         work=schedule.ANALYSIS_WORK,
     )
-    prepared: Prepared = yield request
+    prepared: PreparedSystems = yield request
     if not prepared.parts:
         return skip_search(prepared.stopped or Stop(Cause.ABANDONED))
     targets = query.question.required_safety - list_settled(query, prepared.parts)
-    found: Outcome = yield replace(hunt, properties=targets, part=prepared.parts[0])
+    found: SearchOutcome = yield replace(hunt, properties=targets, part=prepared.parts[0])
     return replace(found, doubts=())

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.checker.plan.requests import Advice, Attempt, Snapshot, Supervisor
+from dsmc.checker.plan.requests import Advice, Attempt, SearchSnapshot, Supervisor
 from dsmc.checker.plan.schedule import WITNESS_WORK
 
 
@@ -16,7 +16,7 @@ class Deadline(Supervisor):
         self._witnesses = witnesses
         self._work_at_start: float | None = None
 
-    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
         """Return whether to abandon the search, because its work since the first call is used up.
 
         The allowance shrinks once only `reachable` properties are open, whose witnesses matter less.

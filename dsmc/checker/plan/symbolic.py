@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.ledger import Ledger, record_stop
 from dsmc.checker.plan import totals
 from dsmc.checker.plan.attempts import PYTHON_STATES, search_with_tasks
@@ -14,8 +14,8 @@ from dsmc.checker.plan.liveness import announce_safety, reduce_liveness
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Plan, Reason
 from dsmc.checker.plan.safety import check_safety
-from dsmc.checker.plan.schedule import Kind
-from dsmc.checker.plan.side_work import Scheduler, Task
+from dsmc.checker.plan.schedule import SideWorkKind
+from dsmc.checker.plan.side_work import Scheduler, SideTask
 from dsmc.checker.plan.zones import CoarseProver, ZoneHunter
 from dsmc.engine.stop import CUT_OFF, Cause, Stop, cause_of
 
@@ -25,7 +25,7 @@ _NOT_SYMBOLIC = ("partial_order", "saturation")
 _NOT_TIMED = (*_NOT_SYMBOLIC, "any_order")
 
 
-def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
+def check_symbolically(query: Query, tasks: Sequence[SideTask]) -> Plan:
     """Check safety with the static reductions, and liveness only where it reduces to safety.
 
     The symbolic engine keeps wide integers as unknowns, and has no graph in which to find cycles. Hunts make
@@ -41,8 +41,8 @@ def check_symbolically(query: Query, tasks: Sequence[Task]) -> Plan:
     query = _adapt_to_engine(query)
 
     hunted_safety = needed - temporal if may_hunt else frozenset()
-    boundary_hunter = WideHunter(Kind.BOUNDARIES, query, hunted_safety)
-    stall_hunter = WideHunter(Kind.STALLS, query, temporal)
+    boundary_hunter = WideHunter(SideWorkKind.BOUNDARIES, query, hunted_safety)
+    stall_hunter = WideHunter(SideWorkKind.STALLS, query, temporal)
     if may_hunt and not query.policy.is_brief:
         tasks = (*tasks, ZoneHunter(query), CoarseProver())
     scheduler = Scheduler(query, (*tasks, boundary_hunter, stall_hunter))
@@ -92,7 +92,7 @@ def _check_safety_first(query: Query, scheduler: Scheduler) -> Plan:
     return search_with_tasks(safety, safety.make_first_attempt(), scheduler)
 
 
-def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
+def _add_liveness(query: Query, found: SearchOutcome, scheduler: Scheduler) -> Plan:
     """Add the verdicts on temporal properties to those `found` for safety, without a search for cycles.
 
     A formula `always p` is checked as the invariant `p`. The others are checked on the last states of runs,
@@ -109,7 +109,7 @@ def _add_liveness(query: Query, found: Outcome, scheduler: Scheduler) -> Plan:
         return found.add(record_stop(query.question.temporal, CUT_OFF))
     yield from announce_safety(query, found)
 
-    invariants: Outcome = yield Attempt(
+    invariants: SearchOutcome = yield Attempt(
         Reason.ALWAYS, query.question.required_temporal, query.config
     )
     if invariants.ledger.entries:

@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Approximation, Steps
-from dsmc.checker.plan.schedule import Kind
-from dsmc.checker.plan.side_work import Gain, Pause, Turn
+from dsmc.checker.plan.requests import ApproximateSearch, Steps
+from dsmc.checker.plan.schedule import SideWorkKind
+from dsmc.checker.plan.side_work import PausedSearch, Turn, TurnFindings
 from dsmc.engine.outcome import Precision
 from dsmc.engine.stop import Cause
 
@@ -25,41 +25,41 @@ _ZONE_LIMITS = (1, 4, 16)
 class CoarseProver:
     """Proves the properties that a coarse search does not hit."""
 
-    kind = Kind.COARSE
+    kind = SideWorkKind.COARSE
 
     def __init__(self) -> None:
         self._ended_searches: set[int] = set()
 
-    def list_options(self, pause: Pause) -> Iterator[int]:
+    def list_options(self, pause: PausedSearch) -> Iterator[int]:
         """Offer turns until the coarse search for the paused one has ended."""
         if pause.search not in self._ended_searches:
             yield pause.search
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Continue the search that widens each symbolic state to a zone, and return its proofs, if any.
 
         It visits more states than are reachable, so its proofs are valid, but its violations are ignored.
         """
-        found: Outcome = yield Approximation(
+        found: SearchOutcome = yield ApproximateSearch(
             pause.attempt, pause.decided, turn.work, Precision.COARSE
         )
         if found.statistics.cause is not Cause.ABANDONED:
             self._ended_searches.add(pause.search)
         proof = found if found.ledger.proved and not found.doubts else None
-        return Gain(doubts=found.doubts, restarts=bool(found.doubts), work=0, proof=proof)
+        return TurnFindings(doubts=found.doubts, restarts=bool(found.doubts), work=0, proof=proof)
 
 
 class ZoneHunter:
     """Looks for runs among a few zones of each shape, and among more whenever those are exhausted."""
 
-    kind = Kind.FEW_ZONES
+    kind = SideWorkKind.FEW_ZONES
 
     def __init__(self, query: Query) -> None:
         self._query = query
         #: For each search, the widths that are not exhausted yet.
         self._zone_limits: dict[int, list[int]] = {}
 
-    def list_options(self, pause: Pause) -> Iterator[int]:
+    def list_options(self, pause: PausedSearch) -> Iterator[int]:
         """Offer a turn while a property needs a run, and a larger number of zones (a width) is untried."""
         question = self._query.question
         sought = pause.attempt.properties - pause.decided - question.shortest - question.probes
@@ -67,14 +67,14 @@ class ZoneHunter:
         if sought and widths:
             yield pause.search
 
-    def run(self, pause: Pause, turn: Turn) -> Steps[Gain]:
+    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Continue the search that keeps only a few zones of each shape, and return the runs that it finds.
 
         It drops states, so it proves nothing. Once it has run out of states, the next turn keeps more zones.
         """
         widths = self._zone_limits[pause.search]
         ignored = pause.decided | self._query.question.shortest
-        found: Outcome = yield Approximation(
+        found: SearchOutcome = yield ApproximateSearch(
             pause.attempt, ignored, turn.work, Precision.FEW_ZONES, widths[0]
         )
         if found.statistics.cause not in (None, Cause.ABANDONED):
@@ -82,4 +82,4 @@ class ZoneHunter:
         elif not found.statistics.stopped:
             del widths[0]
         runs = found.ledger.select(found.ledger.runs.keys() - ignored)
-        return Gain(runs, doubts=found.doubts, restarts=bool(found.doubts), work=0)
+        return TurnFindings(runs, doubts=found.doubts, restarts=bool(found.doubts), work=0)

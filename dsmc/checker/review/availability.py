@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
 from dsmc.checker.expectations import find_expected_class
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.topology import Topology, find_topology, list_nodes
@@ -39,7 +39,7 @@ class FailedRequest(Frozen):
 
 
 def warn_of_availability(
-    check: Check, program: Program, results: Iterable[Result]
+    check: CheckContext, program: Program, results: Iterable[Result]
 ) -> Iterator[Diagnostic]:
     """Warn of each verdict on `available` that says nothing about the design.
 

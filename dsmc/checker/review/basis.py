@@ -12,7 +12,7 @@ from dsmc.checker.details.configuration import (
     read_configuration,
 )
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Report
 from dsmc.checker.results import SKIPPED_REVIEWS
 from dsmc.checker.review.unseen_rows import list_unseen_rows
@@ -23,7 +23,7 @@ _EVALUATION_SECONDS = 1.0
 
 
 @phase("looking for warnings")
-def add_basis(check: Check, report: Report) -> Report:
+def add_basis(check: CheckContext, report: Report) -> Report:
     """Add to a report what its verdicts rest on: the sizes, constants and faults, and notes on their scope.
 
     Every report has these, so they are evaluated even after a limit.
@@ -45,7 +45,7 @@ def add_basis(check: Check, report: Report) -> Report:
     return replace(report, configuration=replace(configuration, fair=options.fair))
 
 
-def _recover_configuration(check: Check, report: Report) -> Configuration:
+def _recover_configuration(check: CheckContext, report: Report) -> Configuration:
     """Evaluate the configuration after a limit or Ctrl-C if that is quick, and otherwise quote it."""
     if report.is_compiled or report.interrupted:
         memory = check.options.limits.memory

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.checker.coverage.probing import add_wait_witnesses, list_inferred_threads
-from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.results import Result
 from dsmc.checker.strategies.explicit import ProgramVariant
@@ -30,7 +30,7 @@ _ALL_REACHED = "all"
 _ADVICE = "write `punctual` or `not punctual` before it, or before the handler of its callback"
 
 
-def examine_waits(check: Check, *, is_relied_on: bool) -> list[Diagnostic]:
+def examine_waits(check: CheckContext, *, is_relied_on: bool) -> list[Diagnostic]:
     """Warn of each thread that is taken to be punctual because of a `sleep` or timeout that no run reaches.
 
     No time passes between a punctual thread's steps, which removes runs and may hide a race. If the search is
@@ -75,7 +75,7 @@ def _find_inferred(job: Job) -> Mapping[str, PunctualThread]:
     return {}  # the spec has errors, which the command reports itself
 
 
-def _search(check: Check, names: Sequence[str]) -> list[Result]:
+def _search(check: CheckContext, names: Sequence[str]) -> list[Result]:
     """Search for runs in which the named threads reach a wait. Return the results for which none is found."""
     if not names:
         return []

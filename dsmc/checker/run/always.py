@@ -12,7 +12,7 @@ from contextlib import suppress
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.ledger import record_runs, record_stop
 from dsmc.checker.plan.policy import QueryPurpose
 from dsmc.checker.plan.query import Query, Question
@@ -37,8 +37,8 @@ def check_as_invariants(
     original: PythonMachine,
     query: Query,
     attempt: Attempt,
-    decide: Callable[[PythonMachine, Query], Outcome],
-) -> Outcome:
+    decide: Callable[[PythonMachine, Query], SearchOutcome],
+) -> SearchOutcome:
     """Decide each formula of the form `always p` by a search for the invariant `p`.
 
     A proof of the invariant proves the formula. A run to a state without `p` refutes it only if the run can
@@ -67,7 +67,7 @@ def check_as_invariants(
                 ledger += record_runs({number: lasso})
             else:
                 ledger += record_stop([number], _NO_LASSO)
-    return Outcome(ledger, found.statistics, notes=found.notes)
+    return SearchOutcome(ledger, found.statistics, notes=found.notes)
 
 
 def _restate(system: y.System, numbers: frozenset[int]) -> dict[int, y.Invariant]:

@@ -16,9 +16,9 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.base.work import meter_apart
-from dsmc.checker.findings import Findings, Outcome, skip_search
+from dsmc.checker.findings import Findings, SearchOutcome, skip_search
 from dsmc.checker.known import KnownResults
-from dsmc.checker.ledger import Ledger, Relation, is_witness, record_runs
+from dsmc.checker.ledger import Ledger, VariantRelation, is_witness, record_runs
 from dsmc.checker.options import Options
 from dsmc.checker.results import Result
 from dsmc.checker.subject import Subject
@@ -157,7 +157,7 @@ class Announcer:
         }
         return replace(found, outcome=replace(found.outcome, ledger=ledger.with_runs(runs)))
 
-    def announce_proofs(self, found: Outcome) -> None:
+    def announce_proofs(self, found: SearchOutcome) -> None:
         """Announce the properties that an outcome has proved, unless a later stage may withdraw the proof.
 
         Temporal properties wait for the end of the check. So do `never stuck` and the guarantees of mirrors,
@@ -177,7 +177,7 @@ class Announcer:
                 if number in found.ledger.proved and is_final:
                     self._announce(found, number)
 
-    def _announce(self, found: Outcome, number: int) -> None:
+    def _announce(self, found: SearchOutcome, number: int) -> None:
         """Announce the result for a property, with its trace, if the outcome decides it.
 
         Results that are valid only for the searched variant, and not for the user's program, are withheld.
@@ -193,6 +193,6 @@ class Announcer:
 
     def _publish(self, result: Result, ledger: Ledger, evidence: Evidence) -> None:
         """Hand a result to the listener, and keep its evidence in case the check is stopped later."""
-        entry = ledger.transfer(Relation.SAME_PROGRAM, evidence, evidence.system)
+        entry = ledger.transfer(VariantRelation.SAME_PROGRAM, evidence, evidence.system)
         self.announced = Ledger({**self.announced.entries, **entry.entries})
         self._known.add(result)

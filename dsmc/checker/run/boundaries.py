@@ -13,7 +13,7 @@ from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.ledger import record_runs, record_stop
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Budget, Cut, Hunt, Reason
@@ -49,8 +49,8 @@ def hunt_boundaries(
     original: PythonMachine,
     query: Query,
     hunt: Hunt,
-    explore: Callable[[PythonMachine, Query, Attempt], Outcome],
-) -> Outcome:
+    explore: Callable[[PythonMachine, Query, Attempt], SearchOutcome],
+) -> SearchOutcome:
     """Look for runs while each wide choice takes only a few values, such as the ends of its range.
 
     A run counts once it replays in the original. A property for which more work would be in vain gets an
@@ -85,7 +85,7 @@ def hunt_boundaries(
                     validate(original, number, run)
                     ledger += record_runs({number: run}, FOUND)
                     break
-    return Outcome(ledger, found.statistics)
+    return SearchOutcome(ledger, found.statistics)
 
 
 def _build_replay_machines(system: System, kept: Boundaries) -> list[PythonMachine]:

@@ -14,7 +14,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import Ledger, RunFound, record_stop
 from dsmc.checker.plan.query import Query
 from dsmc.engine.outcome import Run
@@ -41,7 +41,7 @@ class Delays:
         self._restored: dict[Run, Run | None] = {}
 
     @overtime()  # the verdicts would be lost
-    def restore(self, found: Outcome) -> Outcome:
+    def restore(self, found: SearchOutcome) -> SearchOutcome:
         """Translate the outcome of a search with delay steps into the original, where time passes in ticks.
 
         A run with few delay steps may have many ticks, so it is not known to be the shortest. If a run does
@@ -60,7 +60,7 @@ class Delays:
         if has_false_run or (ledger.proved and not self._passes_audit):
             # The delay step is faulty, so only the runs that did replay are kept.
             statistics = replace(found.statistics, complete=False, stopped=_FAULTY_DELAY_STEP)
-            found = Outcome(record_stop(ledger.entries, _FAULTY_DELAY_STEP), statistics)
+            found = SearchOutcome(record_stop(ledger.entries, _FAULTY_DELAY_STEP), statistics)
         ledger = Ledger({**found.ledger.entries, **restored})
         return replace(found, ledger=ledger, notes=(*found.notes, DELAYS))
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.plan.requests import Reason
 from dsmc.engine.outcome import Limits, Statistics
@@ -128,7 +128,9 @@ def _walk_with_leaps(machine: PythonMachine, goal: Goal, plan: Plan, watch: Watc
     return replace(runs, decided=decided)
 
 
-def minimise_runs(machine: PythonMachine, found: Outcome, notice: Callable[[str], None]) -> Outcome:
+def minimise_runs(
+    machine: PythonMachine, found: SearchOutcome, notice: Callable[[str], None]
+) -> SearchOutcome:
     """Minimise the counterexamples of a hunt. `notice` receives a stop, which leaves a run as it is."""
     runs = found.ledger.runs
     for number, run in runs.items():

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from dsmc.checker.plan.requests import (
-    Approximation,
+    ApproximateSearch,
     Attempt,
-    Auditing,
+    AuditRequest,
     Hunt,
     Incident,
     Preparation,
-    Proving,
+    ProofRequest,
     Reason,
 )
 
@@ -29,7 +29,13 @@ _SEARCHES = {
 
 
 def name_phase(
-    request: Attempt | Preparation | Hunt | Approximation | Proving | Auditing | Incident,
+    request: Attempt
+    | Preparation
+    | Hunt
+    | ApproximateSearch
+    | ProofRequest
+    | AuditRequest
+    | Incident,
 ) -> str:
     """Return the purpose of a request. Its method is named only by `--explain-reductions`."""
     match request:
@@ -37,8 +43,8 @@ def name_phase(
             return "analysing the spec"
         case Hunt():
             return _HUNTING
-        case Proving():
+        case ProofRequest():
             return _PROVING
-        case Auditing() | Incident():
+        case AuditRequest() | Incident():
             return "double-checking the result"
     return _SEARCHES.get(request.reason, SEARCHING)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import Ledger, Open, record_quiescence, record_runs, record_stop
 from dsmc.checker.plan.policy import QueryPurpose
 from dsmc.checker.plan.query import Query, Question
@@ -57,8 +57,8 @@ def check_quiescence(
     original: PythonMachine,
     query: Query,
     attempt: Attempt,
-    decide: Callable[[PythonMachine, Query], Outcome],
-) -> Outcome:
+    decide: Callable[[PythonMachine, Query], SearchOutcome],
+) -> SearchOutcome:
     """Decide temporal properties by a safety check of the states in which a run can end.
 
     The attempt's `part` has a `quiescent` property in place of each temporal one, and every run of it ends.
@@ -106,7 +106,7 @@ def check_quiescence(
 
     names = ", ".join(query.facts.names[number] for number in sorted(asked - unknown))
     note = f"{names}: decided on the states in which a run can end" if names else ""
-    outcome = Outcome(ledger, statistics, notes=found.notes, graph_note=note)
+    outcome = SearchOutcome(ledger, statistics, notes=found.notes, graph_note=note)
     if unknown and not statistics.stopped:
         return outcome.doubt(Doubt(DoubtKind.SPURIOUS_RUN, (_SWITCH,), properties=unknown))
     return outcome
@@ -169,7 +169,7 @@ def _find_lasso(
     return None
 
 
-def _explain_undecided(found: Outcome, number: int, error: int) -> Open:
+def _explain_undecided(found: SearchOutcome, number: int, error: int) -> Open:
     """Say why the check of a restated property may have left the temporal one undecided."""
     if error in found.ledger.runs:
         return Open(CUT_OFF)

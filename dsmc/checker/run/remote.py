@@ -21,7 +21,7 @@ from dsmc.base.limits import Interrupts, make_interrupter, no_overtime, overtime
 from dsmc.base.resources import resident_bytes
 from dsmc.base.shares import Share
 from dsmc.base.tasks import Interpreter, pack_reply, unpack_reply
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt
@@ -30,7 +30,7 @@ from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import System
 
-Search: TypeAlias = Callable[[PythonMachine, Query, Attempt, Watcher], Outcome]
+Search: TypeAlias = Callable[[PythonMachine, Query, Attempt, Watcher], SearchOutcome]
 
 #: How often the search is started before it ends as unknown.
 _ATTEMPTS = 3
@@ -41,7 +41,7 @@ _GRACE_SECONDS = 20.0
 
 def search_remotely(
     search: Search, machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
-) -> Outcome:
+) -> SearchOutcome:
     """Call `search` on the node with the most free memory. It starts over if its worker dies."""
     config = attempt.config
     seconds_left = TimeLeft(query.limits.seconds)
@@ -70,7 +70,7 @@ def search_remotely(
                 continue
 
             # The worker numbers the states of observers in its own way, so its runs are translated.
-            answer: tuple[Outcome, Renumbering] = unpack_reply(reply)
+            answer: tuple[SearchOutcome, Renumbering] = unpack_reply(reply)
             found, renumbering = answer
             renumbering.adopt(machine)
             found = found.map_runs(partial(renumbering.translate, machine))
@@ -179,7 +179,7 @@ class Searcher:
 
 def _search_task(
     search: Search, system: System, query: Query, attempt: Attempt, watch: Watcher
-) -> tuple[Outcome, Renumbering]:
+) -> tuple[SearchOutcome, Renumbering]:
     """Run a search on the worker, under the query's limits.
 
     Each process numbers the states of observers in its own order, so the caller also gets a `Renumbering`

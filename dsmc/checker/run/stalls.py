@@ -11,9 +11,9 @@ from contextlib import suppress
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import Ledger, record_runs, record_stop
-from dsmc.checker.plan.query import Facts, Query, Question
+from dsmc.checker.plan.query import Query, Question, SystemFacts
 from dsmc.engine.outcome import Run
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import AFTER
@@ -24,8 +24,8 @@ from dsmc.traces.runs.validate import validate
 
 
 def find_stalls(
-    original: PythonMachine, query: Query, decide: Callable[[PythonMachine, Query], Outcome]
-) -> Outcome:
+    original: PythonMachine, query: Query, decide: Callable[[PythonMachine, Query], SearchOutcome]
+) -> SearchOutcome:
     """Look for runs that violate the query's temporal properties by coming to rest too early.
 
     Example: `eventually done` fails if a run stops before `done`, in a state that enables no fair step.
@@ -41,7 +41,7 @@ def find_stalls(
         query,
         question=Question(wanted=frozenset(range(len(numbers))), error=machine.error),
         reductions=replace(query.reductions, after=AFTER),
-        facts=Facts(is_variant=True),
+        facts=SystemFacts(is_variant=True),
     )
     found = decide(machine, safety)
     is_abandoned = found.statistics.cause is Cause.ABANDONED
@@ -55,7 +55,7 @@ def find_stalls(
         if run or not is_abandoned:
             # More work would only repeat this result.
             ledger += record_stop([number], "")
-    return Outcome(ledger, found.statistics)
+    return SearchOutcome(ledger, found.statistics)
 
 
 def _make_lasso(original: PythonMachine, restated: PythonMachine, run: Run) -> Run:

@@ -7,14 +7,14 @@ from typing import Any
 
 from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
-from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan.requests import (
     Advice,
     Announcement,
     Attempt,
-    Auditing,
-    Snapshot,
+    AuditRequest,
+    SearchSnapshot,
     Steps,
     Supervisor,
     TurnResult,
@@ -33,7 +33,7 @@ class ResumedSearch:
         self._paused = PausedSearches()
         self._log_entry: LogEntry | None = None
 
-    def resume(self, attempt: Attempt, run: Callable[[Attempt], Outcome]) -> Outcome:
+    def resume(self, attempt: Attempt, run: Callable[[Attempt], SearchOutcome]) -> SearchOutcome:
         """Begin or continue the search, until it ends or its supervisors abandon it.
 
         `run` logs each turn as a search of its own, so the entries and times of the turns are merged here.
@@ -64,7 +64,9 @@ class SymbolicTurns(Supervisor):
     It announces no proof, because the explicit plan may go on and find a range error.
     """
 
-    def __init__(self, plan: Steps[Outcome], run: Callable[[Any], Any], accounts: RunState) -> None:
+    def __init__(
+        self, plan: Steps[SearchOutcome], run: Callable[[Any], Any], accounts: RunState
+    ) -> None:
         self._plan = plan
         self._run = run
         self._run_state = accounts
@@ -95,12 +97,12 @@ class SymbolicTurns(Supervisor):
 
     def _may_go_on(self) -> bool:
         """Return whether this turn may start another request. An audit never waits for the next turn."""
-        if isinstance(self._request, Auditing):
+        if isinstance(self._request, AuditRequest):
             # The search has ended, and the explicit engines would work in vain meanwhile.
             return True
         return self._measure_total_work() < self._turn_end and not self._is_paused
 
-    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
         """Abandon the search when the turn is over. It keeps its states."""
         yield from ()  # a generator that makes no request
         self._is_paused = self._measure_total_work() >= self._turn_end
@@ -128,10 +130,10 @@ class SymbolicTurns(Supervisor):
         if not self._is_paused:
             self._search.close()
         runs: Ledger = self._found.ledger + found.ledger.select(found.ledger.runs)
-        self._found = self._merge_earlier_turns(Outcome(runs, found.statistics))
+        self._found = self._merge_earlier_turns(SearchOutcome(runs, found.statistics))
         return found
 
-    def _merge_earlier_turns(self, found: Outcome) -> Outcome:
+    def _merge_earlier_turns(self, found: SearchOutcome) -> SearchOutcome:
         """Add the runs of earlier turns to an outcome. If it stopped short of them, use their counts."""
         before = self._found.statistics
         statistics = found.statistics

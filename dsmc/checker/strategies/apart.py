@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dsmc.backends.python.laws import Cases
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import enforce, no_overtime
-from dsmc.checker.findings import Findings, Outcome
+from dsmc.checker.findings import Findings, SearchOutcome
 from dsmc.checker.ledger import Entry, Ledger, Open, record_law, record_scenario
 from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, cause_of
 from dsmc.engine.time_left import TimeLeft
@@ -69,7 +69,7 @@ class Apart:
                 notice(INTERRUPTED)
                 return
 
-    def check(self, searched: Outcome) -> Findings:
+    def check(self, searched: SearchOutcome) -> Findings:
         """Add the laws and scenarios to the outcome of the searches."""
         is_interrupted = searched.statistics.cause is Cause.INTERRUPTED
         entries = dict(self._decided)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Findings
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.memory import Memory
 from dsmc.checker.subject import Subject
@@ -29,7 +29,7 @@ def _is_final(runner: Runner, cut_short: str) -> bool:
 class VariantCache:
     """The cache entry of one variant. If the check has no cache, it is empty and stores nothing."""
 
-    def __init__(self, check: Check, target: Subject) -> None:
+    def __init__(self, check: CheckContext, target: Subject) -> None:
         self._memory = Memory(check.cache, target, check.options) if check.cache else None
         #: Whether the findings lack something that another check would find. They are then never stored.
         self.is_partial = False

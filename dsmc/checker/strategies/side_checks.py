@@ -15,14 +15,21 @@ from collections.abc import Callable, Collection, Iterable
 
 from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import Outcome
-from dsmc.checker.ledger import Ledger, Relation, Skipped, Source, Transferred, record_stop
+from dsmc.checker.findings import SearchOutcome
+from dsmc.checker.ledger import (
+    EvidenceSource,
+    Ledger,
+    Skipped,
+    Transferred,
+    VariantRelation,
+    record_stop,
+)
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Reason, Snapshot
-from dsmc.checker.plan.schedule import LAST_HUNTS, Kind
-from dsmc.checker.plan.side_work import DirectTask, Gain, Pause, Turn, find_stop
+from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Reason, SearchSnapshot
+from dsmc.checker.plan.schedule import LAST_HUNTS, SideWorkKind
+from dsmc.checker.plan.side_work import DirectTask, PausedSearch, Turn, TurnFindings, find_stop
 from dsmc.checker.plan.supervisors import Deadline
-from dsmc.checker.plan.variants import Checked, Decision, Variant
+from dsmc.checker.plan.variants import CombinedEvidence, PlannedVariant, VariantFindings
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
@@ -39,10 +46,10 @@ class SideChecks:
 
     def __init__(
         self,
-        variant: Variant,
+        variant: PlannedVariant,
         system: y.System,
         query: Query,
-        decide: Callable[[Variant], Decision],
+        decide: Callable[[PlannedVariant], CombinedEvidence],
     ) -> None:
         self._variant = variant
         self._system = system
@@ -53,7 +60,7 @@ class SideChecks:
         #: The groups of properties that need no further turn.
         self._finished_groups: set[frozenset[str]] = set()
         self._ledger = Ledger()
-        self._real_sources: set[Source] = set()
+        self._real_sources: set[EvidenceSource] = set()
         #: The properties that no side check has shown to be free of range errors.
         self._may_have_range_error = list_names(
             p for p in system.properties if not isinstance(p, _SHARED)
@@ -62,11 +69,11 @@ class SideChecks:
         #: Why a search was abandoned: empty if it had nothing left to decide, None if none was.
         self.stop: str | None = None
         self.tasks = (
-            DirectTask(Kind.VARIANT_HUNTS, self._list_hunts, self._hunt),
-            DirectTask(Kind.FEWER_PROPERTIES, self._offer_groups, self._take_turn),
+            DirectTask(SideWorkKind.VARIANT_HUNTS, self._list_hunts, self._hunt),
+            DirectTask(SideWorkKind.FEWER_PROPERTIES, self._offer_groups, self._take_turn),
         )
 
-    def finish(self, found: Outcome) -> Outcome:
+    def finish(self, found: SearchOutcome) -> SearchOutcome:
         """Complete the outcome of the main search, once that has ended.
 
         If it ran out of states or memory, each group of properties is still checked alone, now without a
@@ -96,7 +103,7 @@ class SideChecks:
         )
         return found.with_stop(self.stop).add(record_stop(abandoned, self.stop))
 
-    def add_to(self, checked: Checked) -> Checked:
+    def add_to(self, checked: VariantFindings) -> VariantFindings:
         """Fill the open properties of the main search's result with the verdicts of the side checks.
 
         Two kinds of entry are replaced as well: a skipped search for range errors, and any entry for which a
@@ -122,16 +129,16 @@ class SideChecks:
             real=frozenset(self._real_sources),
         )
 
-    def _make_gain(self) -> Gain:
+    def _make_gain(self) -> TurnFindings:
         """Tell the scheduler what the side checks have decided, so that the search can end sooner.
 
         A proof of `no_range_error` is held back. The paused search must still make its own, because its
         proofs without a search may rest on that.
         """
         usable = (self._ledger.decided - {self._query.question.error}) | self._ledger.with_run
-        return Gain(transferred=self._ledger.select(usable))
+        return TurnFindings(transferred=self._ledger.select(usable))
 
-    def _list_open(self, pause: Pause) -> frozenset[int]:
+    def _list_open(self, pause: PausedSearch) -> frozenset[int]:
         """Return the user's properties that neither the paused search nor a side check has decided."""
         return (
             pause.attempt.properties
@@ -143,7 +150,9 @@ class SideChecks:
     def _list_names(self, numbers: Iterable[int]) -> frozenset[str]:
         return list_names(self._system.properties[number] for number in numbers)
 
-    def _adopt(self, other: Decision, relation: Relation, spurious: Collection[int] = ()) -> Ledger:
+    def _adopt(
+        self, other: CombinedEvidence, relation: VariantRelation, spurious: Collection[int] = ()
+    ) -> Ledger:
         """Keep the verdicts of a side check that are valid for this system, and return those that are new."""
         decided = other.ledger.select(other.ledger.decided)
         valid = decided.transfer(relation, other.evidence, self._system, spurious)
@@ -156,11 +165,13 @@ class SideChecks:
         self._ledger = Ledger({**known, **new})
         return Ledger(new)
 
-    def _list_hunts(self, pause: Pause) -> list[Kind]:
+    def _list_hunts(self, pause: PausedSearch) -> list[SideWorkKind]:
         """Offer a hunt if the searched system is an over-approximation, and some property is open."""
-        return [Kind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(pause) else []
+        return (
+            [SideWorkKind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(pause) else []
+        )
 
-    def _hunt(self, pause: Pause, turn: Turn) -> Gain:
+    def _hunt(self, pause: PausedSearch, turn: Turn) -> TurnFindings:
         """Look for a real counterexample while an over-approximation is searched, whose own may be spurious.
 
         Two of three turns take random runs of the original program. The third searches an
@@ -178,14 +189,14 @@ class SideChecks:
         side = replace(side.select(open_names), label=side.label or "hunt")
 
         other = self._decide(side)
-        new = self._adopt(other, Relation.UNDER_APPROXIMATION, other.list_spurious(side))
+        new = self._adopt(other, VariantRelation.UNDER_APPROXIMATION, other.list_spurious(side))
         if original.parent is None:  # otherwise its runs are those of another approximation
             self._real_sources.update(
                 e.source for e in new.entries.values() if isinstance(e, Transferred)
             )
         return self._make_gain()
 
-    def _offer_groups(self, pause: Pause) -> list[frozenset[str]]:
+    def _offer_groups(self, pause: PausedSearch) -> list[frozenset[str]]:
         """Return the groups of open properties that are worth checking alone while this search is paused."""
         # Remember the searched system for `_check_alone`. A search without traces is only a try at a proof.
         if pause.attempt.traces or self._searched_part is None:
@@ -201,12 +212,12 @@ class SideChecks:
         )
         return [group for group in groups if group not in self._finished_groups]
 
-    def _take_turn(self, pause: Pause, turn: Turn) -> Gain:
+    def _take_turn(self, pause: PausedSearch, turn: Turn) -> TurnFindings:
         """Check the group of properties that the scheduler has chosen."""
         self._check_alone(turn.option, turn.work)
         return self._make_gain()
 
-    def _check_alone(self, group: frozenset[str], work: float) -> Decision:
+    def _check_alone(self, group: frozenset[str], work: float) -> CombinedEvidence:
         """Check a group of properties without the others, within some `work`, and keep its verdicts.
 
         The others may have ruled out reductions or needed an observer, so this system can be much smaller.
@@ -224,13 +235,15 @@ class SideChecks:
         if not deserves_more_work:
             self._finished_groups.add(group)
 
-        adopted = self._adopt(self._qualify_error_proof(other, group), Relation.SAME_PROGRAM)
+        adopted = self._adopt(self._qualify_error_proof(other, group), VariantRelation.SAME_PROGRAM)
         if adopted.entries:
             note = f"{names}: checked without the other properties, {statistics.states:,} states"
             self._notes.append(MethodNote(note))
         return other
 
-    def _qualify_error_proof(self, other: Decision, group: frozenset[str]) -> Decision:
+    def _qualify_error_proof(
+        self, other: CombinedEvidence, group: frozenset[str]
+    ) -> CombinedEvidence:
         """Withdraw a proof of `no_range_error` until such proofs have covered all properties.
 
         A range error can arise in the observer of a property outside the group.
@@ -277,7 +290,7 @@ class _DeadlineIfSmaller(Deadline):
         self._paused = paused
         self.is_smaller = True
 
-    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
         """Return whether to abandon a side check: its work is used up, or it is no easier than the main one.
 
         It counts as easier if it has fewer actions or observers, another reduction, or a property of its own.

@@ -10,7 +10,7 @@ from dsmc.analyses.cap.waiting import WaitingClients
 from dsmc.analyses.families import is_vacuous
 from dsmc.base.frozen import replace
 from dsmc.checker.comparison.cap.classes import Class, Finding, Row
-from dsmc.checker.inputs.partitions import Scope
+from dsmc.checker.inputs.partitions import PartitionScope
 from dsmc.checker.inputs.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import program_of
@@ -52,10 +52,10 @@ def _describe_cut(table: cap.Table) -> Iterator[str]:
     if partitions.topology.servers:
         yield f"nodes: {partitions.topology.name_nodes().describe()}"
     yield f"cut: {_describe_scope(table)}"
-    if partitions.scope not in (Scope.NONE, Scope.DECLARED, Scope.ANY):
+    if partitions.scope not in (PartitionScope.NONE, PartitionScope.DECLARED, PartitionScope.ANY):
         topology = partitions.topology
         clients = topology.clients
-        if partitions.scope is Scope.SERVERS:
+        if partitions.scope is PartitionScope.SERVERS:
             clients = tuple(client.role for client in topology.quorum_clients)
         first, *rest = list_nodes((*topology.servers, *clients))
         example = f"partition {{{first}}} | {{{', '.join(rest)}}} at most 1"
@@ -65,7 +65,7 @@ def _describe_cut(table: cap.Table) -> Iterator[str]:
 def _describe_scope(table: cap.Table) -> str:
     partitions = table.partitions
     nodes = ", ".join(list_nodes(client.role for client in partitions.topology.quorum_clients))
-    if partitions.scope is Scope.SERVERS and nodes:
+    if partitions.scope is PartitionScope.SERVERS and nodes:
         return f"{partitions.scope.value}, but one that may need several is on one side ({nodes})"
     return partitions.scope.value
 
@@ -96,7 +96,7 @@ def _list_notes(table: cap.Table) -> list[str]:
         notes.append(f"it is unknown whether senders deliver their own messages in {name}")
     if table.shared and table.cap_class in (Class.AP, Class.BOTH):
         notes.append(f"this class may rest on shared access to {', '.join(table.shared)}")
-    if table.cap_class is Class.BOTH and table.partitions.scope is not Scope.DECLARED:
+    if table.cap_class is Class.BOTH and table.partitions.scope is not PartitionScope.DECLARED:
         notes.append(
             "no replicated object can have both: check that one side can write what the other reads,"
             " and that `begin` is recorded where the client sends its request"

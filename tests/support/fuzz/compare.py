@@ -22,7 +22,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, program_of
 from dsmc.checker.explanations.smaller import schedule
-from dsmc.checker.plan.schedule import Kind
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
@@ -194,9 +194,9 @@ def force_pauses(*, side_checks):
         mock.patch.object(schedule, "_LEAST_STATES", 0),
         mock.patch("dsmc.checker.plan.schedule.LAST_INSTANCES_WORK", 1.5),
     ):
-        run_at_once(patch, Kind.THREE_NODES)
+        run_at_once(patch, SideWorkKind.THREE_NODES)
         if side_checks:
-            run_at_once(patch, Kind.FEWER_PROPERTIES)
+            run_at_once(patch, SideWorkKind.FEWER_PROPERTIES)
         yield
 
 

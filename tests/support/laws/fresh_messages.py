@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, compile_job, program_of
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.stuck.search import StuckQuestion, _Search
 from dsmc.engine.liveness.ltl import may_be
@@ -51,7 +51,7 @@ def prove(job, options, *, is_audited=False):
     system = compile_job(job)
     names = tuple(prop.name for prop in system.properties if y.is_never_stuck(prop))
     question = StuckQuestion(program_of(job), system, names)
-    search = _Search(Check(job, options, Runner(options.limits)), question, prove=None)
+    search = _Search(CheckContext(job, options, Runner(options.limits)), question, prove=None)
     return search._search_fresh_messages()
 
 

@@ -14,7 +14,7 @@ from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check_program, compile_job, program_of
 from dsmc.checker.plan.variants.approximations import Approximation, Approximations
-from dsmc.checker.plan.variants.decisions import Variant
+from dsmc.checker.plan.variants.decisions import PlannedVariant
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.reduce.plan import Reductions, at_once, only
@@ -87,7 +87,7 @@ def decide(system, prop):
 def _merge_all(program, system):
     """Return the coarsest over-approximation of a program in which all channels grow."""
     kinds = frozenset(system.variable(name).subject for name in system.channels)
-    approximations = Approximations(Variant(program), system)
+    approximations = Approximations(PlannedVariant(program), system)
     variants = (
         approximations.build(approximation, kinds)
         for approximation in (Approximation.ANY_LOSSES, Approximation.MERGED)

@@ -14,7 +14,7 @@ from dsmc.checker.api import program_of
 from dsmc.checker.coverage.faults import instrument_faults
 from dsmc.checker.coverage.instrument import instrument_points
 from dsmc.checker.coverage.points import marked
-from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.review.covering import find_uncovered
 from dsmc.checker.run.runner import Runner
@@ -122,7 +122,7 @@ def _compare_probes(job, program, instrument, purpose):
     if not numbers:
         return
     graph = _Graph(system)
-    check = Check(job, REDUCED, Runner(REDUCED.limits, None))
+    check = CheckContext(job, REDUCED, Runner(REDUCED.limits, None))
     with new_workspace():
         found = run_nested(check, Probes(graph.machine, numbers, program, instrument), purpose)
 
@@ -148,7 +148,7 @@ def check_probe_against_reachable(subject, rng):
         yield skip("the plain check is undecided")
         return
 
-    check = Check(strip_model(subject.load(text)), REDUCED, Runner(REDUCED.limits, None))
+    check = CheckContext(strip_model(subject.load(text)), REDUCED, Runner(REDUCED.limits, None))
     with new_workspace():
         uncovered = find_uncovered(check)
     if all(point.span.start != handler.span.start for point in uncovered.never):

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options
-from dsmc.checker.plan.variants import Variant
+from dsmc.checker.plan.variants import PlannedVariant
 from dsmc.checker.run.runner import Runner
-from dsmc.checker.strategies.explicit import Check, decide
+from dsmc.checker.strategies.explicit import CheckContext, decide
 from dsmc.engine import judge
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import compile_program, executable, program_of
@@ -140,8 +140,8 @@ class Lowered:
     @new_workspace()
     def _decide(self, options, program, system):
         options = replace(options, limits=Limits(states=20 * self.max_states))
-        check = Check(self.job, options, Runner(options.limits, None))
-        return decide(check, Variant(program, system=system))
+        check = CheckContext(self.job, options, Runner(options.limits, None))
+        return decide(check, PlannedVariant(program, system=system))
 
 
 def _unforce_at_rest(program):

@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from typing import Any
 
-from dsmc.analyses.testgen.adapter import Effect
+from dsmc.analyses.testgen.adapter import NodeOutput
 
 
 @dataclass
@@ -39,18 +39,18 @@ class Payloads:
     def __init__(self) -> None:
         self._links: dict[tuple[str, str], _Link] = defaultdict(_Link)
 
-    def add(self, message: Effect, payload: Any) -> None:
+    def add(self, message: NodeOutput, payload: Any) -> None:
         """Keep the payload of a sent message, which may be None."""
         link, key = self._locate(message)
         link.positions[key].append(len(link.payloads))
         link.payloads.append(payload)
 
-    def duplicate(self, message: Effect) -> None:
+    def duplicate(self, message: NodeOutput) -> None:
         """Let one payload of a message arrive once more."""
         link, key = self._locate(message)
         link.copies[key] += 1
 
-    def take(self, message: Effect) -> Any:
+    def take(self, message: NodeOutput) -> Any:
         """Return the payload for a delivery, or None if the program did not send the message."""
         link, key = self._locate(message)
         candidates = link.list_candidates(key)
@@ -65,11 +65,11 @@ class Payloads:
         link.delivered.add(link.latest)
         return link.payloads[link.latest]
 
-    def peek(self, message: Effect) -> Any:
+    def peek(self, message: NodeOutput) -> Any:
         """Return a payload of a message in flight, and leave it there."""
         link, key = self._locate(message)
         candidates = link.list_candidates(key)
         return link.payloads[candidates[0]] if candidates else None
 
-    def _locate(self, message: Effect) -> tuple[_Link, str]:
+    def _locate(self, message: NodeOutput) -> tuple[_Link, str]:
         return self._links[message.node, message.to], json.dumps([message.name, message.fields])

@@ -13,9 +13,9 @@ from dsmc.analyses.testgen.adapter import (
     GUARDS,
     OPERATIONS,
     AdapterError,
-    Call,
-    Effect,
-    Op,
+    CallKind,
+    NodeCall,
+    NodeOutput,
     Reading,
     SpecNode,
     Stage,
@@ -26,7 +26,12 @@ from dsmc.analyses.testgen.external.process import Process, ProgramError
 from dsmc.analyses.testgen.external.stops import SplitCall, shows_progress
 from dsmc.analyses.testgen.external.values import BadValue, expect, expect_keys, expect_name, quote
 from dsmc.analyses.testgen.mismatches import CodeFailure
-from dsmc.analyses.testgen.operations import Operation, Outcome, Script, render_arguments
+from dsmc.analyses.testgen.operations import (
+    Operation,
+    OperationOutcome,
+    OperationScript,
+    render_arguments,
+)
 from dsmc.analyses.testgen.vocabulary import TOP_LEVEL, Vocabulary, find_type
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.escaping import show_controls
@@ -79,7 +84,7 @@ class ProgramAdapter:
         self._disks: dict[SpecNode, Any] = {}
         self._payloads = Payloads()
         #: What the answers in the current step have reported.
-        self._effects: list[Effect] = []
+        self._effects: list[NodeOutput] = []
         self._readings: dict[SpecNode, list[Reading]] = {}
 
     @property
@@ -165,11 +170,11 @@ class ProgramAdapter:
         """Did the program list the step under `implements`?"""
         return name in self._claimed or f"{node.role}.{name}" in self._claimed
 
-    def implements(self, op: Op, node: SpecNode, name: str) -> bool:
+    def implements(self, op: CallKind, node: SpecNode, name: str) -> bool:
         """A program performs all steps, except labels and those of components unless it lists them."""
-        if self.names_step(node, name) or op is Op.CALLBACK:
+        if self.names_step(node, name) or op is CallKind.CALLBACK:
             return True
-        return op is not Op.LABEL and not self._names.find_instance(name)
+        return op is not CallKind.LABEL and not self._names.find_instance(name)
 
     def begin_run(self) -> None:
         """Forget the last run, and tell the program to `reset`."""
@@ -187,7 +192,7 @@ class ProgramAdapter:
         self._effects = []
         self._readings = {}
 
-    def perform(self, call: Call) -> Any:
+    def perform(self, call: NodeCall) -> Any:
         """Send the request for a call, and keep what the answer reports.
 
         The program stops at an operation that has no outcome in the request. If the spec allows that
@@ -198,7 +203,7 @@ class ProgramAdapter:
             self.calls += 1
         if script and script.pauses:
             self._has_stopped_in_run = True
-        if call.op is not Op.RESUME:
+        if call.op is not CallKind.RESUME:
             self._handlers[call.handler] = self._next_id
         elif script and script.awaited:
             call = call._replace(outcomes=[script.awaited, *call.outcomes])
@@ -216,11 +221,11 @@ class ProgramAdapter:
         """Return none, because an answer lists its operations and its effects separately."""
         return ()
 
-    def duplicate(self, message: Effect) -> None:
+    def duplicate(self, message: NodeOutput) -> None:
         """Copy the message's payload."""
         self._payloads.duplicate(message)
 
-    def take_effects(self) -> list[Effect]:
+    def take_effects(self) -> list[NodeOutput]:
         """Return the messages and events in the answers of this step."""
         return self._effects
 
@@ -242,11 +247,11 @@ class ProgramAdapter:
         return names
 
     def _compare_operations(
-        self, call: Call, script: Script, answer: dict[str, Any]
-    ) -> Outcome | None:
+        self, call: NodeCall, script: OperationScript, answer: dict[str, Any]
+    ) -> OperationOutcome | None:
         """Compare the operations of an answer. Return the outcome of the last, if the request lacked it."""
         # The first outcome of a `resume` belongs to an operation in the previous answer.
-        unused = list(call.outcomes[1:] if call.op is Op.RESUME else call.outcomes)
+        unused = list(call.outcomes[1:] if call.op is CallKind.RESUME else call.outcomes)
         awaited = None
         stopped_at = ""
         for path, data in _list_items(answer, "operations"):
@@ -273,40 +278,46 @@ class ProgramAdapter:
             raise BadValue(f"`{path}` must be {form}, not {quote(name)}")
         return name
 
-    def _record_answer(self, call: Call, answer: dict[str, Any]) -> None:
+    def _record_answer(self, call: NodeCall, answer: dict[str, Any]) -> None:
         """Store the effects, state and disk in an answer. Raises `CodeFailure` if it has an error."""
         node = call.node
         self._record_effects(node, answer)
         readings = self._list_readings(node, answer.get("state"))
-        self._readings[node] = [] if call.op is Op.CRASH else readings
+        self._readings[node] = [] if call.op is CallKind.CRASH else readings
         if answer.get("disk") is not None:
             self._disks[node] = answer["disk"]
         if answer.get("error") not in (None, ""):
             error = expect(answer["error"], str, "error")
             raise CodeFailure(f"the code fails with{values.quote_error(error)}")
 
-    def _read_result(self, call: Call, answer: dict[str, Any]) -> Any:
+    def _read_result(self, call: NodeCall, answer: dict[str, Any]) -> Any:
         if call.script:
             call.script.finish()  # a missing operation explains a missing result
         if call.returns is None:
             return None
         return values.normalise(call.returns, answer.get("result"), "result")
 
-    def _build_request(self, call: Call) -> dict[str, Any]:
+    def _build_request(self, call: NodeCall) -> dict[str, Any]:
         """Return the JSON request for a call, without its `id`."""
         node = call.node
         request: dict[str, Any] = {"op": call.op.value, "node": node.name, "role": node.role}
         match call.op:
-            case Op.CREATE:
+            case CallKind.CREATE:
                 return request | {"variables": call.variables}
-            case Op.RESTART:
+            case CallKind.RESTART:
                 request |= {"disk": self._disks.get(node), "variables": call.variables}
-            case Op.DELIVER:
-                message = Effect(call.sender, node.name, call.name, call.arguments)
+            case CallKind.DELIVER:
+                message = NodeOutput(call.sender, node.name, call.name, call.arguments)
                 request |= self._deliver(message, call.is_refused)
-            case Op.ACTION | Op.QUORUM | Op.LABEL | Op.CALLBACK | Op.PROCESS:
+            case (
+                CallKind.ACTION
+                | CallKind.QUORUM
+                | CallKind.LABEL
+                | CallKind.CALLBACK
+                | CallKind.PROCESS
+            ):
                 request |= {"name": call.name, "arguments": {**call.scope, **call.arguments}}
-            case Op.RESUME:
+            case CallKind.RESUME:
                 request |= {"handler": self._handlers[call.handler]}
 
         if call.is_refused:
@@ -323,14 +334,14 @@ class ProgramAdapter:
             request["suspects"] = call.suspects
         return request | {"choices": call.choices}
 
-    def _deliver(self, message: Effect, is_refused: bool = False) -> dict[str, Any]:
+    def _deliver(self, message: NodeOutput, is_refused: bool = False) -> dict[str, Any]:
         """Return a message as its receiver gets it. Unless it is refused, its payload leaves the network."""
         keys = {"from": message.node, "name": message.name, "fields": message.fields}
         payload = self._payloads.peek(message) if is_refused else self._payloads.take(message)
         return keys if payload is None else keys | {"payload": payload}
 
     @contextmanager
-    def _ask_call(self, call: Call) -> Iterator[dict[str, Any]]:
+    def _ask_call(self, call: NodeCall) -> Iterator[dict[str, Any]]:
         """Send a call, and yield the answer. A trial splits it at its first operation that waits."""
         seconds = self._timeouts.step
         given = None if self._trial is None else _find_first_stop(call)
@@ -366,7 +377,11 @@ class ProgramAdapter:
         if type(answer.get("id")) is not int or answer["id"] != number:
             help = f"answer each request once, with its `id`; {_LOG_HELP}"
             raise ProgramError("D794", f"the answer does not have the `id` {number}", help, line)
-        if self.can_stop is None and request["op"] == Op.RESUME.value and shows_progress(answer):
+        if (
+            self.can_stop is None
+            and request["op"] == CallKind.RESUME.value
+            and shows_progress(answer)
+        ):
             self.can_stop = True
         try:
             yield answer
@@ -384,12 +399,14 @@ class ProgramAdapter:
             event = expect_keys(data, ("name", "fields"), path)
             self._record_effect(node, "", event, path)
 
-    def _record_effect(self, node: SpecNode, to: str, data: dict[str, Any], path: str) -> Effect:
+    def _record_effect(
+        self, node: SpecNode, to: str, data: dict[str, Any], path: str
+    ) -> NodeOutput:
         """Read a message, or an event if `to` is empty, and store it unless it is ignored."""
         declared = self._names.messages if to else self._names.events
         name = expect_name(data.get("name"), declared, f"{path}.name")
         fields = values.normalise_fields(declared[name], data.get("fields"), f"{path}.fields")
-        effect = Effect(node.name, to, name, fields)
+        effect = NodeOutput(node.name, to, name, fields)
         if name not in self._names.ignore:
             self._effects.append(effect)
         return effect
@@ -410,28 +427,28 @@ def _list_items(answer: dict[str, Any], key: str) -> Iterator[tuple[str, Any]]:
         yield f"{key}[{index}]", data
 
 
-def _list_answer_keys(call: Call) -> tuple[str, ...]:
+def _list_answer_keys(call: NodeCall) -> tuple[str, ...]:
     """Return the keys that the answer to a call may have."""
     if call.script:
         return (*_ANSWER_KEYS, "operations", "result")
-    if call.op is Op.CALLBACK:
+    if call.op is CallKind.CALLBACK:
         return (*_ANSWER_KEYS, "result")
     return _ANSWER_KEYS
 
 
-def _find_first_stop(call: Call) -> int | None:
+def _find_first_stop(call: NodeCall) -> int | None:
     """Return how many operations of a whole handler precede the first one that waits, if it has one."""
-    if not (call.handler and call.script) or call.script.pauses or call.op is Op.RESUME:
+    if not (call.handler and call.script) or call.script.pauses or call.op is CallKind.RESUME:
         return None
     return next((n for n, operation in enumerate(call.script.remaining) if operation.waits), None)
 
 
-def _build_resume(call: Call, outcomes: Sequence[Outcome]) -> Call:
+def _build_resume(call: NodeCall, outcomes: Sequence[OperationOutcome]) -> NodeCall:
     """Return the call that continues another one at once, and brings nothing but outcomes."""
-    return call._replace(op=Op.RESUME, outcomes=outcomes, received=(), timeouts=0, choices=())
+    return call._replace(op=CallKind.RESUME, outcomes=outcomes, received=(), timeouts=0, choices=())
 
 
-def _encode_outcome(outcome: Outcome) -> dict[str, Any]:
+def _encode_outcome(outcome: OperationOutcome) -> dict[str, Any]:
     end = {"error": outcome.error} if outcome.error else {"result": outcome.result}
     return {"name": outcome.name, **end}
 

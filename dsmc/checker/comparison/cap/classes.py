@@ -6,7 +6,7 @@ import enum
 from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import Frozen
-from dsmc.checker.inputs.partitions import Faults, Partitions, Scope
+from dsmc.checker.inputs.partitions import Faults, Partitions, PartitionScope
 from dsmc.checker.results import Result, Vacuous
 from dsmc.engine.outcome import WORST_FIRST, Verdict
 from dsmc.frontend.cap_requirements import Requirement
@@ -109,7 +109,7 @@ class Classification(Frozen):
     @property
     def cap_class(self) -> Class | None:
         """The class, unless it would rest on an unknown, vacuous or missing result."""
-        if self.partitions.scope is Scope.NONE or self.perhaps_one_way:
+        if self.partitions.scope is PartitionScope.NONE or self.perhaps_one_way:
             return None
         return find_class(self.rows)
 

@@ -13,7 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.comparison.cap.classes import Class, Classification, Row
 from dsmc.checker.comparison.cap.search import ClassSearch, VariantChecker
 from dsmc.checker.expectations import find_expected_class
-from dsmc.checker.inputs.partitions import Scope
+from dsmc.checker.inputs.partitions import PartitionScope
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry, Surprise
@@ -124,7 +124,7 @@ def _explain_missing_class(found: Classification) -> str:
         vacuity = row.deciding.result.vacuity
         if vacuity and vacuity.whole:
             return f"{row.name} holds, {vacuity.text}"
-    if found.partitions.scope is Scope.NONE:
+    if found.partitions.scope is PartitionScope.NONE:
         return "there are no nodes that a partition could separate"
     missing = "consistency" if any(row.availability for row in decisive) else "availability"
     return f"the spec has no property of {missing}"

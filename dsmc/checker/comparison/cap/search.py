@@ -18,9 +18,15 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.comparison.cap.classes import Class, Classification, Finding, Row, find_class
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
-from dsmc.checker.inputs.partitions import NO_FAULTS, Faults, Partitions, Scope, find_partitions
+from dsmc.checker.inputs.partitions import (
+    NO_FAULTS,
+    Faults,
+    Partitions,
+    PartitionScope,
+    find_partitions,
+)
 from dsmc.checker.limited import report_unknown, run_limited
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.review.table import review_guarantees
@@ -107,9 +113,9 @@ class ClassSearch:
             raise KeyboardInterrupt(INTERRUPTED)
 
         rows = self._build_rows(groups, partitions)
-        if partitions.scope is Scope.SERVERS and find_class(rows) is Class.BOTH:
+        if partitions.scope is PartitionScope.SERVERS and find_class(rows) is Class.BOTH:
             # Splitting the servers costs nothing, so try partitions that also cut clients off.
-            partitions = replace(partitions, scope=Scope.CLIENTS)
+            partitions = replace(partitions, scope=PartitionScope.CLIENTS)
             rows = self._build_rows(groups, partitions)
         rows.sort(key=lambda row: requirements.index(row.requirement))
         return Classification(tuple(rows), partitions, one_way.certain, one_way.possible)
@@ -269,7 +275,7 @@ def _review_vacuity(variant: JobVariant, options: Options, wider: Report) -> Rep
     def review() -> Report:
         job = infer_endless_calls(variant.job)
         program = replace(variant, job=job).program
-        check = Check(job, options, Runner(options.limits), program=program)
+        check = CheckContext(job, options, Runner(options.limits), program=program)
         return review_guarantees(check, replace(wider, job=job, attempts=(), warnings=()))
 
     return run_limited(

@@ -16,7 +16,7 @@ from dsmc.checker.explanations.kinds.faults import add_needs
 from dsmc.checker.explanations.kinds.finding import Finder, classify_trace
 from dsmc.checker.ledger import match_properties
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Counterexample, Result
 from dsmc.checker.run.runner import Runner
@@ -39,7 +39,7 @@ def add_counterexamples(report: Report, options: Options, watch: Watcher | None)
     runner = Runner(options.limits, watch)
     if report.interrupted:
         runner.notice(INTERRUPTED)
-    check = Check(report.job, options, runner, statistics=report.statistics)
+    check = CheckContext(report.job, options, runner, statistics=report.statistics)
 
     results = []
     for result in report.results:
@@ -58,7 +58,7 @@ def add_counterexamples(report: Report, options: Options, watch: Watcher | None)
 class _Collector:
     """Gathers the counterexamples of one property."""
 
-    def __init__(self, check: Check, result: Result, first: Trace) -> None:
+    def __init__(self, check: CheckContext, result: Result, first: Trace) -> None:
         self._check = check
         self._result = result
         self._first = first

@@ -13,7 +13,7 @@ from dsmc.checker.details.kinds import Kind
 from dsmc.checker.explanations.kinds.finding import Finder
 from dsmc.checker.fault_analysis.needs import Answer, needs
 from dsmc.checker.ledger import match_properties
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.results import KindResult
 from dsmc.checker.tracing.trace_building import record_run
 from dsmc.engine.outcome import Verdict
@@ -26,7 +26,7 @@ _WORK = 2.0
 _NOT_COMPARABLE = "it has violations that may be of this kind"
 
 
-def add_needs(check: Check, original: Finder, kind: Kind, trace: Trace) -> Trace:
+def add_needs(check: CheckContext, original: Finder, kind: Kind, trace: Trace) -> Trace:
     """Add to a further counterexample which faults its kind of violation needs.
 
     The searches with fewer faults look for that same kind, since another bug may violate the property without
@@ -48,7 +48,7 @@ def add_needs(check: Check, original: Finder, kind: Kind, trace: Trace) -> Trace
     return replace(trace, needs=found.needs[trace.name])
 
 
-def _seek_kind(check: Check, original: Finder, kind: Kind, fewer: JobVariant) -> KindResult:
+def _seek_kind(check: CheckContext, original: Finder, kind: Kind, fewer: JobVariant) -> KindResult:
     """Search a variant with `fewer` faults for a violation of this kind.
 
     The verdict is "violated" if there is one, and "holds" if there is certainly none, so that the faults are

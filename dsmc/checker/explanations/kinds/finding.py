@@ -18,9 +18,9 @@ from dsmc.checker.explanations.kinds.blame import (
     split_condition,
 )
 from dsmc.checker.explanations.kinds.survey import Survey, classify_deadlock, classify_error
-from dsmc.checker.findings import Outcome
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import match_properties
-from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.strategies.instrumented import Instrumentation
@@ -62,7 +62,7 @@ class _Search(NamedTuple):
 
     machine: PythonMachine
     split: Split
-    found: Outcome
+    found: SearchOutcome
 
 
 def classify_trace(prop: y.Property, trace: Trace) -> Kind:
@@ -90,7 +90,7 @@ class Finder:
 
     def __init__(
         self,
-        check: Check,
+        check: CheckContext,
         variant: JobVariant,
         number: int,
         *,
@@ -242,7 +242,7 @@ class Finder:
             self._has_all_culprits = True
 
     def _list_found_runs(
-        self, machine: PythonMachine, split: Split, found: Outcome
+        self, machine: PythonMachine, split: Split, found: SearchOutcome
     ) -> Iterator[Candidate]:
         """Yield a minimised run of the spec for each kind that a search has hit, the shortest first.
 

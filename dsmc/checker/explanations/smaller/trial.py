@@ -14,7 +14,7 @@ from dsmc.checker.explanations.smaller.instances import label_traces
 from dsmc.checker.explanations.smaller.sizes import Size
 from dsmc.checker.findings import skip_search
 from dsmc.checker.known import KnownResults
-from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPolicy, CheckPurpose
 from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
 from dsmc.checker.results import Result
@@ -66,7 +66,7 @@ class Trial:
         #: The most choices of one step, times the most values that a quantifier goes through for each.
         self.width = most_choices(self._variant.system) * count_widest_fold(self._variant.system)
         self._runner = Runner(options.limits, self._show)
-        self._parent = Check(job, options, self._runner, statistics=precedent.statistics)
+        self._parent = CheckContext(job, options, self._runner, statistics=precedent.statistics)
         #: How this instance was decided, once it is.
         self.precedent: Precedent | None = None
         self._search_work = 0.0
@@ -118,7 +118,7 @@ class Trial:
         self.precedent = None if causes else Precedent(report.statistics, report.shortcut)
         return SmallerInstance(self._flags, report.job, results, statistics), size
 
-    def decide(self, check: Check, policy: CheckPolicy) -> Report:
+    def decide(self, check: CheckContext, policy: CheckPolicy) -> Report:
         """See `NestedVariant`."""
         self._runner = check.runner
         self._runner.on_work = self._count_work

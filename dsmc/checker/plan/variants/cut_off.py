@@ -13,10 +13,10 @@ from collections.abc import Callable
 
 from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
-from dsmc.checker.ledger import Relation, record_stop
+from dsmc.checker.ledger import VariantRelation, record_stop
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.supervisors import Deadline
-from dsmc.checker.plan.variants.decisions import Decision, Plan, Variant
+from dsmc.checker.plan.variants.decisions import CombinedEvidence, Plan, PlannedVariant
 from dsmc.engine.stop import CUT_OFF, Cause, cause_of
 from dsmc.frontend.lower import lower
 
@@ -24,7 +24,7 @@ _NOTE = "checked without the observers of the other properties"
 
 
 def decide_cut_off(
-    original: Variant, decision: Decision, decide: Callable[[Variant], Plan]
+    original: PlannedVariant, decision: CombinedEvidence, decide: Callable[[PlannedVariant], Plan]
 ) -> Plan:
     """After a range error, check the undecided properties again, each without the others' observers.
 
@@ -57,7 +57,9 @@ def decide_cut_off(
 
         rechecked = yield from _limit_work(decide(replace(variant, system=system)), deadline)
         before = decision.ledger.decided
-        decision = decision.adopt(rechecked.select(rechecked.ledger.decided), Relation.SAME_PROGRAM)
+        decision = decision.adopt(
+            rechecked.select(rechecked.ledger.decided), VariantRelation.SAME_PROGRAM
+        )
         properties = decision.evidence.system.properties
         newly_decided = [
             properties[number].name for number in sorted(decision.ledger.decided - before)
@@ -69,7 +71,7 @@ def decide_cut_off(
     return decision
 
 
-def blame_range_error(decision: Decision) -> Decision:
+def blame_range_error(decision: CombinedEvidence) -> CombinedEvidence:
     """Give a range error as the reason for an unknown result, where that helps more than "unbounded channel".
 
     It does if the program has a real range error, and only that kept an over-approximation from a proof.
@@ -89,7 +91,7 @@ def blame_range_error(decision: Decision) -> Decision:
     return replace(decision, ledger=decision.ledger.fill(record_stop(cut_off, CUT_OFF)))
 
 
-def _list_cut_off(decision: Decision) -> list[str]:
+def _list_cut_off(decision: CombinedEvidence) -> list[str]:
     """Return the names of the properties that are open although no limit or other stop is to blame.
 
     After a range error, these are the ones whose runs it may have cut off.
@@ -107,5 +109,5 @@ def _limit_work(plan: Plan, deadline: Deadline) -> Plan:
             checked = yield replace(variant, deadline=deadline)
             variant = plan.send(checked)
     except StopIteration as end:
-        decision: Decision = end.value
+        decision: CombinedEvidence = end.value
         return decision

@@ -12,12 +12,12 @@ from dsmc.base.frozen import replace
 from dsmc.checker.ledger import (
     Ledger,
     Open,
-    Relation,
+    VariantRelation,
 )
 from dsmc.checker.plan.variants.decisions import (
-    Decision,
+    CombinedEvidence,
     Plan,
-    Variant,
+    PlannedVariant,
 )
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.stop import Cause
@@ -31,23 +31,23 @@ _DOUBTED_PROOF = Open(
 )
 
 
-def plan_side_check(variant: Variant) -> Plan:
+def plan_side_check(variant: PlannedVariant) -> Plan:
     """Check a variant, and again with a finer program where necessary."""
     decision = yield from check_variant(variant)
     return (yield from recheck_doubts(variant, decision))
 
 
-def check_variant(variant: Variant) -> Plan:
+def check_variant(variant: PlannedVariant) -> Plan:
     """Check one variant, and withdraw the liveness proofs that may be due to merged messages."""
     checked = yield variant
     entries = dict(checked.ledger.entries)
     system = checked.evidence.system
-    if variant.relation is not Relation.UNDER_APPROXIMATION:
+    if variant.relation is not VariantRelation.UNDER_APPROXIMATION:
         for number in checked.ledger.proved:
             prop = system.properties[number]
             if isinstance(prop, Temporal) and _may_miss_lasso(variant.program, system, prop):
                 entries[number] = _DOUBTED_PROOF
-    decision = Decision(Ledger(entries), checked.evidence, checked, checked.notes)
+    decision = CombinedEvidence(Ledger(entries), checked.evidence, checked, checked.notes)
     return replace(decision, is_interrupted=checked.is_interrupted, real=checked.real)
 
 
@@ -67,7 +67,7 @@ def _may_miss_lasso(program: Program, system: System, prop: Temporal) -> bool:
     return not program.counts_merges and may_miss_runs(system, prop)
 
 
-def recheck_doubts(variant: Variant, decision: Decision) -> Plan:
+def recheck_doubts(variant: PlannedVariant, decision: CombinedEvidence) -> Plan:
     """Check again, with a finer program, while merged identical messages leave a property in doubt.
 
     Each round counts merged sends as steps, or else doubles the copies that are distinguished.
@@ -96,7 +96,7 @@ def recheck_doubts(variant: Variant, decision: Decision) -> Plan:
 
         finer_variant = replace(variant, program=program, label=label, system=None)
         finer = yield from check_variant(decision.select_open(finer_variant))
-        decision = decision.adopt(finer, Relation.SAME_PROGRAM)
+        decision = decision.adopt(finer, VariantRelation.SAME_PROGRAM)
         decision = replace(decision, counts_merges=program.counts_merges)
         if _has_ended_at_run(decision):
             decision = decision.report_as(finer)
@@ -105,7 +105,7 @@ def recheck_doubts(variant: Variant, decision: Decision) -> Plan:
     return replace(decision, notes=(*decision.notes, note)) if note else decision
 
 
-def _has_ended_at_run(decision: Decision) -> bool:
+def _has_ended_at_run(decision: CombinedEvidence) -> bool:
     """Return whether the reported search ended early, because it had found the runs that it needed.
 
     If such a run was then doubted, that search's counts say little, and those of the finer one are reported.
@@ -114,7 +114,7 @@ def _has_ended_at_run(decision: Decision) -> bool:
     return not statistics.complete and statistics.cause in (None, Cause.FIRST_FOUND)
 
 
-def _list_doubts(variant: Variant, decision: Decision) -> dict[int, DoubtKind]:
+def _list_doubts(variant: PlannedVariant, decision: CombinedEvidence) -> dict[int, DoubtKind]:
     """Return the properties that are open because of merged messages, and that a finer program may decide."""
     system = decision.evidence.system
     doubts = {}

@@ -11,9 +11,9 @@ from collections.abc import Callable
 
 from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
-from dsmc.checker.ledger import Ledger, Relation, Skipped
+from dsmc.checker.ledger import Ledger, Skipped, VariantRelation
 from dsmc.checker.options import Shortcut
-from dsmc.checker.plan.variants.decisions import Plan, Variant
+from dsmc.checker.plan.variants.decisions import Plan, PlannedVariant
 from dsmc.checker.plan.variants.rechecks import check_variant
 from dsmc.engine.stop import Cause, Stop
 from dsmc.frontend.lower.faults.torn import count_most_pages
@@ -25,19 +25,19 @@ _FEW_PAGES = 12
 _MOST_STATES = 2_000
 
 
-def has_large_tears(original: Variant) -> bool:
+def has_large_tears(original: PlannedVariant) -> bool:
     """Return whether a crash `with torn writes` has so many outcomes that a hunt should try a few first."""
     return original.may_hunt and count_most_pages(original.program) > _FEW_PAGES
 
 
-def hunt_small_tears(original: Variant, decide: Callable[[Variant], Plan]) -> Plan:
+def hunt_small_tears(original: PlannedVariant, decide: Callable[[PlannedVariant], Plan]) -> Plan:
     """Look for a counterexample in which one unsynced entry survives a crash, then `decide` the rest.
 
     Such crashes are a subset of the real ones, so their runs are real. If none is found, the original is
     checked as usual.
     """
-    relation = Relation.UNDER_APPROXIMATION
-    variant = Variant(
+    relation = VariantRelation.UNDER_APPROXIMATION
+    variant = PlannedVariant(
         replace(original.program, keeps_one_page=True),
         _LABEL,
         states=_MOST_STATES,
@@ -56,7 +56,9 @@ def hunt_small_tears(original: Variant, decide: Callable[[Variant], Plan]) -> Pl
     decision = skipped.adopt(hunted, relation).remark(_REMARK)
     if decision.list_open() or not decision.evidence.may_skip_errors:
         last = yield from decide(decision.select_open(original))
-        return decision.adopt(last, Relation.SAME_PROGRAM).report_as(last).remark(*last.remarks)
+        return (
+            decision.adopt(last, VariantRelation.SAME_PROGRAM).report_as(last).remark(*last.remarks)
+        )
 
     # Like any search, it does not go on for the sake of range errors.
     unsought = Ledger(dict.fromkeys(decision.ledger.open, Skipped()))

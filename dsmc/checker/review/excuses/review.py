@@ -14,7 +14,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.checker.expectations import list_accepted_excuses, should_hold
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import Report
 from dsmc.checker.plan import schedule
@@ -72,7 +72,7 @@ _CHANGED_MODELS = {
 }
 
 
-def add_excuses(check: Check, report: Report) -> Report:
+def add_excuses(check: CheckContext, report: Report) -> Report:
     """Add to each property that holds the suspicious runs that its definition allows: its *excuses*.
 
     Example: `atomicity` holds if a shard never decides. Such a run is found by checking a *stricter reading*
@@ -111,7 +111,7 @@ class _Doubt(NamedTuple):
 class _Review:
     """Collects the excuses of one report."""
 
-    def __init__(self, check: Check, report: Report) -> None:
+    def __init__(self, check: CheckContext, report: Report) -> None:
         self._check = check
         self._job = report.job
         self.results = report.results

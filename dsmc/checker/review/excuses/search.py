@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import Result
@@ -32,7 +32,7 @@ class Answer(NamedTuple):
 class ReadingSearch:
     """The searches for the readings of one check, each of which may do some `work`."""
 
-    def __init__(self, check: Check, work: float) -> None:
+    def __init__(self, check: CheckContext, work: float) -> None:
         self._check = check
         self._work = work
 

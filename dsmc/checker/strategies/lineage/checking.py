@@ -13,7 +13,7 @@ from dsmc.base.source import NOWHERE
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
 from dsmc.checker.fault_analysis.needs import Answer, needs
 from dsmc.checker.inputs.unused import TIME_AND_MEMORY, describe_unused, list_unused
-from dsmc.checker.nested import Check
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.variants import MOST_ALIKE
 from dsmc.checker.results import Result, Surprise, refuse_no_start
@@ -218,7 +218,7 @@ class _Checking:
     def _without(self, variant: JobVariant) -> Answer:
         """What a search of all states finds of the job with fewer faults, within a budget."""
         options = replace(self._options, limits=replace(self._options.limits, states=None))
-        check = Check(self._job, options, self._runner)
+        check = CheckContext(self._job, options, self._runner)
         return decide_with_fewer_faults(check, self._machine.system, variant)
 
 

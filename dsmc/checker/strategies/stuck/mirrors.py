@@ -12,10 +12,10 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 
-from dsmc.checker.ledger import Ledger, Open, Relation
-from dsmc.checker.nested import Check
+from dsmc.checker.ledger import Ledger, Open, VariantRelation
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.variants import Decision, Variant
+from dsmc.checker.plan.variants import CombinedEvidence, PlannedVariant
 from dsmc.checker.strategies.stuck.search import LABEL, Prover
 from dsmc.engine.stop import FIRST_FOUND, catch_stop
 from dsmc.frontend.lower import lower
@@ -24,11 +24,11 @@ from dsmc.ir.system import System, awaits_mirrors
 
 
 def judge_mirrors(
-    check: Check,
-    original: Variant,
-    decision: Decision,
+    check: CheckContext,
+    original: PlannedVariant,
+    decision: CombinedEvidence,
     prove: Prover,
-    decide: Callable[[Variant], Decision],
+    decide: Callable[[PlannedVariant], CombinedEvidence],
 ) -> Ledger:
     """Return the ledger of a plan, in which a proof remains only if each lagging mirror catches up."""
     ledger = decision.ledger
@@ -57,10 +57,12 @@ def judge_mirrors(
             return ledger
 
         program = original.select(names).program
-        variant = Variant(require_catching_up(program), LABEL, deadline=original.deadline)
+        variant = PlannedVariant(require_catching_up(program), LABEL, deadline=original.deadline)
         stricter = decide(variant)
         unproved = stricter.ledger.select({*stricter.ledger.with_run, *stricter.ledger.open})
-        found = unproved.transfer(Relation.SAME_PROGRAM, stricter.evidence, system).select(numbers)
+        found = unproved.transfer(VariantRelation.SAME_PROGRAM, stricter.evidence, system).select(
+            numbers
+        )
         return Ledger({**ledger.entries, **found.entries})
     return _retract(ledger, numbers, caught.reason)
 
