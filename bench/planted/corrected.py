@@ -53,7 +53,7 @@ CORRECTED = {
     ),
     "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
         "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
-        Edit("checker.plan.variants", "if not decision.may_hide_range_error():", "if True:"),
+        Edit("checker.plan.variants", "if not combined.may_hide_range_error():", "if True:"),
     ),
     "0.11.0: all nodes meet a goal at once": Fault(
         "checker/test_never_stuck.py::test_the_definition[nodes in turn]",

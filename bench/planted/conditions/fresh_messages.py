@@ -56,6 +56,6 @@ FAULTS = {
     ),
     "fresh messages: a proof without a search at rest has no observer": Fault(
         f"{_TESTS}test_it_does_not_stand_alone[an observer]",
-        Edit("checker.strategies.stuck.verdicts", " or decision.evidence.system.observers", ""),
+        Edit("checker.strategies.stuck.verdicts", " or combined.evidence.system.observers", ""),
     ),
 }

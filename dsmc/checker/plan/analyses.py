@@ -44,13 +44,13 @@ class OrderFinder(_Analysis):
 
     kind = SideWorkKind.STUBBORN_SETS
 
-    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
+    def list_options(self, paused: PausedSearch) -> Iterator[Reason]:
         """Offer a turn, unless the solver has run already or a protocol reduction applies."""
         is_needless = self._allowed.solves or self._static_result.parts[0].is_rewritten
         if self._may_find_more and self._allowed.partial_order and not is_needless:
             yield Reason.SOLVER_REDUCTIONS
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Run the solver's analyses, and restart the search if they give a smaller state space.
 
         They do if they find stubborn sets (a partial-order reduction), or remove further variables.
@@ -58,7 +58,7 @@ class OrderFinder(_Analysis):
         prepared: PreparedSystems = yield replace(
             self._request,
             reason=turn.option,
-            properties=pause.attempt.properties - pause.hit,
+            properties=paused.attempt.properties - paused.hit,
             reductions=replace(self._allowed, patience=0),  # 0 means "now"
             work=turn.work,
         )
@@ -73,12 +73,12 @@ class Reanalyser(_Analysis):
 
     kind = SideWorkKind.REANALYSIS
 
-    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
+    def list_options(self, paused: PausedSearch) -> Iterator[Reason]:
         """Offer a turn if the static analysis ran out of work, or an expensive one is untried."""
         if not self._may_find_more:
             return
-        part = pause.attempt.part
-        is_large = pause.states >= LEFTOVERS_STATES
+        part = paused.attempt.part
+        is_large = paused.states >= LEFTOVERS_STATES
         if self._needs_all_passes(part) or (is_large and self._may_have_leftovers(part)):
             yield Reason.STATIC_REDUCTIONS
 
@@ -106,7 +106,7 @@ class Reanalyser(_Analysis):
         was_tried = was_due_at_once or uses_switch("rounds", self._static_result.parts)
         return not was_tried and part is not None and _can_sort(part.system)
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Repeat the static reductions with more work, and restart the search if they now do more.
 
         That is so if `rounds` or `discard_leftovers` applies, or if an analysis that had run out of work
@@ -114,7 +114,7 @@ class Reanalyser(_Analysis):
         """
         sort_now = replace(self._allowed, sorting=0.0)
         request = replace(self._request, reductions=sort_now, work=turn.work)
-        if not self._needs_all_passes(pause.attempt.part):
+        if not self._needs_all_passes(paused.attempt.part):
             request = replace(request, parts=self._static_result.parts)
         prepared: PreparedSystems = yield request
 
@@ -137,28 +137,28 @@ class SaturationFinder(_Analysis):
 
     kind = SideWorkKind.SATURATION
 
-    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
+    def list_options(self, paused: PausedSearch) -> Iterator[Reason]:
         """Offer a turn if saturation may help: the system has messages, and no stubborn sets.
 
         Saturation treats a message that can be resent as always in flight. That adds runs, so it is not
         tried when the search is for shortest counterexamples (`keep_lengths`).
         """
         allowed = self._allowed
-        part = pause.attempt.part
+        part = paused.attempt.part
         may_try = allowed.allows("saturation") and allowed.saturating and not allowed.keep_lengths
         is_suitable = part and part.system.channels and not part.hints.stubborn
         if self._may_find_more and may_try and is_suitable:
             yield Reason.SATURATION
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Saturate the system. The result has no parts if that changes nothing."""
-        assert pause.attempt.part is not None
+        assert paused.attempt.part is not None
         prepared: PreparedSystems = yield replace(
             self._request,
             reason=turn.option,
-            properties=pause.attempt.properties - pause.hit,
+            properties=paused.attempt.properties - paused.hit,
             reductions=replace(self._allowed, saturating=0),  # 0 means "now"
-            parts=(pause.attempt.part,),
+            parts=(paused.attempt.part,),
             work=turn.work,
         )
         final = replace(prepared, is_partial=False)  # there is no second turn

@@ -58,7 +58,7 @@ class _TotalLimit(Supervisor):
         self._budget = budget
         self._most = most
 
-    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
+    def advise(self, attempt: Attempt, snapshot: SearchSnapshot) -> Advice:
         """Return whether to abandon the search, because the check's total work has reached the limit."""
         yield from ()  # a generator that makes no request
-        return self._budget.total + now.own_work >= self._most
+        return self._budget.total + snapshot.own_work >= self._most

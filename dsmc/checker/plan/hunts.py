@@ -41,22 +41,22 @@ class BugHunter:
         self._exhausted: set[Reason] = set()
         self._round += 1
 
-    def list_options(self, pause: PausedSearch) -> Iterator[int]:
+    def list_options(self, paused: PausedSearch) -> Iterator[int]:
         """Offer a turn while a property is open. The option is the round.
 
         All methods thus share one count of turns, which gives each turn a new seed.
         """
         config = self._query.config
         may_hunt = self._query.policy.hunts and config.engine != "python" and not config.depth_first
-        if may_hunt and self._list_targets(pause):
+        if may_hunt and self._list_targets(paused):
             yield self._round
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Hunt with the next method."""
-        targets = self._list_targets(pause)
-        method = self._choose_method(pause)
+        targets = self._list_targets(paused)
+        method = self._choose_method(paused)
         result: SearchOutcome = yield Hunt(
-            method, targets, turn.work, seed=turn.number, part=pause.attempt.part
+            method, targets, turn.work, seed=turn.number, part=paused.attempt.part
         )
 
         runs = result.ledger.select(result.ledger.runs.keys() & targets)
@@ -67,17 +67,17 @@ class BugHunter:
             self._exhausted.add(method)
         return TurnFindings(runs)
 
-    def _choose_method(self, pause: PausedSearch) -> Reason:
-        if pause.attempt.reason is Reason.UNBOUNDED_CHANNEL:
+    def _choose_method(self, paused: PausedSearch) -> Reason:
+        if paused.attempt.reason is Reason.UNBOUNDED_CHANNEL:
             return Reason.RANDOM  # the growing channel would trap every other method
         useless = self._exhausted - {Reason.RANDOM}  # another seed may always find more
-        if pause.is_faultless:
+        if paused.is_faultless:
             useless |= {Reason.NO_FAULTS, Reason.FEWER_FAULTS}
         return next(method for method in self._methods if method not in useless)
 
-    def _list_targets(self, pause: PausedSearch) -> frozenset[int]:
+    def _list_targets(self, paused: PausedSearch) -> frozenset[int]:
         question = self._query.question
-        undecided = pause.attempt.properties - pause.decided
+        undecided = paused.attempt.properties - paused.decided
         return undecided - question.probes - question.shortest
 
 
@@ -90,10 +90,10 @@ class FirstHunter(BugHunter):
         super().__init__(query)
         self._proof = proof
 
-    def list_options(self, pause: PausedSearch) -> Iterator[int]:
+    def list_options(self, paused: PausedSearch) -> Iterator[int]:
         """Offer a turn only if the proof is about to take one."""
-        if any(self._proof.list_options(pause)):
-            yield from super().list_options(pause)
+        if any(self._proof.list_options(paused)):
+            yield from super().list_options(paused)
 
 
 class WideHunter:
@@ -112,18 +112,18 @@ class WideHunter:
         #: For each cut, the properties that no further hunt would decide.
         self._given_up = defaultdict[Cut | None, frozenset[int]](frozenset)
 
-    def list_options(self, pause: PausedSearch) -> list[tuple[Reason, Cut | None]]:
+    def list_options(self, paused: PausedSearch) -> list[tuple[Reason, Cut | None]]:
         """Offer each method and cut that may still decide a property."""
-        return [(method, cut) for method, cut in self._options if self._list_targets(pause, cut)]
+        return [(method, cut) for method, cut in self._options if self._list_targets(paused, cut)]
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Hunt, and note the properties for which this cut is of no further use."""
         method, cut = turn.option
-        targets = self._list_targets(pause, cut)
+        targets = self._list_targets(paused, cut)
         result: SearchOutcome = yield Hunt(method, targets, turn.work, seed=turn.number, cut=cut)
         self._given_up[cut] |= result.ledger.open.keys()
         return TurnFindings(result.ledger.select(result.ledger.runs))
 
-    def _list_targets(self, pause: PausedSearch, cut: Cut | None) -> frozenset[int]:
-        searched = pause.attempt.properties | self._query.question.temporal
-        return (self._sought & searched) - pause.decided - self._given_up[cut]
+    def _list_targets(self, paused: PausedSearch, cut: Cut | None) -> frozenset[int]:
+        searched = paused.attempt.properties | self._query.question.temporal
+        return (self._sought & searched) - paused.decided - self._given_up[cut]

@@ -25,20 +25,20 @@ class InvariantFinder:
         self._may_try = query.policy.learns_invariant and not query.config.checkpoint
         self.found = skip_search()
 
-    def list_options(self, pause: PausedSearch) -> Iterator[Reason]:
+    def list_options(self, paused: PausedSearch) -> Iterator[Reason]:
         """Offer to learn an invariant, if that is untried and one of the user's properties is undecided."""
-        undecided = self._undecided - pause.decided - self._query.question.probes
+        undecided = self._undecided - paused.decided - self._query.question.probes
         if not (self._may_try and undecided):
             return
-        part = pause.attempt.part
+        part = paused.attempt.part
         if part and part.system.observers:
             return  # only a search can judge full histories
         yield Reason.INVARIANT
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Try to learn an inductive invariant that implies the open properties, and return the proofs."""
         self._may_try = False
-        self.found = yield ProofRequest(self._undecided - pause.decided, turn.work)
+        self.found = yield ProofRequest(self._undecided - paused.decided, turn.work)
         if self._query.question.error in self.found.ledger.proved:
             # Without range errors, no later search can void the proofs.
             yield Announcement(self.found)

@@ -183,10 +183,10 @@ class _Rival(Supervisor):
         self._other_work += work
         yield from self._take_turn_if_due(self._search_work)
 
-    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
+    def advise(self, attempt: Attempt, snapshot: SearchSnapshot) -> Advice:
         """In a pause of the explicit search, run the symbolic engine if due. Return whether it has won."""
-        self._search_work = now.work
-        yield from self._take_turn_if_due(max(now.work, _STATE_WORK * now.states))
+        self._search_work = snapshot.work
+        yield from self._take_turn_if_due(max(snapshot.work, _STATE_WORK * snapshot.states))
         return self.has_won
 
     def _take_turn_if_due(self, search_work: float) -> Steps[None]:

@@ -16,15 +16,15 @@ class Deadline(Supervisor):
         self._witnesses = witnesses
         self._work_at_start: float | None = None
 
-    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
+    def advise(self, attempt: Attempt, snapshot: SearchSnapshot) -> Advice:
         """Return whether to abandon the search, because its work since the first call is used up.
 
         The allowance shrinks once only `reachable` properties are open, whose witnesses matter less.
         """
         yield from ()  # a generator that makes no request
-        undecided = attempt.properties - now.decided
+        undecided = attempt.properties - snapshot.decided
         if self._witnesses and undecided <= self._witnesses:
             self._allowed_work = min(self._allowed_work, WITNESS_WORK)
         if self._work_at_start is None:
-            self._work_at_start = now.work
-        return now.work - self._work_at_start >= self._allowed_work
+            self._work_at_start = snapshot.work
+        return snapshot.work - self._work_at_start >= self._allowed_work

@@ -30,21 +30,21 @@ class CoarseProver:
     def __init__(self) -> None:
         self._ended_searches: set[int] = set()
 
-    def list_options(self, pause: PausedSearch) -> Iterator[int]:
+    def list_options(self, paused: PausedSearch) -> Iterator[int]:
         """Offer turns until the coarse search for the paused one has ended."""
-        if pause.search not in self._ended_searches:
-            yield pause.search
+        if paused.search not in self._ended_searches:
+            yield paused.search
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Continue the search that widens each symbolic state to a zone, and return its proofs, if any.
 
         It visits more states than are reachable, so its proofs are valid, but its violations are ignored.
         """
         found: SearchOutcome = yield ApproximateSearch(
-            pause.attempt, pause.decided, turn.work, Precision.COARSE
+            paused.attempt, paused.decided, turn.work, Precision.COARSE
         )
         if found.statistics.cause is not Cause.ABANDONED:
-            self._ended_searches.add(pause.search)
+            self._ended_searches.add(paused.search)
         proof = found if found.ledger.proved and not found.doubts else None
         return TurnFindings(doubts=found.doubts, restarts=bool(found.doubts), work=0, proof=proof)
 
@@ -59,23 +59,23 @@ class ZoneHunter:
         #: For each search, the widths that are not exhausted yet.
         self._zone_limits: dict[int, list[int]] = {}
 
-    def list_options(self, pause: PausedSearch) -> Iterator[int]:
+    def list_options(self, paused: PausedSearch) -> Iterator[int]:
         """Offer a turn while a property needs a run, and a larger number of zones (a width) is untried."""
         question = self._query.question
-        sought = pause.attempt.properties - pause.decided - question.shortest - question.probes
-        widths = self._zone_limits.setdefault(pause.search, list(_ZONE_LIMITS))
+        sought = paused.attempt.properties - paused.decided - question.shortest - question.probes
+        widths = self._zone_limits.setdefault(paused.search, list(_ZONE_LIMITS))
         if sought and widths:
-            yield pause.search
+            yield paused.search
 
-    def run(self, pause: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
         """Continue the search that keeps only a few zones of each shape, and return the runs that it finds.
 
         It drops states, so it proves nothing. Once it has run out of states, the next turn keeps more zones.
         """
-        widths = self._zone_limits[pause.search]
-        ignored = pause.decided | self._query.question.shortest
+        widths = self._zone_limits[paused.search]
+        ignored = paused.decided | self._query.question.shortest
         found: SearchOutcome = yield ApproximateSearch(
-            pause.attempt, ignored, turn.work, Precision.FEW_ZONES, widths[0]
+            paused.attempt, ignored, turn.work, Precision.FEW_ZONES, widths[0]
         )
         if found.statistics.cause not in (None, Cause.ABANDONED):
             widths.clear()  # a wider hunt would be stopped in the same way

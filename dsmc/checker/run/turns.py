@@ -102,7 +102,7 @@ class SymbolicTurns(Supervisor):
             return True
         return self._measure_total_work() < self._turn_end and not self._is_paused
 
-    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
+    def advise(self, attempt: Attempt, snapshot: SearchSnapshot) -> Advice:
         """Abandon the search when the turn is over. It keeps its states."""
         yield from ()  # a generator that makes no request
         self._is_paused = self._measure_total_work() >= self._turn_end

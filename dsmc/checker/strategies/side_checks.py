@@ -87,8 +87,8 @@ class SideChecks:
             while groups := self._list_groups(undecided):  # a checked group is not listed again
                 if query.question.is_ended_by(self._ledger.with_run):
                     break
-                decision = self._check_alone(groups[0], math.inf)
-                if decision.is_interrupted:
+                combined = self._check_alone(groups[0], math.inf)
+                if combined.is_interrupted:
                     break
 
         if cause is Cause.ABANDONED:
@@ -138,11 +138,11 @@ class SideChecks:
         usable = (self._ledger.decided - {self._query.question.error}) | self._ledger.with_run
         return TurnFindings(transferred=self._ledger.select(usable))
 
-    def _list_open(self, pause: PausedSearch) -> frozenset[int]:
+    def _list_open(self, paused: PausedSearch) -> frozenset[int]:
         """Return the user's properties that neither the paused search nor a side check has decided."""
         return (
-            pause.attempt.properties
-            - pause.decided
+            paused.attempt.properties
+            - paused.decided
             - self._query.question.probes
             - self._ledger.decided
         )
@@ -165,13 +165,13 @@ class SideChecks:
         self._ledger = Ledger({**known, **new})
         return Ledger(new)
 
-    def _list_hunts(self, pause: PausedSearch) -> list[SideWorkKind]:
+    def _list_hunts(self, paused: PausedSearch) -> list[SideWorkKind]:
         """Offer a hunt if the searched system is an over-approximation, and some property is open."""
         return (
-            [SideWorkKind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(pause) else []
+            [SideWorkKind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(paused) else []
         )
 
-    def _hunt(self, pause: PausedSearch, turn: Turn) -> TurnFindings:
+    def _hunt(self, paused: PausedSearch, turn: Turn) -> TurnFindings:
         """Look for a real counterexample while an over-approximation is searched, whose own may be spurious.
 
         Two of three turns take random runs of the original program. The third searches an
@@ -185,7 +185,7 @@ class SideChecks:
             side = replace(original, hunt=hunt)
         else:
             side = replace(under, deadline=Deadline(turn.work))
-        open_names = self._list_names(self._list_open(pause))
+        open_names = self._list_names(self._list_open(paused))
         side = replace(side.select(open_names), label=side.label or "hunt")
 
         other = self._decide(side)
@@ -196,13 +196,13 @@ class SideChecks:
             )
         return self._make_gain()
 
-    def _offer_groups(self, pause: PausedSearch) -> list[frozenset[str]]:
+    def _offer_groups(self, paused: PausedSearch) -> list[frozenset[str]]:
         """Return the groups of open properties that are worth checking alone while this search is paused."""
         # Remember the searched system for `_check_alone`. A search without traces is only a try at a proof.
-        if pause.attempt.traces or self._searched_part is None:
-            self._searched_part = pause.attempt.part or Reduced(self._system)
+        if paused.attempt.traces or self._searched_part is None:
+            self._searched_part = paused.attempt.part or Reduced(self._system)
         temporal = self._query.question.required_temporal
-        return self._list_groups(self._list_open(pause) | temporal)
+        return self._list_groups(self._list_open(paused) | temporal)
 
     def _list_groups(self, undecided: frozenset[int]) -> list[frozenset[str]]:
         """Return the groups of `undecided` properties, by name, that still deserve a check of their own."""
@@ -212,7 +212,7 @@ class SideChecks:
         )
         return [group for group in groups if group not in self._finished_groups]
 
-    def _take_turn(self, pause: PausedSearch, turn: Turn) -> TurnFindings:
+    def _take_turn(self, paused: PausedSearch, turn: Turn) -> TurnFindings:
         """Check the group of properties that the scheduler has chosen."""
         self._check_alone(turn.option, turn.work)
         return self._make_gain()
@@ -290,7 +290,7 @@ class _DeadlineIfSmaller(Deadline):
         self._paused = paused
         self.is_smaller = True
 
-    def advise(self, attempt: Attempt, now: SearchSnapshot) -> Advice:
+    def advise(self, attempt: Attempt, snapshot: SearchSnapshot) -> Advice:
         """Return whether to abandon a side check: its work is used up, or it is no easier than the main one.
 
         It counts as easier if it has fewer actions or observers, another reduction, or a property of its own.
@@ -306,4 +306,4 @@ class _DeadlineIfSmaller(Deadline):
             )
         if not self.is_smaller:
             return True
-        return (yield from super().advise(attempt, now))
+        return (yield from super().advise(attempt, snapshot))

@@ -24,7 +24,7 @@ _NOTE = "checked without the observers of the other properties"
 
 
 def decide_cut_off(
-    original: PlannedVariant, decision: CombinedEvidence, decide: Callable[[PlannedVariant], Plan]
+    original: PlannedVariant, combined: CombinedEvidence, decide: Callable[[PlannedVariant], Plan]
 ) -> Plan:
     """After a range error, check the undecided properties again, each without the others' observers.
 
@@ -32,20 +32,20 @@ def decide_cut_off(
     observer of one guarantee, a check without that observer is free of it. `decide` makes the plan for such a
     check.
     """
-    observers = decision.evidence.system.observers
-    if not (observers and decision.has_range_error) or decision.reported.stops_at_first:
-        return decision
+    observers = combined.evidence.system.observers
+    if not (observers and combined.has_range_error) or combined.reported.stops_at_first:
+        return combined
 
     # There is one group for each observer, and before them one for the remaining properties.
     observed = [observer.properties for observer in observers]
     observed_names = {name for names in observed for name in names}
-    unobserved = tuple(name for name in _list_cut_off(decision) if name not in observed_names)
+    unobserved = tuple(name for name in _list_cut_off(combined) if name not in observed_names)
     groups = deque(dict.fromkeys((unobserved, *observed)))
 
     deadline = Deadline(schedule.CUT_OFF_WORK)
-    while groups and not decision.is_interrupted:
+    while groups and not combined.is_interrupted:
         group = groups.popleft()
-        names = [name for name in _list_cut_off(decision) if name in group]
+        names = [name for name in _list_cut_off(combined) if name in group]
         if not names:
             continue
         variant = replace(original.select(names), label=f"{', '.join(names)} alone")
@@ -56,48 +56,48 @@ def decide_cut_off(
             continue  # the same range error would occur
 
         rechecked = yield from _limit_work(decide(replace(variant, system=system)), deadline)
-        before = decision.ledger.decided
-        decision = decision.adopt(
+        before = combined.ledger.decided
+        combined = combined.adopt(
             rechecked.select(rechecked.ledger.decided), VariantRelation.SAME_PROGRAM
         )
-        properties = decision.evidence.system.properties
+        properties = combined.evidence.system.properties
         newly_decided = [
-            properties[number].name for number in sorted(decision.ledger.decided - before)
+            properties[number].name for number in sorted(combined.ledger.decided - before)
         ]
         if newly_decided:
-            decision = decision.remark(MethodNote(f"{', '.join(newly_decided)}: {_NOTE}"))
+            combined = combined.remark(MethodNote(f"{', '.join(newly_decided)}: {_NOTE}"))
         if rechecked.reported.evidence.statistics.cause is Cause.ABANDONED:
-            return decision.remark("--property may decide more, because it leaves out observers")
-    return decision
+            return combined.remark("--property may decide more, because it leaves out observers")
+    return combined
 
 
-def blame_range_error(decision: CombinedEvidence) -> CombinedEvidence:
+def blame_range_error(combined: CombinedEvidence) -> CombinedEvidence:
     """Give a range error as the reason for an unknown result, where that helps more than "unbounded channel".
 
     It does if the program has a real range error, and only that kept an over-approximation from a proof.
     """
-    properties = decision.evidence.system.properties
+    properties = combined.evidence.system.properties
     unbounded = [
         number
-        for number, entry in decision.ledger.open.items()
+        for number, entry in combined.ledger.open.items()
         if cause_of(entry.note) is Cause.UNBOUNDED_CHANNEL
     ]
-    cut_off = [number for number in unbounded if properties[number].name in decision.cut_off]
-    if not (cut_off and decision.has_range_error):
-        return decision
+    cut_off = [number for number in unbounded if properties[number].name in combined.cut_off]
+    if not (cut_off and combined.has_range_error):
+        return combined
     if cut_off == unbounded:  # bounding the channel would decide nothing
-        notes = tuple(note for note in decision.notes if note != decision.reported.growth)
-        decision = replace(decision, notes=notes)
-    return replace(decision, ledger=decision.ledger.fill(record_stop(cut_off, CUT_OFF)))
+        notes = tuple(note for note in combined.notes if note != combined.reported.growth)
+        combined = replace(combined, notes=notes)
+    return replace(combined, ledger=combined.ledger.fill(record_stop(cut_off, CUT_OFF)))
 
 
-def _list_cut_off(decision: CombinedEvidence) -> list[str]:
+def _list_cut_off(combined: CombinedEvidence) -> list[str]:
     """Return the names of the properties that are open although no limit or other stop is to blame.
 
     After a range error, these are the ones whose runs it may have cut off.
     """
-    properties = decision.evidence.system.properties
-    entries = sorted(decision.ledger.open.items())
+    properties = combined.evidence.system.properties
+    entries = sorted(combined.ledger.open.items())
     return [properties[number].name for number, entry in entries if not cause_of(entry.note)]
 
 
@@ -109,5 +109,5 @@ def _limit_work(plan: Plan, deadline: Deadline) -> Plan:
             checked = yield replace(variant, deadline=deadline)
             variant = plan.send(checked)
     except StopIteration as end:
-        decision: CombinedEvidence = end.value
-        return decision
+        combined: CombinedEvidence = end.value
+        return combined

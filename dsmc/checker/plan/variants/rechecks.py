@@ -33,8 +33,8 @@ _DOUBTED_PROOF = Open(
 
 def plan_side_check(variant: PlannedVariant) -> Plan:
     """Check a variant, and again with a finer program where necessary."""
-    decision = yield from check_variant(variant)
-    return (yield from recheck_doubts(variant, decision))
+    combined = yield from check_variant(variant)
+    return (yield from recheck_doubts(variant, combined))
 
 
 def check_variant(variant: PlannedVariant) -> Plan:
@@ -47,8 +47,8 @@ def check_variant(variant: PlannedVariant) -> Plan:
             prop = system.properties[number]
             if isinstance(prop, Temporal) and _may_miss_lasso(variant.program, system, prop):
                 entries[number] = _DOUBTED_PROOF
-    decision = CombinedEvidence(Ledger(entries), checked.evidence, checked, checked.notes)
-    return replace(decision, is_interrupted=checked.is_interrupted, real=checked.real)
+    combined = CombinedEvidence(Ledger(entries), checked.evidence, checked, checked.notes)
+    return replace(combined, is_interrupted=checked.is_interrupted, real=checked.real)
 
 
 def _may_miss_lasso(program: Program, system: System, prop: Temporal) -> bool:
@@ -67,20 +67,20 @@ def _may_miss_lasso(program: Program, system: System, prop: Temporal) -> bool:
     return not program.counts_merges and may_miss_runs(system, prop)
 
 
-def recheck_doubts(variant: PlannedVariant, decision: CombinedEvidence) -> Plan:
+def recheck_doubts(variant: PlannedVariant, combined: CombinedEvidence) -> Plan:
     """Check again, with a finer program, while merged identical messages leave a property in doubt.
 
     Each round counts merged sends as steps, or else doubles the copies that are distinguished.
     """
     program = variant.program
-    system = decision.evidence.system
+    system = combined.evidence.system
     note = ""
     rechecked: dict[str, None] = {}
-    while doubts := _list_doubts(replace(variant, program=program), decision):
+    while doubts := _list_doubts(replace(variant, program=program), combined):
         misses_step = DoubtKind.MERGED_STEP in doubts.values()
         has_finer_program = misses_step or program.alike < MOST_ALIKE
-        if decision.is_interrupted or not has_finer_program:
-            return decision
+        if combined.is_interrupted or not has_finer_program:
+            return combined
 
         if misses_step:
             events = "merged sends" if system.enough else "throws"
@@ -91,34 +91,34 @@ def recheck_doubts(variant: PlannedVariant, decision: CombinedEvidence) -> Plan:
             label = f"up to {program.alike} identical messages distinguished"
 
         # The note names the doubted counterexamples before the doubted proofs.
-        numbers = sorted(doubts, key=lambda n: decision.ledger.entries[n] is _DOUBTED_PROOF)
+        numbers = sorted(doubts, key=lambda n: combined.ledger.entries[n] is _DOUBTED_PROOF)
         rechecked |= dict.fromkeys(system.properties[number].name for number in numbers)
 
         finer_variant = replace(variant, program=program, label=label, system=None)
-        finer = yield from check_variant(decision.select_open(finer_variant))
-        decision = decision.adopt(finer, VariantRelation.SAME_PROGRAM)
-        decision = replace(decision, counts_merges=program.counts_merges)
-        if _has_ended_at_run(decision):
-            decision = decision.report_as(finer)
+        finer = yield from check_variant(combined.select_open(finer_variant))
+        combined = combined.adopt(finer, VariantRelation.SAME_PROGRAM)
+        combined = replace(combined, counts_merges=program.counts_merges)
+        if _has_ended_at_run(combined):
+            combined = combined.report_as(finer)
         states = finer.evidence.statistics.states
         note = f"{', '.join(rechecked)}: checked again with {label}, {states:,} states"
-    return replace(decision, notes=(*decision.notes, note)) if note else decision
+    return replace(combined, notes=(*combined.notes, note)) if note else combined
 
 
-def _has_ended_at_run(decision: CombinedEvidence) -> bool:
+def _has_ended_at_run(combined: CombinedEvidence) -> bool:
     """Return whether the reported search ended early, because it had found the runs that it needed.
 
     If such a run was then doubted, that search's counts say little, and those of the finer one are reported.
     """
-    statistics = decision.reported.evidence.statistics
+    statistics = combined.reported.evidence.statistics
     return not statistics.complete and statistics.cause in (None, Cause.FIRST_FOUND)
 
 
-def _list_doubts(variant: PlannedVariant, decision: CombinedEvidence) -> dict[int, DoubtKind]:
+def _list_doubts(variant: PlannedVariant, combined: CombinedEvidence) -> dict[int, DoubtKind]:
     """Return the properties that are open because of merged messages, and that a finer program may decide."""
-    system = decision.evidence.system
+    system = combined.evidence.system
     doubts = {}
-    for number, entry in decision.ledger.open.items():
+    for number, entry in combined.ledger.open.items():
         if entry.doubt is DoubtKind.MERGED_STEP and variant.program.counts_merges:
             continue  # no finer model of these steps exists
         is_lasso = isinstance(system.properties[number], Temporal) and entry is not _DOUBTED_PROOF

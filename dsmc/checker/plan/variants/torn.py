@@ -53,13 +53,13 @@ def hunt_small_tears(original: PlannedVariant, decide: Callable[[PlannedVariant]
     # A shortcut skips the search, which gives a decision on the original with every property open.
     unsearched = replace(original, shortcut=Shortcut(Stop(Cause.ABANDONED)))
     skipped = yield from check_variant(unsearched)
-    decision = skipped.adopt(hunted, relation).remark(_REMARK)
-    if decision.list_open() or not decision.evidence.may_skip_errors:
-        last = yield from decide(decision.select_open(original))
+    combined = skipped.adopt(hunted, relation).remark(_REMARK)
+    if combined.list_open() or not combined.evidence.may_skip_errors:
+        last = yield from decide(combined.select_open(original))
         return (
-            decision.adopt(last, VariantRelation.SAME_PROGRAM).report_as(last).remark(*last.remarks)
+            combined.adopt(last, VariantRelation.SAME_PROGRAM).report_as(last).remark(*last.remarks)
         )
 
     # Like any search, it does not go on for the sake of range errors.
-    unsought = Ledger(dict.fromkeys(decision.ledger.open, Skipped()))
-    return replace(decision, ledger=decision.ledger.fill(unsought)).report_as(hunted)
+    unsought = Ledger(dict.fromkeys(combined.ledger.open, Skipped()))
+    return replace(combined, ledger=combined.ledger.fill(unsought)).report_as(hunted)

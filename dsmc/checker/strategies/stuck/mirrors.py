@@ -26,13 +26,13 @@ from dsmc.ir.system import System, awaits_mirrors
 def judge_mirrors(
     check: CheckContext,
     original: PlannedVariant,
-    decision: CombinedEvidence,
+    combined: CombinedEvidence,
     prove: Prover,
     decide: Callable[[PlannedVariant], CombinedEvidence],
 ) -> Ledger:
     """Return the ledger of a plan, in which a proof remains only if each lagging mirror catches up."""
-    ledger = decision.ledger
-    system = decision.evidence.system
+    ledger = combined.ledger
+    system = combined.evidence.system
     numbers = {
         number
         for number, prop in enumerate(system.properties)
@@ -40,7 +40,7 @@ def judge_mirrors(
     }
     if not numbers:
         return ledger
-    if decision.has_enough:
+    if combined.has_enough:
         return _retract(ledger, numbers, FIRST_FOUND)
 
     names = tuple(system.properties[number].name for number in sorted(numbers))
