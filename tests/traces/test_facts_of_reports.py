@@ -130,6 +130,14 @@ invariant p {{ not A.done }}""")
     assert f" {line}\n" in trace.render()
 
 
+def test_an_entry_shows_its_last_value_before_its_whole_map_is_assigned():
+    _, trace = explain("""role A { var m: map<1..2, 0..3> = [k: 0 for k in 1..2]
+  var done: bool = false
+  on start { m[1] := 1; m[1] := 2; m := [k: 0 for k in 1..2]; done := true } }
+invariant p { not A.done }""")
+    assert " m[1]: 0 → 1 → 2 → 0\n" in trace.render()
+
+
 def test_the_point_of_no_return_shows_a_write_that_the_property_does_not_read():
     trace, _ = draw("""role A { var stage: 0..2 = 0
   var gave_up: bool = false

@@ -48,8 +48,10 @@ def _list_repeated(
         variable = system.variable(target.variable)
         if variable.is_hidden or variable.storage in HIDDEN or (variable.owner and not target.keys):
             continue
-        # A write is evaluated in the state that the earlier ones have left.
-        states = [before, *(write.evaluation.state for write in writes if write.evaluation), after]
+        # A write is evaluated in the state that the earlier ones have left. One to a whole map also ends
+        # the last value of its entry.
+        overlapping = (a for a in accesses if a.target and a.target.overlaps(target))
+        states = [before, *(a.evaluation.state for a in overlapping if a.evaluation), after]
         values = [describe_location(variable, target.keys, state, state).now for state in states]
         distinct = [value for value, _ in groupby(values)]
         if between := distinct[1:-1]:
