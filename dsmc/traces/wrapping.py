@@ -11,6 +11,8 @@ import click
 LONGEST_LINE = 160
 #: A word with the spaces before it. Short quoted code, a short bracket and `1 → 2` count as one word.
 _WORD = re.compile(r" *(?:`[^`]{1,30}`|\[[^][\x1b]{1,20}\]| → |[^ ])+")
+#: A comma or semicolon after a word, unless the next bracket is a closing one.
+_CLAUSE_END = re.compile(r"[;,](?= |$)(?![^([{]*[)\]}])")
 _HANG = 2
 
 
@@ -38,5 +40,5 @@ def _wrap_line(line: str, width: int) -> Iterator[str]:
 
 def _find_break(piece: str, width: int) -> int:
     """Return where to end a full line: after a clause if one ends in its last third, or else at its end."""
-    clauses = re.finditer(r"[;,](?= |$)(?![^([{]*[)\]}])", piece)
-    return max((end.end() for end in clauses if end.end() > width * 2 // 3), default=len(piece))
+    ends = [separator.end() for separator in _CLAUSE_END.finditer(piece)]
+    return ends[-1] if ends and ends[-1] > width * 2 // 3 else len(piece)

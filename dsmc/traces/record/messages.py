@@ -182,13 +182,12 @@ def is_spare_answer(message: Message, messages: Sequence[Message]) -> bool:
     request = _find_request(message, messages)
     if request is None:
         return False
-    taken = (
-        other for other in messages if other.fate == "received" and other.sender != message.sender
-    )
-    rivals = (
-        other for other in taken if (other.kind, other.receiver) == (message.kind, message.receiver)
-    )
-    return any(_find_request(rival, messages) == request for rival in rivals)
+    for other in messages:
+        is_alike = other.kind == message.kind and other.receiver == message.receiver
+        is_rival = is_alike and other.sender != message.sender and other.fate == "received"
+        if is_rival and _find_request(other, messages) == request:
+            return True
+    return False
 
 
 def _find_request(answer: Message, messages: Sequence[Message]) -> str | None:

@@ -102,8 +102,9 @@ def _fit_step(row: Row) -> Row:
         if details[place].short_text:
             try_caption(place, details[place])
     if not any(caption.is_reserved and caption.text for caption in chosen):
-        for place in (place for place in places if details[place].is_reserved):
-            try_caption(place, details[place], MOST_MARKED_LINES)
+        for place in places:
+            if details[place].is_reserved:
+                try_caption(place, details[place], MOST_MARKED_LINES)
     return Row(row.steps, (title, *_share_lines(chosen)))
 
 

@@ -66,7 +66,9 @@ def _list_blocked(system: System, world: World) -> list[_Blocked]:
     """Return the steps that the user wrote outside processes, and that are not taken."""
     counters = set(Purpose.COUNTER.select(system.variables))
     found: list[_Blocked] = []
-    for action in (action for action in system.actions if action.origin.kind in _TOLD):
+    for action in system.actions:
+        if action.origin.kind not in _TOLD:
+            continue
         is_hidden = is_internal(system, x.conjuncts(action.guard), action.origin.span)
         is_in_process = counters & variables_in([action.guard])
         if not (is_hidden or is_in_process or find_instance(action.origin)):
@@ -128,14 +130,16 @@ def is_false(condition: x.Expr, world: World, names: Names) -> bool:
 
 def _explain(system: System, world: World, action: Action) -> Iterator[_Blocked]:
     """Yield what is false for each choice of parameters."""
-    origin, where = action.origin, place(action.origin.span, system.file)
+    origin = action.origin
+    where = place(origin.span, system.file)
     role = next((role for role in system.roles if role.name == origin.role), None)
     for names in choices(world, action):
         with suppress(RangeError):
             if wrong := [e for e in x.conjuncts(action.guard) if is_false(e, world, names)]:
                 if any(_selects_node(system, condition, origin.node) for condition in wrong):
                     continue
-                optional, reason = "", explain_blocked(system, world, action, names, wrong)
+                optional = ""
+                reason = explain_blocked(system, world, action, names, wrong)
             else:
                 optional = explain_optional(system, world, action, names)
                 reason = optional or _explain_enabled(system, world, action, names)

@@ -125,8 +125,9 @@ def describe_repeated_write(trace: TraceData, write: RepeatedWrite, lane: int | 
 def list_changes(trace: TraceData, step: Step) -> list[str]:
     """Return a line for each variable that a step changes, or assigns and then restores."""
     repeated = {write.change: write for write in step.repeated_writes}
+    restored = [net for net in repeated if net not in step.changes]
     lines: list[str] = []
-    for net in (*step.changes, *(net for net in repeated if net not in step.changes)):
+    for net in (*step.changes, *restored):
         if net in repeated:
             lines.append(describe_repeated_write(trace, repeated[net], step.lane))
         else:

@@ -18,15 +18,7 @@ from dsmc.ir.system import Observer
 from dsmc.traces.explanation.whereabouts import find_whereabouts
 from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.causality import find_chain, find_future
-from dsmc.traces.record.data import (
-    CITED,
-    CULPRIT,
-    AnyTrace,
-    Diagnosis,
-    Message,
-    Tag,
-    TraceData,
-)
+from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.diagnosis.observed import Observation, list_events, observe
