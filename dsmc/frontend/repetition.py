@@ -17,10 +17,9 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
+from dsmc.ir.flow import Jump
 from dsmc.ir.protocol import NetworkKind, Proc, Program, RoleCode
 from dsmc.ir.traversal import walk_with_calls
-
-_EXITS = (s.Break, s.Return, s.Stop, s.Throw)
 
 
 class _RepeatedCode(NamedTuple):
@@ -125,7 +124,7 @@ def _ends_repetition(statement: s.Statement) -> bool:
 
 
 def _leaves(block: s.Block) -> bool:
-    return any(isinstance(statement, _EXITS) for statement in block)
+    return any(isinstance(statement, Jump) for statement in block)
 
 
 def _list_timeout_arms(receive: s.Receive) -> list[s.Arm]:

@@ -25,6 +25,7 @@ from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiv
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.flow import Jump
 from dsmc.ir.names import SELF
 from dsmc.ir.simplify import simplify
 from dsmc.ir.traversal import list_assignments
@@ -194,7 +195,7 @@ class ContactProof:
                 return _copy(x.Local(name, of), value, known)
             case s.Assign():
                 return self._assign(statement, known)
-            case s.Leave() | s.Throw() | s.Break() | s.Stop() | s.Return():
+            case _ if isinstance(statement, Jump):
                 self._jumps[statement] = _join((self._jumps.get(statement), known))
                 return None
             case s.Scoped(name, body):

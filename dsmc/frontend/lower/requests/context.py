@@ -16,12 +16,12 @@ from dsmc.frontend.lower.flow.merging import continues_step
 from dsmc.frontend.lower.routines import Sending, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.flow import Jump
 from dsmc.ir.protocol import MessageDecl, NetworkKind
 from dsmc.ir.simplify import simplify
 
 _EFFECTS = s.Assign | Sending | s.Sync | s.Event | s.Atomic
 _STEPS = _EFFECTS | s.Await | s.Require | s.Pick | s.Choose | s.Receive | s.Lock | s.For
-_JUMPS = s.Leave | s.Break | s.Stop | s.Return | s.Throw
 
 
 class Context(Frozen):
@@ -94,5 +94,5 @@ def list_certain(block: s.Block) -> Iterator[s.Statement]:
             yield statement
         parts = list(s.walk((statement,)))
         inner_jumps = {s.Leave(part.name) for part in parts if isinstance(part, s.Scoped)}
-        if any(isinstance(part, _JUMPS) and part not in inner_jumps for part in parts):
+        if any(isinstance(part, Jump) and part not in inner_jumps for part in parts):
             return

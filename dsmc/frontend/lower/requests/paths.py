@@ -14,6 +14,7 @@ from typing import Generic, TypeVar
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.flow import Jump
 from dsmc.ir.simplify import simplify
 
 Fact = TypeVar("Fact")
@@ -70,7 +71,7 @@ class Paths(Generic[Fact]):
     def _enter(self, statement: s.Statement, facts: set[Fact]) -> tuple[s.Statement, set[Fact]]:
         """Return a statement with its blocks rewritten, and the facts that reach the next one."""
         match statement:
-            case s.Leave() | s.Throw() | s.Break() | s.Stop() | s.Return():
+            case _ if isinstance(statement, Jump):
                 if not _is_injected_throw(statement):
                     self._jumps[statement] |= facts
                 return statement, set()
