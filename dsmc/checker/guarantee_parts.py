@@ -26,7 +26,7 @@ class GuaranteePart(NamedTuple):
     is_of_begun_saga: bool
 
 
-def list_parts(job: Job) -> list[GuaranteePart]:
+def list_guarantee_parts(job: Job) -> list[GuaranteePart]:
     """Return the part of each guarantee that has two properties."""
     program = unchosen(job)
     parts = []
@@ -45,7 +45,7 @@ def list_implied_parts(job: Job) -> list[GuaranteePart]:
     if not passing:
         return []
     named = {line.name for line in lines}
-    parts = list_parts(job)
+    parts = list_guarantee_parts(job)
     return [part for part in parts if part.guarantee in passing and part.name not in named]
 
 
