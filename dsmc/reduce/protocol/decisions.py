@@ -13,6 +13,9 @@ as long as the message is in flight, because the solver has proved that:
 
 The rest of this module only guesses candidates, and soundness does not rest on it. For the use of the
 invariant, see "Decisions" in docs/design/protocol-reductions.md.
+
+It rarely applies. But a checkpoint of format 3 does not store its system, so one that was reduced in this
+way resumes only if this module builds the same system again.
 """
 
 from __future__ import annotations

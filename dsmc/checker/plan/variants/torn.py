@@ -50,7 +50,7 @@ def hunt_small_tears(original: PlannedVariant, decide: Callable[[PlannedVariant]
     if not hunted.has_counterexample or hunted.has_range_error or spurious:
         return (yield from decide(original))
 
-    # A shortcut skips the search, which gives a decision on the original with every property open.
+    # A shortcut skips the search, which gives evidence on the original with every property open.
     unsearched = replace(original, shortcut=Shortcut(Stop(Cause.ABANDONED)))
     skipped = yield from check_variant(unsearched)
     combined = skipped.adopt(hunted, relation).remark(_REMARK)
