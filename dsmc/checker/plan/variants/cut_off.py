@@ -33,7 +33,7 @@ def decide_cut_off(
     check.
     """
     observers = combined.evidence.system.observers
-    if not (observers and combined.has_range_error) or combined.reported.stops_at_first:
+    if not (observers and combined.has_range_error) or combined.stops_at_first:
         return combined
 
     # There is one group for each observer, and before them one for the remaining properties.

@@ -47,8 +47,15 @@ def check_variant(variant: PlannedVariant) -> Plan:
             prop = system.properties[number]
             if isinstance(prop, Temporal) and _may_miss_lasso(variant.program, system, prop):
                 entries[number] = _DOUBTED_PROOF
-    combined = CombinedEvidence(Ledger(entries), checked.evidence, checked, checked.notes)
-    return replace(combined, is_interrupted=checked.is_interrupted, real=checked.real)
+    return CombinedEvidence(
+        Ledger(entries),
+        checked.evidence,
+        checked,
+        checked.notes,
+        is_interrupted=checked.is_interrupted,
+        real=checked.real,
+        stops_at_first=checked.stops_at_first,
+    )
 
 
 def _may_miss_lasso(program: Program, system: System, prop: Temporal) -> bool:
