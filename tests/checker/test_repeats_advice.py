@@ -6,7 +6,10 @@ import pytest
 
 from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
+from dsmc.checker.explanations.advice.next_steps import list_next_steps
 from dsmc.checker.explanations.counts import show_largest_search
+from dsmc.checker.explanations.smaller.instances import proves_all
+from dsmc.checker.options import Growth, SmallerInstance
 from dsmc.checker.results import LogEntry
 from dsmc.engine.stop import time_limit
 from dsmc.reports.commands.check import report_text
@@ -35,6 +38,21 @@ role Server {
 }
 invariant low { Server.last <= 5 }
 """
+RETRIES = """import "std/rpc.dsm"
+use api: RemoteCall<Client, Server, 1..1, bool>
+role Client {
+  var begun: bool = false
+  var done: bool = false
+  process {
+    begun := true
+    while not done { let answer = api.call(Server, 1); if answer != none { done := true } }
+  }
+}
+role Server { var last: 0..1 = 0; on api.serve(_, n) { last := n; return true } }
+invariant idle { not Client.begun }
+invariant low { Server.last <= 1 }
+never stuck finishes { Client.done }
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -56,6 +74,41 @@ def test_a_link_without_repeated_messages_gets_no_such_advice(spec):
     text = HEARTBEATS.replace("MODE", "").replace("timeout beat", "action beat")
     report = check(*load(spec(text)), replace(OPTIONS, limits=Limits(20)), on_smaller=None)
     assert not any("synchronous" in hint for hint in report.explosion.advice)
+
+
+@pytest.mark.parametrize(("mode", "faults"), [("lossy", ""), ("", "faults { lose Update }")])
+def test_a_message_that_may_be_lost_cannot_be_made_synchronous(spec, mode, faults):
+    text = HEARTBEATS.replace("MODE", mode) + faults
+    report = check(*load(spec(text)), replace(OPTIONS, limits=Limits(20)), on_smaller=None)
+    assert report.explosion.values[0][0] == "Heartbeat, Update messages from Site to Remote"
+    assert not any("synchronous" in hint for hint in report.explosion.advice)
+
+
+def test_a_budget_of_timeouts_that_is_not_set_cannot_be_lowered(spec):
+    def list_hints(budget):
+        job = load(spec(CALLS.replace("BUDGET", budget)))[0]
+        report = check(job, replace(OPTIONS, limits=Limits(20)), on_smaller=None)
+        growth = Growth("api.SLOW_TIMEOUTS", 0, 1, 9.0, is_exact=True, fault="")
+        return " ".join(list_next_steps(replace(report, growth=(growth,)), OPTIONS))
+
+    assert "lower api.SLOW_TIMEOUTS" in list_hints("const SLOW_TIMEOUTS = 2")
+    assert "lower api.SLOW_TIMEOUTS" not in list_hints("")
+
+
+def test_a_property_that_another_violation_has_left_open_is_not_proved(spec):
+    job = load(spec(HEARTBEATS.replace("MODE", "") + "invariant early { Site.now == 0 }"))[0]
+    report = check(job, replace(OPTIONS, first=True))
+    instance = SmallerInstance("", job, report.results, report.statistics)
+    assert instance.is_decided
+    assert not proves_all(instance, {"behind"})
+
+
+@pytest.mark.parametrize("first", [False, True])
+def test_only_the_user_can_end_a_check_at_its_first_violation(spec, first):
+    """The variant that proves `low` ends at its own first violation. That says nothing about the check."""
+    report = check(*load(spec(RETRIES)), replace(OPTIONS, first=first))
+    assert words(report)["idle"] == "violated"
+    assert words(report)["finishes"] == ("unknown" if first else "holds")
 
 
 @pytest.mark.slow

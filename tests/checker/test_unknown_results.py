@@ -9,6 +9,7 @@ import pytest
 from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase, time_phases
+from dsmc.checker.explanations.advice.next_steps import list_next_steps
 from dsmc.checker.explanations.explosion import explain_explosion
 from dsmc.checker.explanations.time_spent import list_activities
 from dsmc.checker.results import LogEntry
@@ -86,6 +87,14 @@ def test_the_hints_follow_what_took_the_time(advise):
     assert "--engine symbolic" in advise(stop, "symbolic", other="initial")[0]
     assert "--engine symbolic" not in advise(stop, "symbolic")[0]
     assert "dsmc prove" in advise(stop, other="random")[-1]
+
+
+def test_no_proof_is_advised_for_never_stuck(spec):
+    text = COUNTERS.splitlines()[0] + "\nnever stuck full { A.1.n == 9 }"
+    report = check(*load(spec(text)), Options(limits=Limits(5)))
+    random_runs = LogEntry("random", "", "", 30.0, None)
+    hints = list_next_steps(replace(report, attempts=(random_runs,)), Options())
+    assert "dsmc simulate" in hints[-1]
 
 
 def test_fingerprints_are_advised_only_where_they_would_change_something(advise):

@@ -13,6 +13,8 @@ from dsmc.checker.options import Report
 from dsmc.checker.plan.variants.approximations import list_kinds
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.repetition import list_repeated_kinds
+from dsmc.ir.faults import FAULTS
+from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
 from dsmc.traces.runs.alike import find_queued_kinds
 
@@ -22,14 +24,23 @@ def advise_on_links(report: Report, parts: Sequence[StatePart]) -> Iterator[str]
     for part in parts:
         if not (part.link and part.waiting_kinds):
             continue
-        if heartbeats := part.waiting_kinds & list_repeated_kinds(unchosen(report.job)):
-            kinds = _add_neighbours(report.system, heartbeats)
+        program = unchosen(report.job)
+        heartbeats = part.waiting_kinds & list_repeated_kinds(program)
+        kinds = _add_neighbours(report.system, heartbeats)
+        if heartbeats and all(_may_be_synchronous(program, kind) for kind in kinds):
             yield (
                 f"old {_quote(heartbeats)} messages wait on their way from {part.link.sender}"
                 f" to {part.link.receiver}: declare {_quote(kinds)} `synchronous`;"
                 " that leaves out the runs in which they are delayed"
             )
             return
+
+
+def _may_be_synchronous(program: Program, kind: str) -> bool:
+    """Return whether the spec declares a kind of message, and nothing happens to it in flight."""
+    message = program.message(kind)
+    is_struck = any(FAULTS[f.name].verb and f.message in ("", kind) for f in program.faults)
+    return not (message.instance or message.lossy or message.delay or is_struck)
 
 
 def _add_neighbours(system: System, kinds: frozenset[str]) -> frozenset[str]:

@@ -142,7 +142,8 @@ def _advise_on_commands(report: Report) -> Iterator[str]:
     tried = {entry.reason for entry in report.attempts}
     seems_correct = "random" in tried and not report.list_smaller_violations()
     may_be_proved = not ("invariant" in tried or system.observers or list_wide_choices(system))
-    if seems_correct and may_be_proved:
+    has_provable = not all(isinstance(p, y.APART) or y.is_never_stuck(p) for p in declared)
+    if seems_correct and may_be_proved and has_provable:
         yield f"try a proof without a search: dsmc prove {_format_job(report.job)}"
     else:
         yield f"look for bugs only: dsmc simulate {_format_job(report.job)} --scheduler swarm"
@@ -211,7 +212,10 @@ def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
     """
     # The symbolic engine does not enumerate a wide range, so narrowing it would not help.
     wide = _list_wide_constants(report) if is_symbolic(report) else []
-    omitted = {*wide, *dict(report.timeout_budgets or ())}  # those budgets have a hint of their own
+    # The hint on timeouts covers the budgets with which all holds, and those that the spec does not set.
+    calls = unchosen(report.job).call_instances
+    unset = [f"{call.name}.SLOW_TIMEOUTS" for call in calls if call.slow_timeouts is None]
+    omitted = {*wide, *unset, *dict(report.timeout_budgets or ())}
     growth = [
         value
         for value in report.growth

@@ -84,9 +84,9 @@ def exceeds_calls(instance: SmallerInstance) -> bool:
 
 
 def proves_all(instance: SmallerInstance, names: Container[str]) -> bool:
-    """Return whether an instance is decided, and none of the named properties is violated in it."""
+    """Return whether an instance is decided, and the named properties hold in it."""
     named = (result for result in instance.results if result.name in names)
-    return instance.is_decided and not any(r.verdict is Verdict.VIOLATED for r in named)
+    return instance.is_decided and all(result.verdict is Verdict.HOLDS for result in named)
 
 
 def omit_decided(found: SmallerInstance, decided: Container[str]) -> SmallerInstance:
