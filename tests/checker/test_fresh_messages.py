@@ -111,6 +111,14 @@ def test_a_graph_with_hidden_states_proves_nothing(job, name):
     assert not list_proved(job(UNDECIDED[name]))
 
 
+def test_a_step_that_nests_too_many_loops_is_left_to_the_whole_graph(job):
+    names = [f"c{number}" for number in range(16)]
+    picks = "".join(f"pick {name} in zero; " for name in names)
+    text = GOSSIP.replace("send State(version)", f"{picks}send State(version + {'+'.join(names)})")
+    nested = job(text + "var zero: set<0..1> = {0}\naction empty when writes == 2 { zero := {0} }")
+    assert check(nested, IN_PYTHON).result("agree").word == "holds"
+
+
 def test_a_way_out_by_an_old_message_is_left_to_the_whole_graph(job):
     sent_once = job(SENT_ONCE + "faults { duplicate }")
     assert not list_proved(sent_once)

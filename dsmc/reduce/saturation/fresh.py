@@ -37,7 +37,7 @@ from dsmc.ir.channels import Send, Take
 from dsmc.ir.names import own
 from dsmc.reduce.saturation.channels import Use, build_set_send, build_set_sweep, classify, map_uses
 from dsmc.reduce.saturation.choice import choose_repeated
-from dsmc.reduce.saturation.rewrite import build_saturated
+from dsmc.reduce.saturation.rewrite import build_saturated, can_compile
 from dsmc.smt.interrupts import heeded
 
 _IN_SECOND_PHASE = internal(own("fresh"), t.BOOL)
@@ -62,16 +62,19 @@ def repeats_messages(system: y.System, growing: Collection[str]) -> bool:
 
 @heeded()
 def build_phases(source: y.System, growing: Collection[str]) -> Phases | None:
-    """Return the two phases of a system with labelled steps, or None if no step only repeats a message.
+    """Return the two phases of a system with labelled steps.
 
     `growing` names the kinds of message that are known to pile up. In the result, the conditions of the
-    temporal properties are true throughout the first phase.
+    temporal properties are true throughout the first phase. Return None if no step only repeats a message,
+    or if the steps would nest too many loops.
     """
     chosen = choose_repeated(source, growing)
     if chosen is None:
         return None
     facts, silent = chosen
     saturated = build_saturated(source, facts, silent, at_rest=False)
+    if not can_compile(saturated):
+        return None
 
     channels = [source.variable(name) for name in sorted(facts.channels)]
     forget = tuple(assign(channel, default(channel.type)) for channel in channels)
