@@ -162,6 +162,15 @@ def test_a_checkpoint_with_fewer_endless_instances_is_resumed(spec, tmp_path, mo
     assert list_endless(check(job, replace(options, resume=True)).job) == {"api"}
 
 
+def test_resuming_does_not_compile_each_subset_of_the_instances(spec, tmp_path, monkeypatch):
+    (job,) = load(spec(CHAIN))
+    system = api.compile_job(job)
+    monkeypatch.setattr("dsmc.frontend.compile.lower", None)
+    options = Options(checkpoint=str(tmp_path / "saved"), resume=True)
+    with pytest.raises(endless_calls.CallsExceeded):
+        api._watch_calls(job, system, options, known=None)
+
+
 @pytest.mark.parametrize("fault", ["restart Back at most 1", "partition at most 1 heals"])
 def test_the_walks_find_a_loop_that_lasts_as_long_as_a_fault(fault):
     (job,) = load(ROOT / "tests/data/calls/nested_call.dsm", Overrides(faults=fault))

@@ -96,6 +96,7 @@ class Engine(Protocol):
 def has_begun(job: Job, system: System, options: Options) -> bool:
     """Return whether the checkpoint folder has work for these inputs, with the library text that it used.
 
+    `system` may lack the job's `ENDLESS` settings, since it only shows which parts of the library are used.
     Raises `Mistakes` for a damaged checkpoint.
     """
     try:
