@@ -6,6 +6,9 @@ as `all_or_compensated_at_rest`. A line that names the guarantee usually concern
 A saga that records `begin` is the exception, because its whole promise to end lies in the part. There,
 `expect all_or_compensated holds` and `expect all_or_compensated tolerates …` *cover* the part, unless
 another line names it.
+
+These functions need the types. Do not call them for a check that was stopped before it had those, since they
+would check the types again, without a limit.
 """
 
 from __future__ import annotations

@@ -78,6 +78,14 @@ def test_another_guarantee_passes_with_a_warning(run, command, verdict):
     assert f"is {verdict}" in warning
 
 
+def test_a_simulation_does_not_warn_of_an_unknown_part(run_dsmc, spec):
+    """It leaves every property unknown that it does not violate."""
+    text = SAGA.format(begin="skip", modifier="", bank="", lines=f"faults {{}}; {HOLDS}")
+    output = run_dsmc("simulate", spec(text), "--runs", 3, "--engine", "python").output
+    assert "all_or_compensated_at_rest  unknown" in output
+    assert "covers it" not in output
+
+
 @pytest.mark.parametrize("has_begin", [True, False])
 def test_no_summary_says_holds_below_a_run_against_the_part(run, has_begin):
     result = run("expect all_or_compensated violated", has_begin=has_begin)

@@ -20,6 +20,8 @@ from dsmc.checker.ledger import Ledger
 from dsmc.checker.review import covering
 from dsmc.checker.run import runner
 from dsmc.checker.tracing import recording, trace_building
+from dsmc.cli.suite.cases import Settings, run_case
+from dsmc.reports.cases import Status
 from dsmc.search.native.binding import Search
 from dsmc.search.python import PythonSpace
 from dsmc.smt.translation import check as solve
@@ -31,6 +33,8 @@ from tests.support.common import ROOT
 COUNTER = "var x: 0..3 = 0\naction a { x := (x + 1) mod 4 }\n"
 FIB = COUNTER + "fun f(n: 0..99): 0..1 = if n < 2 then n else (f(n - 1) + f(n - 2)) mod 2\n"
 SLOW_CONSTANT = FIB + "const N: 1..2 = 1\nconst C = f(60)\ninvariant ok { x < 4 + C + N }"
+#: Only the types say whether such a line also covers a part of a guarantee.
+EXPECTING = COUNTER + "invariant ok { x < 4 }\nmodel m { expect ok holds }"
 #: `early` is violated before the state in which `ok` takes practically for ever.
 EARLY = "invariant early { x < 1 }\n"
 SLOW_CALL = FIB + EARLY + "invariant ok { x < 3 or f(60 + x) != 5 - x }"
@@ -93,6 +97,21 @@ def test_time_limit_stops_constant_evaluation(run_dsmc, command, write):
     (entry,) = json.loads(result.stdout)
     assert (result.exit_code, entry["as_expected"]) == (3, False)
     assert "limit of 0.1 seconds" in entry.get("statistics", entry)["stopped"]
+
+
+@pytest.mark.parametrize("command", ["check", "check --json"])
+def test_a_report_does_not_check_the_types_again(run_dsmc, command, write, monkeypatch):
+    monkeypatch.setattr("dsmc.frontend.compile.check_spec", Mock(side_effect=MemoryError))
+    result = run_dsmc(*command.split(), write(EXPECTING))
+    assert result.exit_code == 3
+    assert "out of memory" in result.stdout
+
+
+def test_a_case_does_not_check_the_types_again(write, monkeypatch):
+    (job,) = dsmc.load(write(EXPECTING))
+    monkeypatch.setattr("dsmc.frontend.compile.check_spec", Mock(side_effect=MemoryError))
+    case = run_case(Settings(dsmc.Options(), use_cache=False, with_data=True), job)
+    assert case.status is Status.UNKNOWN
 
 
 @pytest.mark.parametrize("command", COMMANDS)

@@ -167,10 +167,9 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
     failures = FailureTexts(report, settings.detail, has_verdicts=bool(verdict_text))
     findings = [_describe_surprise(report, unmet, settings, failures) for unmet in report.surprises]
     failing = {surprise.property for surprise in report.surprises}
-    uncovered = list_unmentioned(job, report.results) + list_undecided_parts(job, report.results)
-    for result in uncovered:
-        if result.name not in failing:
-            findings.append(_describe_uncovered(report, result, failures))
+    uncovered = [r for r in list_unmentioned(job, report.results) if r.name not in failing]
+    uncovered += list_undecided_parts(job, report.results, report.surprises)
+    findings += [_describe_uncovered(report, result, failures) for result in uncovered]
     findings += [_describe_diagnostic(job, warning) for warning in report.warnings]
     findings += list_caveat_findings(report)
     vacuous = [caveat for caveat in report.caveats if caveat.kind is CaveatKind.VACUITY]
@@ -270,7 +269,7 @@ def _describe_surprise(
     report: Report, surprise: Surprise, settings: Settings, failures: FailureTexts
 ) -> Finding:
     job = report.job
-    finding = describe_failure(job, surprise, _find_line(job, surprise))
+    finding = describe_failure(job, surprise, _find_line(report, surprise))
     result = find_evidence(report, surprise)
     if result is None:
         return failures.add_to_unmet(finding, surprise, [])
@@ -327,12 +326,14 @@ def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:
     return replace(finding, detail=detail, steps=steps)
 
 
-def _find_line(job: Job, surprise: Surprise) -> Span:
+def _find_line(report: Report, surprise: Surprise) -> Span:
     """Return the place of the `expect` line that is not met, or else of the model."""
     if surprise.span != NOWHERE:
         return surprise.span
+    job = report.job
     span = _locate(job)
-    subject = map_covered_parts(job).get(surprise.property, surprise.property)
+    covered = map_covered_parts(job) if report.is_compiled else {}
+    subject = covered.get(surprise.property, surprise.property)
     for expectation in job.expectations:
         match expectation:
             case ExpectProperty(name) | ExpectTolerance(name) if name == subject:

@@ -104,7 +104,7 @@ def build_check_document(
             runs.append(result.shown)
     has_run = bool(runs or printed or report.list_smaller_violations())
 
-    notes = list(describe_questions(report, has_run=has_run))
+    notes = [*_warn_of_undecided_parts(report), *describe_questions(report, has_run=has_run)]
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
     if is_unknown or lists_attempts or lists_reductions or detail is Detail.FULL:
         notes += _list_notes(report, lists_attempts=lists_attempts)
@@ -375,6 +375,7 @@ def build_proof_document(
     if proof.lemmas is not None:
         methods.append("a learnt invariant" if proof.lemmas else "induction without lemmas")
     covered = [
+        *_warn_of_undecided_parts(proof),
         f"{' and '.join(methods) or 'no proof'}, in {proof.seconds:.2f} s",
         f"{many(proof.candidates, 'candidate')} for auxiliary invariants{left_out},"
         f" from {many(proof.sample, 'state')}",
@@ -577,11 +578,13 @@ def _describe_unmet(report: Report | Simulation | Proof, detail: Detail) -> Iter
         yield Alert(f"help: to accept this, add `model main {{ {lines} }}`", "yellow")
 
     failing = {surprise.property for surprise in report.surprises}
-    for part in list_undecided_parts(report.job, report.results):
-        if part.name not in failing:
-            yield Alert(f"{part.name} is unknown, but no `expect` line covers it", "yellow")
     runless = (result for result in report.results if not is_counterexample(report.job, result))
     yield from dict.fromkeys(f"help: {r.hint}" for r in runless if r.hint and r.name in failing)
+
+
+def _warn_of_undecided_parts(report: Report | Proof) -> Iterator[str | Alert]:
+    for part in list_undecided_parts(report.job, report.results, report.surprises):
+        yield Alert(f"{part.name} is unknown, but no `expect` line covers it", "yellow")
 
 
 def _explain_accepted_violations(report: Report | Simulation | Proof) -> Iterator[str]:
