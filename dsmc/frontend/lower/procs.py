@@ -23,6 +23,7 @@ from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
 from dsmc.ir.simplify import simplify
+from dsmc.ir.traversal import rewrite_block
 
 #: Gives the scope that the throw of an error leaves.
 Catcher = Callable[[str], str]
@@ -139,12 +140,8 @@ def redirect_exits(block: s.Block, scope: str) -> s.Block:
 
 def append_to_exits(block: s.Block, last: s.Block) -> s.Block:
     """The code of a step, which runs `last` however it ends."""
-
-    def insert(inner: s.Block) -> s.Block:
-        mapped = (s.map_parts(st, lambda e: e, insert) for st in inner)
-        return tuple(p for st in mapped for p in ((*last, st) if st == s.Leave() else (st,)))
-
-    return (*insert(block), *last)
+    early = rewrite_block(block, lambda st: (*last, st) if st == s.Leave() else (st,))
+    return (*early, *last)
 
 
 class _Jumps:

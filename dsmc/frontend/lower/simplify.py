@@ -27,6 +27,7 @@ from dsmc.ir.system import (
     map_action,
     map_property,
 )
+from dsmc.ir.traversal import remove_assignments
 
 
 def simplified(program: Program) -> Program:
@@ -99,17 +100,10 @@ def _without_constants(program: Program, initialised: frozenset[str]) -> Program
     return replace(
         program,
         variables=tuple(v for v in program.variables if v.name not in fixed),
-        init=s.map_exprs(_without_assignments(program.init, set(fixed)), expression),
+        init=s.map_exprs(remove_assignments(program.init, set(fixed)), expression),
         actions=tuple(map_action(a, expression) for a in program.actions),
         properties=tuple(map(property_, program.properties)),
         within=expression(program.within),
-    )
-
-
-def _without_assignments(block: s.Block, names: set[str]) -> s.Block:
-    kept = (st for st in block if not (isinstance(st, s.Assign) and st.place.base.name in names))
-    return tuple(
-        s.map_parts(st, lambda e: e, lambda b: _without_assignments(b, names)) for st in kept
     )
 
 

@@ -14,6 +14,7 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Purpose, Start, Storage, Variable
+from dsmc.ir.traversal import rewrite_block
 
 
 class Disk:
@@ -115,15 +116,12 @@ class Disk:
         if not self._buffered:
             return block
 
-        def visit(statement: s.Statement) -> s.Statement:
-            if (
-                not isinstance(statement, s.Assign)
-                or statement.place.base.name not in self._buffered
-            ):
-                return s.map_parts(statement, lambda e: e, self.mark_overwrites)
-            return self._mark_overwrite(statement)
+        def mark(statement: s.Statement) -> s.Block:
+            if isinstance(statement, s.Assign) and statement.place.base.name in self._buffered:
+                return (self._mark_overwrite(statement),)
+            return (statement,)
 
-        return tuple(map(visit, block))
+        return rewrite_block(block, mark)
 
     def _mark_overwrite(self, statement: s.Assign) -> s.Statement:
         """Mark an assignment if it may remove entries of a sequence."""

@@ -29,6 +29,7 @@ from dsmc.ir.faults import SLOW
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, NetworkKind, Program, Step
 from dsmc.ir.system import Action, Fairness, Kind, Origin, Purpose, Variable
+from dsmc.ir.traversal import insert_after
 
 #: Set within a step that ran a synchronous handler on a slow node; false between steps.
 _WAITED = internal(own("slow_receiver"), t.BOOL, x.FALSE)
@@ -92,12 +93,11 @@ def _mark_faults(block: s.Block, budgets: Container[str]) -> s.Block:
     """Treat a branch that spends a fault budget as waiting, or fairness would force that fault on a
     step whose receiver is slow. It runs finitely often, so no fair run depends on it.
     """
-    marked: list[s.Statement] = []
-    for statement in block:
-        marked.append(s.map_parts(statement, lambda e: e, lambda b: _mark_faults(b, budgets)))
-        if isinstance(statement, s.Assign) and statement.place.base.name in budgets:
-            marked.append(assign(_WAITED, x.TRUE))
-    return tuple(marked)
+
+    def spends_budget(statement: s.Statement) -> bool:
+        return isinstance(statement, s.Assign) and statement.place.base.name in budgets
+
+    return insert_after(block, spends_budget, (assign(_WAITED, x.TRUE),))
 
 
 def add_flag_faults(program: Program, flag: Variable, faults: list[Fault], title: str) -> Program:

@@ -7,7 +7,7 @@ the whole step, where it counts.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.faults.cuts import STOP, stops_in
@@ -17,6 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import assign, default, internal, me, read
 from dsmc.ir.names import own
 from dsmc.ir.system import Variable
+from dsmc.ir.traversal import rewrite_block
 
 #: What others would notice, or a trace would show.
 _TELLING = (s.Send, s.Broadcast, s.Sync, s.Event, s.Forget, s.Mark)
@@ -26,13 +27,13 @@ _WHOLE = own("tried")
 
 def without_asserts(block: s.Block) -> s.Block:
     """The code without its assertions."""
-    return _each(block, lambda st: () if isinstance(st, s.Assert) else (st,))
+    return rewrite_block(block, lambda st: () if isinstance(st, s.Assert) else (st,))
 
 
 def stopped(cut: s.Block, failing: s.Block) -> s.Block:
     """Code with stops, where the node fails at one of them, at once."""
     fails = (*failing, s.Leave())
-    return (*_each(cut, lambda st: fails if st == STOP else (st,)), s.Require(x.FALSE))
+    return (*rewrite_block(cut, lambda st: fails if st == STOP else (st,)), s.Require(x.FALSE))
 
 
 def refused_later(cut: s.Block) -> bool:
@@ -101,7 +102,7 @@ class Tried:
             return (s.If(going, (st,)),) if isinstance(st, _TELLING) else (_leaving(st),)
 
         return (
-            assign(self._stopped, x.FALSE), s.Scoped(_WHOLE, _each(cut, one)),
+            assign(self._stopped, x.FALSE), s.Scoped(_WHOLE, rewrite_block(cut, one)),
             s.Require(read(self._stopped)), assign(self._stopped, x.FALSE),
             *(st for v, copy in kept for st in self._undone(v, copy)), *failing,
         )  # fmt: skip
@@ -122,12 +123,3 @@ class Tried:
 def _leaving(statement: s.Statement) -> s.Statement:
     """What ends the step ends what is tried of it."""
     return replace(statement, name=_WHOLE) if statement == s.Leave() else statement
-
-
-def _each(block: s.Block, f: Callable[[s.Statement], s.Block]) -> s.Block:
-    """The code with each innermost statement replaced by some."""
-    return tuple(
-        made
-        for st in block
-        for made in f(s.map_parts(st, lambda e: e, lambda inner: _each(inner, f)))
-    )
