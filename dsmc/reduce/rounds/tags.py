@@ -28,7 +28,7 @@ from dsmc.ir.build import (
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import map_blocks, rewrite_block
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step
 from dsmc.reduce.rounds.clocks import list_end_constants, list_fields
@@ -274,10 +274,9 @@ def at_most(low: x.Expr, high: x.Expr) -> x.Expr:
 
 def _stop_at_crash(block: s.Block, fault: str) -> s.Block:
     """Return a block that ends where the given one has the mark of a fault."""
-    code: list[s.Statement] = []
-    for statement in block:
-        if isinstance(statement, s.Mark) and statement.kind == fault:
-            code.append(s.Leave())
-        else:
-            code.append(map_blocks(statement, lambda inner: _stop_at_crash(inner, fault)))
-    return tuple(code)
+
+    def stop(statement: s.Statement) -> s.Block:
+        is_crash = isinstance(statement, s.Mark) and statement.kind == fault
+        return (s.Leave() if is_crash else statement,)
+
+    return rewrite_block(block, stop)
