@@ -66,7 +66,7 @@ def _fork(ways: _Ways, members: list[int], steps: list[Step], budget: Budget) ->
         there = _reached(ways, members, block)
         origins = reach(ways.back, members, _bits_at(block, 1), ways.rank_back)
         for one in steps:
-            here = _read_by(ways.back, one[0], origins)
+            here = _join_over_reads(ways.back, one[0], origins)
             for number in bits(there[one[1]] & here):
                 if block[number][3] != one[3]:
                     return _joined(ways.there, members, one, block[number])
@@ -76,7 +76,7 @@ def _fork(ways: _Ways, members: list[int], steps: list[Step], budget: Budget) ->
 def _reached(ways: _Ways, members: list[int], steps: list[Step]) -> dict[int, int]:
     """Of each member, to the source of which steps a way leads that ends with a read."""
     bit = _bits_at(steps, 0)
-    readers = {node: _readers(ways.there, node, bit) for node in members}
+    readers = {node: _join_over_reads(ways.there, node, bit) for node in members}
     return reach(ways.there, members, readers, ways.rank_there)
 
 
@@ -89,12 +89,12 @@ def _bits_at(steps: list[Step], end: int) -> dict[int, int]:
     return found
 
 
-def _read_by(back: Graph, node: int, origins: dict[int, int]) -> int:
-    """The bits of those from whom a node read."""
+def _join_over_reads(graph: Graph, node: int, bits_by_node: dict[int, int]) -> int:
+    """Return the union of the bits of those nodes to which a write-read edge leads from a node."""
     found = 0
-    for writer, kind, _ in back.out[node]:
+    for other, kind, _ in graph.out[node]:
         if kind == edges.WR:
-            found |= origins.get(writer, 0)
+            found |= bits_by_node.get(other, 0)
     return found
 
 
@@ -105,12 +105,3 @@ def _joined(way: Graph, members: list[int], one: Step, other: Step) -> list[Step
     assert there is not None
     assert back is not None
     return [one, *there, other, *back]
-
-
-def _readers(way: Graph, node: int, bit: dict[int, int]) -> int:
-    """Who read from a node."""
-    found = 0
-    for target, kind, _ in way.out[node]:
-        if kind == edges.WR:
-            found |= bit.get(target, 0)
-    return found
