@@ -243,7 +243,7 @@ _EDITS: dict[str, Edit | Skip] = {
     "outcomes: the source of a shown write counts": Edit(
         _EXPLANATIONS, "if lacks_source or", "if False or"
     ),
-    "outcomes: sources are transitive": Edit(_EXPLANATIONS, "pending += source.sources", "pass"),
+    "outcomes: sources are transitive": Edit(_EXPLANATIONS, "self.get(source).sources", "()"),
     "outcomes: no read of a rolled-back write": Edit(
         _EXPLANATIONS, "return is_rolled_back or", "return False or"
     ),

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from dsmc.base.graphs import find_reachable
 from dsmc.histories.declarations import events, operations, transactions
 from dsmc.histories.declarations.clauses import INTERNAL_DECLARATIONS
 from dsmc.histories.declarations.model import Declaration, Family, Need, Reading, Relation, Subject
@@ -80,12 +81,7 @@ def judges_recoveries(name: str) -> bool:
 def list_implied(subject: Subject, title: str) -> tuple[str, ...]:
     """Return the titles of all guarantees that one implies, in the order of their declarations."""
     declared = {declaration.title: declaration for declaration in list_declarations(subject)}
-    implied: set[str] = set()
-    pending = list(declared[title].implies)
-    while pending:
-        if (weaker := pending.pop()) not in implied:
-            implied.add(weaker)
-            pending += declared[weaker].implies
+    implied = find_reachable(declared[title].implies, lambda weaker: declared[weaker].implies)
     return tuple(other for other in declared if other in implied)
 
 

@@ -20,6 +20,7 @@ from collections.abc import Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.graphs import find_reachable
 from dsmc.histories.model import PENDING, Value
 from dsmc.histories.objects import Specification
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, MisuseError, ObserverState
@@ -160,13 +161,7 @@ class Linearizable:
 
     def _extend_in_all_orders(self, configs: _Configs, begun: list[Begun]) -> _Configs:
         """Return the linearizations so far, with all their extensions by open or abandoned operations."""
-        reached = set(configs)
-        waiting = list(configs)
-        while waiting:
-            for after in self._list_successors(waiting.pop(), begun):
-                if after not in reached:
-                    reached.add(after)
-                    waiting.append(after)
+        reached = find_reachable(configs, lambda config: self._list_successors(config, begun))
         return frozenset(reached)
 
     def _list_successors(self, config: Config, begun: list[Begun]) -> Iterator[Config]:

@@ -13,6 +13,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import TypeGuard
 
+from dsmc.base.graphs import find_reachable
 from dsmc.frontend.lower.inspection import find_synchronous_kinds
 from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.lower.routines import is_periodic
@@ -107,11 +108,7 @@ def find_sources(
         elif isinstance(statement, s.Let | s.SetLocal):
             inputs[statement.name].append(statement.value)
 
-    sources: set[str] = set()
-    waiting = list(expressions)
-    while waiting:
-        e = waiting.pop()
-        for name in {*looked_at([e], functions), *x.free_names(e)} - sources:
-            sources.add(name)
-            waiting += inputs[name]
-    return sources
+    def find_names(values: Iterable[x.Expr]) -> set[str]:
+        return {name for e in values for name in (*looked_at([e], functions), *x.free_names(e))}
+
+    return find_reachable(find_names(expressions), lambda name: find_names(inputs[name]))
