@@ -215,7 +215,7 @@ FAULTS = {
     ),
     "dead values: no default names a node": Fault(
         f"{_NEEDED}test_no_dead_value_is_reset_to_a_particular_node",
-        Skip("reduce.dead", "_names_nobody"),
+        Edit("reduce.dead", " and has_symmetric_default(v.type)", ""),
     ),
     "nonblocking: a step jumps away": Fault(
         f"{_BLOCKS}[loop {{ atomic {{ if done {{ done := false }} }} }}-False]",

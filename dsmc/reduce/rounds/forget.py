@@ -46,7 +46,7 @@ from dsmc.reduce.protocol.formulas import rewrite
 from dsmc.reduce.rounds.closure import Timing
 from dsmc.reduce.rounds.order import Order
 from dsmc.reduce.rounds.sharing import END
-from dsmc.reduce.symmetry.permute import is_fixed, names_in
+from dsmc.reduce.symmetry.permute import has_symmetric_default
 from dsmc.smt.abstraction import Prover
 from dsmc.smt.interrupts import heeded
 
@@ -121,9 +121,7 @@ def _list_candidates(system: y.System, order: Order, kept: Collection[str]) -> l
 
 def is_resettable(type_: t.Type) -> bool:
     """Return whether a type is finite, and no permutation of names changes its default value."""
-    if not t.fixed(type_):
-        return False
-    return all(is_fixed(type_, t.default(type_), names) for names in names_in(type_))
+    return t.fixed(type_) and has_symmetric_default(type_)
 
 
 def _name_node(variable: y.Variable) -> x.Local:

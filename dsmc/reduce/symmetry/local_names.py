@@ -22,7 +22,7 @@ from dsmc.ir.names import OPTIONAL
 from dsmc.ir.ops import Op
 from dsmc.ir.system import map_action, map_property
 from dsmc.ir.traversal import map_blocks
-from dsmc.reduce.symmetry.permute import is_fixed, names_in
+from dsmc.reduce.symmetry.permute import has_symmetric_default
 
 #: The case of an option that has a value.
 _SOME = 1
@@ -42,13 +42,7 @@ def make_locals_optional(system: y.System) -> y.System:
 def list_asymmetric_locals(system: y.System) -> list[y.Variable]:
     """Return the variables of the local names whose default singles out a node or a symbol."""
     stored = (variable for variable in system.variables if variable.storage is y.Storage.LOCAL)
-    return [variable for variable in stored if not _has_symmetric_default(variable.type)]
-
-
-def _has_symmetric_default(of: t.Type) -> bool:
-    """Return whether no permutation of nodes or symbols changes the default value of a type."""
-    value = t.default(of)
-    return all(is_fixed(of, value, permuted_type) for permuted_type in names_in(of))
+    return [variable for variable in stored if not has_symmetric_default(variable.type)]
 
 
 def is_optional_local(e: x.Expr, system: y.System) -> bool:

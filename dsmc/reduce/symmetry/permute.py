@@ -136,3 +136,8 @@ def list_permutations(group: tuple[Symmetric, ...]) -> Iterator[Permutation]:
 def is_fixed(type: Type, value: Value, names: Named, pinned: int = 0) -> bool:
     """Is the value the same however the names after the `pinned` ones are permuted?"""
     return all(permuted(type, value, p) == value for p in generators(names, pinned))
+
+
+def has_symmetric_default(of: Type) -> bool:
+    """Return whether no permutation of nodes or symbols changes the default value of a type."""
+    return all(is_fixed(of, t.default(of), names) for names in names_in(of))
