@@ -12,7 +12,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.connectives import alternatives, conjuncts
 from dsmc.ir.joining import ends_of
-from dsmc.ir.ops import OPS, Op
+from dsmc.ir.ops import Op
 from dsmc.ir.signatures import WIDEST, fits_word
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Param
@@ -48,9 +48,9 @@ class Range:
         first, last = ends
         for op, bound in dict.fromkeys(self._bounds(chosen.name)):
             if op in _LEAST:
-                first = _typed(Op.GREATEST, first, _moved(bound, Op.ADD, op is Op.GT))
+                first = x.apply_typed(Op.GREATEST, first, _moved(bound, Op.ADD, op is Op.GT))
             if op in _MOST:
-                last = _typed(Op.LEAST, last, _moved(bound, Op.SUB, op is Op.LT))
+                last = x.apply_typed(Op.LEAST, last, _moved(bound, Op.SUB, op is Op.LT))
         if (first, last) == ends:
             return self._gathered(chosen)
         return x.Apply(Op.RANGE, (first, last), t.Set(chosen.type))
@@ -106,9 +106,11 @@ def _around(each: list[list[tuple[Op, x.Expr]]]) -> Iterator[tuple[Op, x.Expr]]:
     least = [[_moved(b, Op.ADD, op is Op.GT) for op, b in one if op in _LEAST] for one in each]
     most = [[_moved(b, Op.SUB, op is Op.LT) for op, b in one if op in _MOST] for one in each]
     if all(least):
-        yield Op.GE, functools.reduce(functools.partial(_typed, Op.LEAST), (b[0] for b in least))
+        take_least = functools.partial(x.apply_typed, Op.LEAST)
+        yield Op.GE, functools.reduce(take_least, (b[0] for b in least))
     if all(most):
-        yield Op.LE, functools.reduce(functools.partial(_typed, Op.GREATEST), (b[0] for b in most))
+        take_greatest = functools.partial(x.apply_typed, Op.GREATEST)
+        yield Op.LE, functools.reduce(take_greatest, (b[0] for b in most))
 
 
 def _fits(of: t.Type) -> bool:
@@ -163,11 +165,11 @@ def _solved(side: x.Expr, op: Op, other: x.Expr, name: str) -> Iterator[tuple[Op
         case x.Local():
             yield op, other
         case x.Apply(Op.ADD, (left, right)):
-            yield from _solved(left, op, _typed(Op.SUB, other, right), name)
-            yield from _solved(right, op, _typed(Op.SUB, other, left), name)
+            yield from _solved(left, op, x.apply_typed(Op.SUB, other, right), name)
+            yield from _solved(right, op, x.apply_typed(Op.SUB, other, left), name)
         case x.Apply(Op.SUB, (left, right)):
-            yield from _solved(left, op, _typed(Op.ADD, other, right), name)
-            yield from _solved(right, _TURNED[op], _typed(Op.SUB, left, other), name)
+            yield from _solved(left, op, x.apply_typed(Op.ADD, other, right), name)
+            yield from _solved(right, _TURNED[op], x.apply_typed(Op.SUB, left, other), name)
         case x.Apply(Op.MUL, (left, right)):
             for factor, of in ((left, right), (right, left)):
                 for weaker, end in _divided(of, op, other, factor):
@@ -180,7 +182,7 @@ def _divided(of: x.Expr, op: Op, product: x.Expr, factor: x.Expr) -> Iterator[tu
     assert isinstance(factor.type, t.Int)
     if factor.type.low < 0:
         return
-    quotient = _typed(Op.DIV, product, _typed(Op.GREATEST, factor, x.number(1)))
+    quotient = x.apply_typed(Op.DIV, product, x.apply_typed(Op.GREATEST, factor, x.number(1)))
     for way, ops, end in ((Op.GE, _LEAST, of.type.low), (Op.LE, _MOST, of.type.high)):
         if op in ops:
             yield way, _unless_zero(factor, quotient, x.number(end))
@@ -195,10 +197,4 @@ def _unless_zero(factor: x.Expr, quotient: x.Expr, end: x.Lit) -> x.Expr:
 
 
 def _moved(bound: x.Expr, op: Op, strict: bool) -> x.Expr:
-    return _typed(op, bound, x.number(1)) if strict else bound
-
-
-def _typed(op: Op, left: x.Expr, right: x.Expr) -> x.Expr:
-    signature = OPS[op].rule((left.type, right.type))
-    assert signature is not None
-    return x.Apply(op, (left, right), signature.result)
+    return x.apply_typed(op, bound, x.number(1)) if strict else bound

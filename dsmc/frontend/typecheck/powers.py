@@ -17,7 +17,7 @@ from dsmc.frontend.typecheck.scope import CONSTANT, Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.ops import OPS, Form, Op, RangeError
+from dsmc.ir.ops import Form, Op, RangeError
 from dsmc.ir.signatures import MAX_RESULT_BITS, join_all
 
 
@@ -130,9 +130,7 @@ def _raise_by_squaring(scope: Scope, base: x.Expr, exponent: x.Expr, counts: ran
 
 
 def _multiply(left: x.Expr, right: x.Expr) -> x.Expr:
-    signature = OPS[Op.MUL].rule((left.type, right.type))
-    assert signature is not None
-    return x.Apply(Op.MUL, (left, right), signature.result)
+    return x.apply_typed(Op.MUL, left, right)
 
 
 def _look_up(powers: list[x.Expr], exponent: x.Expr) -> x.Expr:

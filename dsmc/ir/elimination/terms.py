@@ -58,9 +58,7 @@ def calculate(op: Op, left: x.Expr, right: x.Expr) -> x.Expr:
             return right
         case (Op.MUL, x.Lit(0), _) | (Op.MUL, _, x.Lit(0)):
             return ZERO
-    signature = OPS[op].rule((left.type, right.type))
-    assert signature is not None
-    return x.Apply(op, (left, right), signature.result)
+    return x.apply_typed(op, left, right)
 
 
 def clamp(value: x.Expr, of: t.Int) -> x.Expr:
