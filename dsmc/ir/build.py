@@ -64,10 +64,14 @@ def read(variable: Variable, *keys: x.Expr) -> x.Expr:
     return functools.reduce(get, keys, whole)
 
 
+def locate(variable: Variable, *keys: x.Expr) -> s.Place:
+    """Return the place of a variable, or of its entry for some keys."""
+    return s.Place(x.Global(variable.name, variable.type), tuple(map(s.Key, keys)))
+
+
 def assign(variable: Variable, value: x.Expr, *keys: x.Expr) -> s.Statement:
     """`variable[key]… := value`"""
-    base = x.Global(variable.name, variable.type)
-    return s.Assign(s.Place(base, tuple(map(s.Key, keys))), value)
+    return s.Assign(locate(variable, *keys), value)
 
 
 def internal(

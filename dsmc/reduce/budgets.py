@@ -8,6 +8,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, of_property, variables_in
+from dsmc.ir.build import locate
 from dsmc.ir.ops import Op
 
 #: Where a block ends, beside the names of the scopes that it may leave.
@@ -20,11 +21,6 @@ def most(budget: y.Variable) -> int:
     return budget.type.high
 
 
-def at(variable: y.Variable, *keys: x.Expr) -> s.Place:
-    """A place in a variable."""
-    return s.Place(x.Global(variable.name, variable.type), tuple(map(s.Key, keys)))
-
-
 def is_only_spent(system: y.System, budget: y.Variable) -> bool:
     """Is it whole at first, and looked at by nothing but actions that it makes possible, each of which
     spends of it once?
@@ -32,7 +28,7 @@ def is_only_spent(system: y.System, budget: y.Variable) -> bool:
     elsewhere = [e for prop in system.properties for e in of_property(prop)]
     elsewhere += [system.within, *(f.body for f in system.functions), *s.all_exprs(system.init)]
     first = [st for st in s.walk(system.init) if changes(st, budget.name)]
-    full = s.Assign(at(budget), x.Lit(most(budget), budget.type))
+    full = s.Assign(locate(budget), x.Lit(most(budget), budget.type))
     if budget.name in variables_in(elsewhere) or first != [full]:
         return False
     return all(

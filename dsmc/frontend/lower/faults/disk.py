@@ -8,7 +8,7 @@ from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, conj, get, read
+from dsmc.ir.build import apply, assign, conj, get, locate, read
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
@@ -166,11 +166,6 @@ def has_log(of: t.Type) -> bool:
     if isinstance(of, t.Map):
         return has_log(of.value)
     return isinstance(of, t.Seq) or (isinstance(of, t.VARIANTS) and any(map(has_log, t.parts(of))))
-
-
-def locate(variable: Variable, *keys: x.Expr) -> s.Place:
-    """Return the place of a variable's entry. The first key is the node."""
-    return s.Place(x.Global(variable.name, variable.type), tuple(map(s.Key, keys)))
 
 
 def _synced(variable: Variable, suffix: str) -> Variable:

@@ -14,11 +14,11 @@ import math
 from collections.abc import Callable
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.faults.disk import Disk, extends, locate
+from dsmc.frontend.lower.faults.disk import Disk, extends
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, get, read
+from dsmc.ir.build import assign, get, locate, read
 from dsmc.ir.faults import TORN
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
