@@ -15,6 +15,7 @@ from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import names as n
 from dsmc.ir import stmt as s
+from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
@@ -131,15 +132,13 @@ def _list_position_tests(system: System, action: Action) -> list[x.Expr]:
     """Return the generated conjuncts of a guard that test whether a thread has reached the action."""
     counters = {v.name for v in system.variables if v.purpose in (Purpose.COUNTER, Purpose.LOOP)}
     conjuncts = x.list_written_conjuncts(action.guard)
-    return [
-        part for part in conjuncts if _collect_variables([part]) & counters and not part.span.text
-    ]
+    return [part for part in conjuncts if variables_in([part]) & counters and not part.span.text]
 
 
 def _explain_no_arguments(system: System, action: Action) -> str:
     """Say what an action lacks if no values fit its parameters."""
     for param in action.params:
-        if _collect_variables((param.domain, param.where)).intersection(system.channels):
+        if variables_in((param.domain, param.where)).intersection(system.channels):
             return _IMPLICIT[Purpose.CHANNEL]
     filters = [join_lines(param.where.span) for param in action.params if not n.is_own(param.name)]
     return " and ".join(filter(None, filters)) or "needs a value for each parameter"
@@ -273,7 +272,7 @@ def _is_tick(origin: Origin) -> bool:
 
 def _describe_implicit(system: System, origin: Origin, part: x.Expr) -> str:
     """Describe a false condition that lowering has added, judging by the variables that it reads."""
-    variables = [system.variable(name) for name in sorted(_collect_variables([part]))]
+    variables = [system.variable(name) for name in sorted(variables_in([part]))]
     purposes = [variable.purpose for variable in variables]
     negated = isinstance(part, x.Apply) and part.op is Op.NOT
     if purposes == [Purpose.STATUS] and (texts := _FLAGS.get(variables[0].subject)):
@@ -320,7 +319,3 @@ def find_receipt(action: Action) -> s.Mark | None:
 
 def _make_conjunct(text: str, value: bool | None, why: Iterable[str] = ()) -> Data:
     return {"text": text, "value": value, "why": list(why)}
-
-
-def _collect_variables(expressions: Iterable[x.Expr]) -> set[str]:
-    return {part.name for e in expressions for part in x.walk(e) if isinstance(part, x.Global)}

@@ -21,7 +21,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
-from dsmc.ir.build import apply, assign, conj, default, disj, exists, me, of_role, read
+from dsmc.ir.build import apply, assign, conj, default, disj, exists, get, me, of_role, read
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import (
@@ -134,8 +134,7 @@ def grouped_type(said: t.Type, pattern: s.Pattern) -> t.Type:
 def select(groups: x.Expr, keys: tuple[x.Expr, ...]) -> x.Expr:
     """The collection for some values."""
     for key in keys:
-        assert isinstance(groups.type, t.Map)
-        groups = apply(Op.GET, groups, key, type=groups.type.value)
+        groups = get(groups, key)
     return groups
 
 

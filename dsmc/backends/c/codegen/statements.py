@@ -22,6 +22,7 @@ from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
 
@@ -305,11 +306,7 @@ class Statements:
 
 def _lasting(condition: x.Expr) -> x.Expr:
     """The part of a condition that stays true while the state changes."""
-    return x.conjunction([c for c in x.conjuncts(condition) if not _reads(c)])
-
-
-def _reads(e: x.Expr) -> bool:
-    return any(isinstance(part, x.Global) for part in x.walk(e))
+    return x.conjunction([c for c in x.conjuncts(condition) if not reads_state(c)])
 
 
 @cache_on_node
