@@ -308,6 +308,11 @@ def parts(type: Type) -> tuple[Type, ...]:
             return ()
 
 
+def list_key_types(of: Type) -> list[Type]:
+    """Return the key types of nested maps, the outermost first."""
+    return [of.key, *list_key_types(of.value)] if isinstance(of, Map) else []
+
+
 def inside(type: Type) -> Iterator[Type]:
     """The type, and all types inside it."""
     yield type

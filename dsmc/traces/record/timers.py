@@ -80,16 +80,12 @@ def list_countdowns(trace: TraceData, run: Execution) -> list[Countdown]:
     """Return the countdowns of all timers, in the order in which they begin."""
     countdowns: list[Countdown] = []
     for variable in list_ticking(run.system):
-        for keys in product(*map(t.values, _list_key_types(variable.type))):
+        for keys in product(*map(t.values, t.list_key_types(variable.type))):
             left = [count_ticks_left(read_entry(variable, keys, state)) for state in trace.states]
             moves = zip(run.steps, left, left[1:], strict=False)
             if not any(is_tick(step) and old < new for step, old, new in moves):  # not a clock
                 countdowns += _list_countdowns_of_entry(trace, run, variable, keys, left)
     return sorted(countdowns, key=lambda countdown: countdown.begun)
-
-
-def _list_key_types(of: t.Type) -> list[t.Type]:
-    return [of.key, *_list_key_types(of.value)] if isinstance(of, t.Map) else []
 
 
 def count_ticks_left(timer: Shown) -> int:

@@ -56,7 +56,7 @@ class TornDisk(Disk):
         """Return a choice for each key of the only page that may survive."""
         return [
             s.Pick(own(f"survivor{self._fresh.suffix()}"), key, x.whole(key))
-            for key in _list_key_types(of)
+            for key in t.list_key_types(of)
         ]
 
     def _mark_overwrite(self, statement: s.Assign) -> s.Statement:
@@ -117,13 +117,9 @@ def count_most_pages(program: Program) -> int:
     counts = [0]
     for variable in program.variables:
         if variable.storage is Storage.BUFFERED and variable.owner in tearing:
-            _node, *keys = _list_key_types(variable.type)
+            _node, *keys = t.list_key_types(variable.type)
             counts.append(math.prod(t.size(key) or 1 for key in keys))
     return max(counts)
-
-
-def _list_key_types(of: t.Type) -> list[t.Type]:
-    return [of.key, *_list_key_types(of.value)] if isinstance(of, t.Map) else []
 
 
 def _list_keys(place: s.Place) -> list[x.Expr]:
