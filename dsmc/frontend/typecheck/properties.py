@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
@@ -19,7 +19,7 @@ from dsmc.frontend.typecheck import (
     traffic,
     types,
 )
-from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope, locate_name
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
@@ -48,7 +48,7 @@ def check_property(scope: Scope, node: ast.Declaration, parsed: Parsed) -> list[
         return [_for_each_node(scope, one, role, parsed.doc(one)) for one in formulas]
     with scope.unit():
         made = _property(scope, node, parsed.doc(node))
-    return [] if made is None else [made.at(_name_of(node))]
+    return [] if made is None else [made.at(locate_name(node))]
 
 
 def _for_each_node(scope: Scope, node: ast.Formula, role: t.Role, doc: str) -> y.Property:
@@ -63,11 +63,6 @@ def _for_each_node(scope: Scope, node: ast.Formula, role: t.Role, doc: str) -> y
         made = replace(made, declared_in=role)
     every = x.Fold(x.Quantifier.FORALL, (binder,), made.expr, t.BOOL)
     return replace(made, expr=every.at(node.value.span))
-
-
-def _name_of(node: Node) -> Span:
-    name = getattr(node, "name", None)
-    return name.span if isinstance(name, ast.Ident) else node.span
 
 
 def _property(scope: Scope, node: ast.Declaration, doc: str) -> y.Property | None:

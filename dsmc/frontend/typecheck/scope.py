@@ -167,7 +167,7 @@ class Scope:
                 "D202",
                 name.span,
                 f"`{name.text}` is declared twice",
-                notes=(Note(_place(earlier.node), "first declared here"),),
+                notes=(Note(locate_name(earlier.node), "first declared here"),),
                 help="rename one of them",
             )
             return False
@@ -270,8 +270,10 @@ class Scope:
         if few and candidates and not help:
             help = f"the choices are {', '.join(f'`{one}`' for one in candidates)}"
         near = help[len("did you mean `") : -2]
-        if near in self.declared and _place(self.declared[near].node) is not NOWHERE:
-            notes = (Note(_place(self.declared[near].node), "a similar name is declared here"),)
+        if near in self.declared and locate_name(self.declared[near].node) is not NOWHERE:
+            notes = (
+                Note(locate_name(self.declared[near].node), "a similar name is declared here"),
+            )
         self.problems.add(
             "D201",
             span,
@@ -282,7 +284,7 @@ class Scope:
         )
 
 
-def _place(node: Node) -> Span:
+def locate_name(node: Node) -> Span:
     """Where the name of a declaration stands."""
     name = getattr(node, "name", None)
     return name.span if isinstance(name, ast.Ident) else node.span
