@@ -23,6 +23,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import (
     head_of,
+    split_place,
     variables_in,
 )
 from dsmc.ir.build import (
@@ -65,15 +66,6 @@ def make_set_type(type_: t.Type) -> t.Type:
     if isinstance(type_, t.Map):
         return t.Map(type_.key, make_set_type(type_.value))
     return t.Set(type_)
-
-
-def split_place(expr: x.Expr) -> tuple[x.Expr, tuple[x.Expr, ...]]:
-    """Split `base[a][b]` into `base` and `(a, b)`. Any other expression is a base without keys."""
-    match expr:
-        case x.Apply(Op.GET, (container, last_key)):
-            base, keys = split_place(container)
-            return base, (*keys, last_key)
-    return expr, ()
 
 
 def look_up(base: x.Expr, keys: Iterable[x.Expr]) -> x.Expr:

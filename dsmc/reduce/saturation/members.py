@@ -17,6 +17,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import (
+    split_place,
     variables_in,
 )
 from dsmc.ir.build import (
@@ -28,7 +29,7 @@ from dsmc.ir.build import (
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import fits
-from dsmc.reduce.saturation.facts import look_up, split_place, split_store
+from dsmc.reduce.saturation.facts import look_up, split_store
 
 Choice = TypeVar("Choice", y.Param, s.Pick)
 

@@ -25,6 +25,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import (
     reads_state,
+    split_place,
 )
 from dsmc.ir.build import (
     conj,
@@ -43,7 +44,6 @@ from dsmc.reduce.saturation.facts import (
     Facts,
     express_reaching,
     look_up,
-    split_place,
     split_store,
 )
 

@@ -17,9 +17,9 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import split_place
 from dsmc.ir.build import default
 from dsmc.ir.names import OPTIONAL
-from dsmc.ir.ops import Op
 from dsmc.ir.system import map_action, map_property
 from dsmc.ir.traversal import map_blocks
 from dsmc.reduce.symmetry.permute import has_symmetric_default
@@ -47,7 +47,7 @@ def list_asymmetric_locals(system: y.System) -> list[y.Variable]:
 
 def is_optional_local(e: x.Expr, system: y.System) -> bool:
     """Return whether an expression reads an option that stands for a local name."""
-    base, _ = _split_keys(e)
+    base, _ = split_place(e)
     return isinstance(base, x.Global) and base.name in y.Purpose.OPTIONAL.select(system.variables)
 
 
@@ -130,7 +130,7 @@ class _OptionalLocal:
 
     def _rewrite_reads(self, expression: x.Expr) -> x.Expr:
         """Replace each read of the local name by the content of its option."""
-        base, keys = _split_keys(expression)
+        base, keys = split_place(expression)
         is_variable = isinstance(base, x.Global) and base.name == self._name
         if not is_variable or len(keys) != self._key_count:
             return x.map_children(self._rewrite_reads, expression)
@@ -139,15 +139,6 @@ class _OptionalLocal:
         of = expression.type
         option = s.Place(self._replacement, tuple(map(s.Key, keys))).value
         return x.Cond(x.IsCase(option, _SOME), x.Field(option, _SOME, 0, of), default(of), of)
-
-
-def _split_keys(expression: x.Expr) -> tuple[x.Expr, list[x.Expr]]:
-    """Split `base[a][b]` into `base` and `[a, b]`."""
-    keys: list[x.Expr] = []
-    while isinstance(expression, x.Apply) and expression.op is Op.GET:
-        expression, key = expression.args
-        keys.insert(0, key)
-    return expression, keys
 
 
 def _count_keys(system: y.System, variable: str) -> int:
