@@ -114,15 +114,7 @@ def find_settled_class(report: Report) -> Settled | None:
 
     if not is_class_decided(report, expected):
         return None
-    return Settled(
-        folder=name_class_folder(report.job),
-        spec=report.system.title,
-        names=frozenset(),
-        assertions=False,
-        kept=frozenset(),
-        is_whole_folder=True,
-        source=report.job.path,
-    )
+    return _settle_folder(report, name_class_folder(report.job))
 
 
 def name_excuse_folder(report: Report) -> str:
@@ -137,8 +129,13 @@ def find_settled_excuses(report: Report) -> Settled | None:
         has_untraced = any(not e.counterexample and e.name not in accepted for e in result.excuses)
         if result.verdict is Verdict.UNKNOWN or result.excuse_doubt or has_untraced:
             return None
+    return _settle_folder(report, name_excuse_folder(report))
+
+
+def _settle_folder(report: Report, folder: str) -> Settled:
+    """Declare every old trace in a folder stale."""
     return Settled(
-        folder=name_excuse_folder(report),
+        folder=folder,
         spec=report.system.title,
         names=frozenset(),
         assertions=False,
