@@ -26,7 +26,6 @@ __getattr__ = forward(__name__, "dsmc.checker.comparison.cap.classes", "Finding"
 
 _HOLDS = Verdict.HOLDS
 _VIOLATED = Verdict.VIOLATED
-_UNKNOWN = Verdict.UNKNOWN
 
 
 class Kept(Frozen):

@@ -12,11 +12,9 @@ UNREADABLE, UNFIT, UNKNOWN = "D712", "D713", "D714"
 _UNDERLINED = 200
 
 
-def refuse(
-    source: Source, at: int, message: str, help: str = "", code: str = UNREADABLE
-) -> NoReturn:
+def refuse(source: Source, at: int, message: str, help: str = "") -> NoReturn:
     """End reading with a diagnostic that points at the line of an offset."""
-    raise Mistakes((Diagnostic(code, message, span_line(source, at), "", help),))
+    raise Mistakes((Diagnostic(UNREADABLE, message, span_line(source, at), "", help),))
 
 
 def span_line(source: Source, at: int) -> Span:

@@ -25,16 +25,6 @@ DIALECTS: dict[str, dict[str, Any]] = {
 }
 
 
-def render_for_python(trace: TraceData) -> str:
-    """ITF for `itf-py`, which makes a named tuple of each record and so needs Python identifiers."""
-    return render(trace, for_python=True)
-
-
-def render_strictly(trace: TraceData) -> str:
-    """ITF for every reader. The Rust crate `itf` accepts only strings in a state's `#meta`."""
-    return render(trace, for_python=True, is_strict=True)
-
-
 def render(
     trace: TraceData,
     *,

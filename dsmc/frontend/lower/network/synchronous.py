@@ -105,9 +105,7 @@ class Synchronous:
             return s.Require(x.FALSE)
         if self._depth > self._limit:
             return _build_error(self._limit)
-        return s.Choose(
-            tuple(self._handled(st, decl, fields, sender, to, handling) for st in steps)
-        )
+        return s.Choose(tuple(self._handled(st, fields, sender, to, handling) for st in steps))
 
     def _unless_down(self, sender: x.Expr) -> s.Block:
         """What the message set off may have stopped its own sender: then its code ends here."""
@@ -117,9 +115,8 @@ class Synchronous:
         return (s.If(x.negation(awake), (s.Leave(),)),)
 
     def _handled(
-        self, step: Step, decl: MessageDecl, fields: tuple[x.Expr, ...], sender: x.Expr,
-        to: x.Expr, handling: Handling,
-    ) -> s.Block:  # fmt: skip
+        self, step: Step, fields: tuple[x.Expr, ...], sender: x.Expr, to: x.Expr, handling: Handling
+    ) -> s.Block:
         """One handler, as a part of the sender's step."""
         suffix = self._fresh.suffix("s")
         step = _with_names_of_its_own(step, suffix)
