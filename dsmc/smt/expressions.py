@@ -10,6 +10,7 @@ from dsmc.base.aliases import forward
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
 from dsmc.smt import folds
 from dsmc.smt import scalar as sc
@@ -112,7 +113,7 @@ class Encoder(Context):
         self._tick()
         if OPS[e.op].lazy:
             return self._lazy(e, world)
-        within = _interval(e) if e.op is Op.IN else None
+        within = ends_of(e.args[1]) if e.op is Op.IN else None
         if within is None:
             return applied(self, e, tuple(self.value(a, world) for a in e.args))
         element, low, high = (self.value(a, world) for a in (e.args[0], *within))
@@ -163,19 +164,6 @@ class Encoder(Context):
 @functools.lru_cache(4096)
 def _names(e: x.Expr) -> tuple[str, ...]:
     return tuple(sorted(x.free_names(e)))
-
-
-def _interval(e: x.Apply) -> tuple[x.Expr, x.Expr] | None:
-    """The ends of `a..b`, of such a set that is a constant, and of all integers of a type."""
-    match e.args[1]:
-        case x.Lit(value, t.Set(t.Int())) if value and max(value) - min(value) + 1 == len(value):
-            return x.number(min(value)), x.number(max(value))
-        case x.Apply(Op.RANGE, (low, high)):
-            return low, high
-        case x.Apply(Op.ALL, (), t.Set(t.Int(low, high))):
-            return x.number(low), x.number(high)
-        case _:
-            return None
 
 
 __getattr__ = forward(__name__, "dsmc.smt.context", "Assuming", "Names")
