@@ -7,12 +7,12 @@ as nothing is reached that was not reached anyhow; but a run in which it never w
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.access import uses_enabled
+from dsmc.ir.access import looked_at, uses_enabled
 from dsmc.ir.protocol import Program, Step
 from dsmc.ir.temporal import conditions, has_next
 
@@ -25,7 +25,8 @@ def noticed(program: Program) -> set[str]:
     counts_steps = any(
         isinstance(p, y.Temporal) and has_next(p.formula) for p in program.properties
     )
-    read = _read([*asked, *_owed(program), program.within], program.functions)
+    functions = {function.name: function for function in program.functions}
+    read = set(looked_at([*asked, *_owed(program), program.within], functions))
     if counts_steps or uses_enabled(asked):
         return read | {variable.name for variable in program.variables}
     return read
@@ -53,17 +54,3 @@ def _owed(program: Program) -> Iterator[x.Expr]:
             if isinstance(step, Step) and step.receive:
                 yield from step.receive.expressions
             yield from (e for param in step.params for e in (param.domain, param.where))
-
-
-def _read(exprs: Iterable[x.Expr], functions: Sequence[y.Function]) -> set[str]:
-    """The variables that are read, in functions that are called, too."""
-    bodies = {function.name: function.body for function in functions}
-    found: set[str] = set()
-    waiting = list(exprs)
-    while waiting:
-        for part in x.walk(waiting.pop()):
-            if isinstance(part, x.Global):
-                found.add(part.name)
-            elif isinstance(part, x.Call) and part.function in bodies:
-                waiting.append(bodies.pop(part.function))
-    return found
