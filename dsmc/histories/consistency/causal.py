@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterable
 from itertools import pairwise
 
 from dsmc.histories import words
+from dsmc.histories.bit_sets import list_bits
 from dsmc.histories.budget import Budget
 from dsmc.histories.consistency.reads_from import Seen
-from dsmc.histories.consistency.relation import Relation, bits
+from dsmc.histories.consistency.relation import Relation
 from dsmc.histories.consistency.sources import for_some_source
 from dsmc.histories.model import Operations, Value
 from dsmc.histories.objects import Specification
@@ -109,7 +110,7 @@ def _causal(one: _History, budget: Budget) -> Verdict:
 def _overwritten(one: _History, co: Relation, read: int, write: int | None) -> Violated | None:
     """Did the read see a value although a later one is in its causal past?"""
     between = _others(one, co, read, write)
-    for other in bits(between):
+    for other in list_bits(between):
         if write is None:
             says = f"{_saw_initial(one, read)} {one.name(other)} is in its causal past."
             return _violated(one, "WriteCOInitRead", says, co.path(other, read))
@@ -138,7 +139,7 @@ def _convergent(one: _History, budget: Budget) -> Verdict:
     order = co.copy()
     for read, write in one.seen.source.items():
         budget.spend()
-        for other in bits(_others(one, co, read, write)):
+        for other in list_bits(_others(one, co, read, write)):
             cycle = _put_before(one, order, other, write, read)
             if cycle:
                 return _violated(
@@ -184,7 +185,9 @@ def _check_views(
                 one, cyclic, f"No single order explains the reads of session {session}.", cycle
             )
         for read in reads:
-            if one.seen.source[read] is None and (past := bits(_others(one, order, read, None))):
+            if one.seen.source[read] is None and (
+                past := list(list_bits(_others(one, order, read, None)))
+            ):
                 says = f"{_saw_initial(one, read)} {one.name(past[0])} comes before it."
                 return _violated(one, initial, says, order.path(past[0], read))
     return Holds()
@@ -200,7 +203,7 @@ def _grown(one: _History, order: Relation, reads: list[int], budget: Budget) -> 
             write = one.seen.source[read]
             if write is None:
                 continue
-            for other in bits(_others(one, order, read, write) & ~order.pasts[write]):
+            for other in list_bits(_others(one, order, read, write) & ~order.pasts[write]):
                 grew = True
                 cycle = _put_before(one, order, other, write, read)
                 if cycle:

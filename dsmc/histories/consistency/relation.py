@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Hashable
 
+from dsmc.histories.bit_sets import list_bits
 from dsmc.histories.verdict import Reason
 
 
@@ -41,9 +42,9 @@ class Relation:
 
     def _close(self, before: int, after: int) -> None:
         past, future = self.pasts[before] | 1 << before, self._futures[after] | 1 << after
-        for number in bits(future):
+        for number in list_bits(future):
             self.pasts[number] |= past
-        for number in bits(past):
+        for number in list_bits(past):
             self._futures[number] |= future
 
     def path(self, start: int, end: int) -> tuple[Reason, ...]:
@@ -65,13 +66,3 @@ def _walked(came: dict[int, tuple[int, Reason]], start: int, end: int) -> tuple[
         end, reason = came[end]
         found.append(reason)
     return tuple(reversed(found))
-
-
-def bits(mask: int) -> list[int]:
-    """The numbers whose bit is set."""
-    found = []
-    while mask:
-        low = mask & -mask
-        found.append(low.bit_length() - 1)
-        mask ^= low
-    return found

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.histories.bit_sets import list_bits
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import graph as edges
 from dsmc.histories.isolation.certain import DATA, ITEMS, against, certain
@@ -18,7 +19,6 @@ from dsmc.histories.isolation.graph import (
     returning,
     topological,
 )
-from dsmc.histories.isolation.polygraph import bits
 from dsmc.histories.verdict import Violated
 
 
@@ -67,7 +67,7 @@ def _fork(ways: _Ways, members: list[int], steps: list[Step], budget: Budget) ->
         origins = reach(ways.back, members, _bits_at(block, 1), ways.rank_back)
         for one in steps:
             here = _join_over_reads(ways.back, one[0], origins)
-            for number in bits(there[one[1]] & here):
+            for number in list_bits(there[one[1]] & here):
                 if block[number][3] != one[3]:
                     return _joined(ways.there, members, one, block[number])
     return None

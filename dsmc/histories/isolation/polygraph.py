@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from dsmc.base.frozen import Frozen
+from dsmc.histories.bit_sets import list_bits
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import graph as edges
 from dsmc.histories.isolation.dependencies import Form
@@ -167,7 +168,7 @@ class Polygraph:
             for node in nodes:
                 budget.spend()
                 above = self._mask[key] >> self._columns[node] + 1 << self._columns[node] + 1
-                for column in bits(above & ~self._later(key, node)):
+                for column in list_bits(above & ~self._later(key, node)):
                     other = self._node_at[column]
                     known = self._later(key, other) & self._bit(node)
                     if not known and self._matters(key, node, other):
@@ -203,14 +204,6 @@ def _open(facts: Facts, among: Collection[int] | None) -> dict[Value, list[int]]
     if among is not None:
         loose = {key: [node for node in nodes if node in among] for key, nodes in loose.items()}
     return {key: nodes for key, nodes in loose.items() if len(nodes) > 1}
-
-
-def bits(mask: int) -> Iterator[int]:
-    """The places of the ones."""
-    while mask:
-        low = mask & -mask
-        yield low.bit_length() - 1
-        mask ^= low
 
 
 def _numbered(open_: dict[Value, list[int]], order: list[int], form: Form) -> dict[int, int]:
