@@ -23,7 +23,7 @@ def test(emit: Expressions, e: x.Expr) -> str:
         case x.Apply(Op.AND):
             return _all(emit, x.conjuncts(e))
         case x.Apply(Op.OR):
-            return "(" + " or ".join(map(emit.test, _disjuncts(e))) + ")"
+            return "(" + " or ".join(map(emit.test, x.list_chain(e, Op.OR))) + ")"
         case x.Apply(Op.IMPLIES, (left, right)):
             with emit.knowing(left):
                 second = emit.test(right)
@@ -52,18 +52,6 @@ def _all(emit: Expressions, parts: list[x.Expr]) -> str:
             tests.append(emit.test(part))
             facts.enter_context(emit.knowing(part))
     return "(" + " and ".join(tests) + ")" if tests else "True"
-
-
-def _disjuncts(e: x.Expr) -> list[x.Expr]:
-    """The parts of an `or`, however many: Python nests parentheses two hundred deep only."""
-    parts, waiting = [], [e]
-    while waiting:
-        match waiting.pop():
-            case x.Apply(Op.OR, (left, right)):
-                waiting += [right, left]
-            case part:
-                parts.append(part)
-    return parts
 
 
 def _bit(emit: Expressions, e: x.Expr) -> str:

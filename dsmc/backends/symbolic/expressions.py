@@ -172,7 +172,7 @@ class Expressions:
         args = e.args
         if op in (Op.AND, Op.OR):
             connective = " and " if op is Op.AND else " or "
-            return f"({connective.join(map(self.write, _list_chain(e)))})"
+            return f"({connective.join(map(self.write, x.list_chain(e, e.op)))})"
         if op in (Op.ALL, Op.RANGE):
             return f"frozenset({self.list_elements(e, is_ordered=False)})"
         if op is Op.IN:
@@ -306,16 +306,3 @@ def _is_small_constant(domain: x.Apply | x.Lit) -> bool:
     return isinstance(domain, x.Lit) or (
         domain.op is Op.ALL and count_elements(domain) <= t.MAX_DENSE
     )
-
-
-def _list_chain(e: x.Apply) -> list[x.Expr]:
-    """Return the operands of a chain of one associative operator, which can have thousands."""
-    operands = []
-    waiting: list[x.Expr] = [e]
-    while waiting:
-        part = waiting.pop()
-        if isinstance(part, x.Apply) and part.op is e.op:
-            waiting += reversed(part.args)
-        else:
-            operands.append(part)
-    return operands
