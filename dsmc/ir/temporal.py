@@ -107,28 +107,24 @@ def list_conjuncts(formula: Formula) -> Iterator[Formula]:
 
 def has_next(formula: Formula) -> bool:
     """Does it count steps?"""
-    match formula:
-        case Now():
-            return False
-        case Next():
-            return True
-        case Not(of) | Always(of) | Eventually(of):
-            return has_next(of)
-        case Both(left, right) | Either(left, right) | Until(left, right):
-            return has_next(left) or has_next(right)
-        case _:
-            assert_never(formula)
+    return any(isinstance(part, Next) for part in _walk(formula))
 
 
 def conditions(formula: Formula) -> Iterator[Expr]:
     """The conditions of a formula, from left to right."""
+    return (part.expr for part in _walk(formula) if isinstance(part, Now))
+
+
+def _walk(formula: Formula) -> Iterator[Formula]:
+    """Yield a formula and all its parts, from left to right."""
+    yield formula
     match formula:
-        case Now(e):
-            yield e
+        case Now():
+            pass
         case Not(of) | Next(of) | Always(of) | Eventually(of):
-            yield from conditions(of)
+            yield from _walk(of)
         case Both(left, right) | Either(left, right) | Until(left, right):
-            yield from conditions(left)
-            yield from conditions(right)
+            yield from _walk(left)
+            yield from _walk(right)
         case _:
             assert_never(formula)
