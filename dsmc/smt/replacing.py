@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import operator
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, assert_never
 
@@ -40,10 +42,7 @@ class Mentions:
 
 def joined(sets: Iterable[int]) -> int:
     """All of some sets."""
-    found = 0
-    for one in sets:
-        found |= one
-    return found
+    return functools.reduce(operator.or_, sets, 0)
 
 
 class Replaced:
