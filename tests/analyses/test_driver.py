@@ -37,7 +37,7 @@ def check_shop(bug, **options):
     ("bug", "length"), [("keys_in_memory", 8), ("assume_paid", 5), ("reserve_again", 8)]
 )
 def test_each_defect_of_the_shop_is_found_with_a_shortest_run(bug, length, tmp_path):
-    for seed in range(5 if is_many_profile() else 2):
+    for seed in range(5 if is_many_profile() else 1):
         with pytest.raises(CodeMismatch) as caught:
             check_shop(bug, seed=seed, out=tmp_path)
         assert caught.value.trace.length == length

@@ -93,7 +93,7 @@ def labels_of(path: Path, most: int = 400) -> list[set[str]]:
     return [set(label.split("\n")) for _, label in graph.nodes(data="label")]
 
 
-@pytest.mark.parametrize("path", thin_out(MODELS, 3), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", thin_out(MODELS, 6), ids=lambda path: path.stem)
 def test_no_two_states_look_alike(path: Path) -> None:
     job = next(job for job in jobs_of(path) if f"{path.stem}-{job.name}" not in WIDE_MODELS)
     graph = state_graph(job, max_states=60)

@@ -128,7 +128,7 @@ def test_a_procedure_is_changed_wherever_it_is_called(spec: Callable[[str], Path
     assert [action.body for action in system.actions] == [(), ()]
 
 
-@pytest.mark.parametrize("path", thin_out(SPECS, 3, start=2), ids=lambda p: p.stem)
+@pytest.mark.parametrize("path", thin_out(SPECS, 6, start=2), ids=lambda p: p.stem)
 def test_mutations_of_shipped_specs_can_be_made(path: Path) -> None:
     """Each changes the program, which still compiles. One of each kind is tried, or all under `many`."""
     job = load(path)[0]

@@ -25,7 +25,7 @@ from dsmc.smt.proving import Prover
 from dsmc.smt.solving import Clock
 from dsmc.traces.render.text import render
 from tests.support import oracle, random_systems
-from tests.support.common import ROOT, small_jobs
+from tests.support.common import ROOT, small_jobs, thin_out
 from tests.support.encoding import CountedClock, compile_without_observers, limit_solver
 from tests.support.invariants import exhaust_memory_share
 from tests.support.results import get_notes as notes
@@ -74,7 +74,7 @@ SKIPPED = (
 )
 
 
-@pytest.mark.parametrize("job", small_jobs(25))
+@pytest.mark.parametrize("job", thin_out(small_jobs(25), 2))
 def test_models(job: Job) -> None:
     """With candidates of a sample of few states, so that many of them are wrong."""
     system = compile_without_observers(job)

@@ -17,7 +17,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from tests.support import agreement, encoding
-from tests.support.common import is_many_profile, system_of, words
+from tests.support.common import is_many_profile, system_of, thin_out, words
 from tests.support.engines import FINDERS, PROVERS, get_engine, list_found, run_engine
 from tests.support.generator.shapes.amounts import write_words
 from tests.support.meaning.compare import compare
@@ -81,7 +81,7 @@ def write_bounds(low, high):
 
 
 @pytest.mark.parametrize("shape", RANGES)
-@pytest.mark.parametrize("power", POWERS)
+@pytest.mark.parametrize("power", thin_out(POWERS, 2))
 def test_a_value_keeps_its_meaning_in_every_place(power, shape):
     low, high = RANGES[shape](1 << power)
     system = system_of(write_bounds(low, high) + PLACES)
@@ -158,7 +158,7 @@ def test_every_way_to_check_finds_the_violation(spec, way, bounds):
 
 
 @pytest.mark.parametrize("shape", ["unsigned", "signed"])
-@pytest.mark.parametrize("power", POWERS)
+@pytest.mark.parametrize("power", thin_out(POWERS, 2, start=1))
 def test_the_symbolic_engine_finds_a_single_value(spec, power, shape):
     low, high = RANGES[shape](1 << power)
     (job,) = load(

@@ -26,7 +26,14 @@ from dsmc.search.native import spill
 from dsmc.search.native.binding import Search
 from dsmc.search.native.compiled import describe_risk
 from tests.support import agreement, random_systems
-from tests.support.common import MODELS, TooLarge, compile_once, one_of_some_specs, system_of
+from tests.support.common import (
+    MODELS,
+    TooLarge,
+    compile_once,
+    one_of_some_specs,
+    system_of,
+    thin_out,
+)
 from tests.support.specs import GROWING, HARD, LARGE
 
 EXACT = SearchConfig(1)
@@ -75,7 +82,7 @@ def _assert_possible(machine: PythonMachine, run: Run) -> None:
         machine.expand(state, before, [])
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("manners", LARGE))
+@pytest.mark.parametrize("job", thin_out(one_of_some_specs("manners", LARGE), 2))
 def test_models(job: Job) -> None:
     assert_alike(compile_once(job))
 

@@ -21,7 +21,7 @@ from dsmc.engine.simulate import SCHEDULERS, Plan, simulate
 from dsmc.ir.system import APART, NoError, System
 from dsmc.released.search import explore
 from dsmc.search.native.binding import HitKind
-from tests.support.common import ROOT, if_many, is_many_profile, system_of
+from tests.support.common import ROOT, if_many, is_many_profile, system_of, thin_out
 from tests.support.miniature import THRESHOLDS
 
 FOLDER = Path(str(RUNTIME))
@@ -135,7 +135,7 @@ reachable all_ones { b and a[0] }
 @pytest.mark.parametrize("compiler", COMPILERS)
 @pytest.mark.parametrize(
     "flags",
-    [("-O2", "-march=native"), ("-O0",), *if_many(("-O2",))],
+    [("-O2", "-march=native"), *if_many(("-O0",), ("-O2",))],
     ids=" ".join,
 )
 @pytest.mark.parametrize("part", sorted({*PARTS, *SIMULATION}))
@@ -202,7 +202,7 @@ def test_sanitizers(name: str, sanitizer: str, tmp_path: Path, build_objects) ->
 
 @pytest.mark.slow
 @pytest.mark.skipif("gcc" not in COMPILERS, reason="there is no compiler with sanitizers")
-@pytest.mark.parametrize("name", SYSTEMS)
+@pytest.mark.parametrize("name", thin_out(SYSTEMS, 2))
 def test_sanitizers_of_random_runs(name: str, tmp_path: Path, build_objects) -> None:
     """They have nothing to say, and the runs are those of the reference."""
     system = SYSTEMS[name]()

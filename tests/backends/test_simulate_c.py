@@ -32,7 +32,7 @@ from dsmc.search import api
 from dsmc.search.native import simulation as in_c
 from dsmc.traces.runs.validate import validate
 from tests.support import random_specs, random_systems
-from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of
+from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of, thin_out
 from tests.support.processes import heed_interrupts, until, worked
 from tests.support.specs import HARD
 
@@ -119,7 +119,7 @@ def plans(runs: int, depth: int, seed: int) -> list[Plan]:
     return [*(Plan(runs, depth, seed, scheduler) for scheduler in SCHEDULERS), postponing]
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("random runs"))
+@pytest.mark.parametrize("job", thin_out(one_of_some_specs("random runs"), 2, start=1))
 def test_models(job: Job) -> None:
     assert sum(found.steps for found in assert_same(compile_once(job), *plans(2, 20, 1)))
 

@@ -69,7 +69,7 @@ SKIPPED = (
 )
 
 
-@pytest.mark.parametrize("job", thin_out(small_jobs(25), 2, start=1))
+@pytest.mark.parametrize("job", thin_out(small_jobs(25), 4, start=1))
 def test_models(job: Job) -> None:
     system = compile_without_observers(job)
     with skip_only(job, SKIPPED):

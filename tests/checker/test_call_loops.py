@@ -16,6 +16,7 @@ from dsmc.engine.sampling import list_nearest, sample_successors
 from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Overrides
 from dsmc.reports.commands.check import report_text
+from tests.support.common import if_many
 
 DESIGNS = Path(__file__).parents[1] / "data" / "calls"
 OPTIONS = Options(limits=Limits(states=1_000_000), hunt=False, threads=1, handler_coverage=False)
@@ -170,7 +171,10 @@ def test_resending_at_any_time_hides_no_violation(spec, claim):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["poller", "busy_server", "checkout", "status_poll", "job_poll"])
+@pytest.mark.parametrize(
+    "name",
+    ["poller", "busy_server", *if_many("checkout"), "status_poll", "job_poll"],
+)
 def test_a_correct_design_holds(name):
     assert list_failing(check(*load(DESIGNS / f"{name}.dsm"), OPTIONS)) == {}
 
@@ -178,7 +182,10 @@ def test_a_correct_design_holds(name):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "bug", "violated"),
-    [("status_poll", "FENCES=false", "agreed"), ("job_poll", "DURABLE=false", "all_done")],
+    [
+        ("status_poll", "FENCES=false", "agreed"),
+        *if_many(("job_poll", "DURABLE=false", "all_done")),
+    ],
 )
 def test_a_broken_design_is_violated(name, bug, violated):
     (job,) = load(DESIGNS / f"{name}.dsm", Overrides((bug,)))

@@ -15,7 +15,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.frontend.guarantees import find_subject, list_properties, state_guarantee
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import DECLARATIONS
-from tests.support.common import ROOT
+from tests.support.common import ROOT, thin_out
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -198,7 +198,14 @@ def test_a_fix_passes_without_a_remark(name):
 
 @pytest.mark.parametrize(
     "name",
-    [name for name, remark in REMARKS.items() if re.match("guarantee|no |faults|history", remark)],
+    thin_out(
+        [
+            name
+            for name, remark in REMARKS.items()
+            if re.match("guarantee|no |faults|history", remark)
+        ],
+        2,
+    ),
 )
 def test_writing_the_named_line_gives_a_violation(name):
     trial = run_trial(Spec(name, DESIGNS[name].read_text()), [LAWS["excuses"]], 0)

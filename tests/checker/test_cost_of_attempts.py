@@ -13,7 +13,7 @@ from dsmc.checker.run import runner
 from dsmc.checker.run.context import RunState
 from dsmc.checker.run.turns import SymbolicTurns
 from dsmc.reduce.plan import at_once
-from tests.support.common import ROOT, system_of
+from tests.support.common import ROOT, system_of, thin_out
 
 #: 4 ** 8 states, or 4 with reductions.
 COUNTERS = """role Worker[8] {
@@ -185,7 +185,7 @@ def test_only_wide_values_that_reach_a_history_are_charged(top, value, calls):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("digits", range(1, 10))
+@pytest.mark.parametrize("digits", thin_out(range(1, 10), 4))
 def test_amounts_of_any_size_in_a_history_need_few_states(digits):
     (job,) = load(ROOT / "bench/side_work/wide_transfer.dsm", Overrides((f"TOP={10**digits}",)))
     report = check(job, Options(threads=1))

@@ -8,6 +8,7 @@ from dsmc.checker.api import Options, check, load
 from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
+from tests.support.common import if_many
 
 DATA = Path(__file__).parents[1] / "data" / "retries"
 
@@ -37,8 +38,7 @@ def list_words(report):
         "commit_resend",
         "pool",
         "saga",
-        "saga TRIES=4 LOSSES=3",
-        "saga ORDERS=5",
+        *if_many("saga TRIES=4 LOSSES=3", "saga ORDERS=5"),
         "saga_one_service",
         "saga_stock",
     ],

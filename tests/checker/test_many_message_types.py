@@ -16,7 +16,14 @@ from dsmc.checker.options import Options
 from dsmc.ir import ops
 from dsmc.reduce.protocol import network
 from tests.support import agreement, random_specs
-from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of, unless_too_large
+from tests.support.common import (
+    ROOT,
+    compile_once,
+    one_of_some_specs,
+    system_of,
+    thin_out,
+    unless_too_large,
+)
 
 FEW = layout.MOST_NAMED + 2
 
@@ -101,7 +108,7 @@ def assert_lists_change_nothing(system):
         agreement.assert_agree(system, limit=300)
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("lists", 300))
+@pytest.mark.parametrize("job", thin_out(one_of_some_specs("lists", 300), 2))
 def test_code_that_keeps_collections_in_a_list_agrees_on_models(job):
     assert_lists_change_nothing(compile_once(job))
 

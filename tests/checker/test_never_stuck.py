@@ -15,6 +15,7 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.runs.validate import validate
+from tests.support.common import if_many
 from tests.support.generator.shapes.retries import write_retries_with_goal
 from tests.support.laws import stuck
 from tests.support.laws.subject import Spec
@@ -104,7 +105,7 @@ def test_threads_agree_with_brute_force(spec, second_worker, seed, reductions):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("law", ["stuck", "causes"])
-@pytest.mark.parametrize("name", ["orphan_lock", "short_watchdog", "stale_setting"])
+@pytest.mark.parametrize("name", [*if_many("orphan_lock"), "short_watchdog", "stale_setting"])
 def test_verdicts_and_sentences_agree_with_the_interpreter(law, name):
     outcomes = run_trial(Spec(name, DESIGNS[name]), [LAWS[law]], 0).outcomes[law]
     assert not [outcome for outcome in outcomes if outcome.differences]

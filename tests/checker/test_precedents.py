@@ -10,6 +10,7 @@ from dsmc.checker.plan import variants
 from dsmc.checker.verdicts import Evidence
 from dsmc.engine.stop import GROWS, states_limit
 from dsmc.frontend.project import Overrides
+from tests.support.common import thin_out
 from tests.support.generator import generate, load_text
 
 RESEND = """const N: 1..9 = 9
@@ -83,7 +84,7 @@ def test_an_instance_that_runs_out_of_work_is_tried_again():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("shape", ["resends", "queued voting", "retries", "heartbeats"])
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", thin_out(range(2), 2))
 def test_a_wrong_precedent_changes_no_verdict(shape, seed):
     text = generate(seed, [shape]).text
     kinds = frozenset(m.kind.name for m in program_of(load_text(text)).messages)

@@ -90,7 +90,7 @@ def test_known_verdicts(write, tmp_path, spec, constants, faults, declaration, s
     assert ("safety refinement" in result.note) == (steps is None)
 
 
-@pytest.mark.parametrize("seed", range(1_000 if is_many_profile() else 36))
+@pytest.mark.parametrize("seed", range(1_000 if is_many_profile() else 24))
 def test_random_pairs_agree_with_brute_force(write, seed):
     pair = draw_pair(seed)
     steps, job = (

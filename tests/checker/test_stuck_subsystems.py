@@ -7,7 +7,7 @@ import pytest
 from dsmc import Options, Overrides, check, load
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import Reductions
-from tests.support.common import ROOT
+from tests.support.common import ROOT, if_many, without_costly
 from tests.support.laws.stuck import decide_by_interpreter
 
 AT_ONCE = {"engine": "python", "reductions": Reductions(after=0)}
@@ -102,7 +102,7 @@ def test_random_subsystems_agree_with_the_interpreter(run, spec):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("is_strict", [False, True])
+@pytest.mark.parametrize("is_strict", [*if_many(False), True])
 def test_many_correct_sagas_get_only_the_note(run, is_strict):
     report = run(SAGA, "ORDERS=5", fail_on_caveats=is_strict)
     result = report.result("all_or_compensated_at_rest")
@@ -112,7 +112,7 @@ def test_many_correct_sagas_get_only_the_note(run, is_strict):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", BROKEN_SAGAS)
+@pytest.mark.parametrize("name", without_costly(BROKEN_SAGAS, "a repeat gets no reply"))
 def test_many_broken_sagas_are_reported(run, name):
     report = run(BROKEN_SAGAS[name], "ORDERS=5")
     result = report.result("all_or_compensated_at_rest")

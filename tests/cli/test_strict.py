@@ -13,7 +13,7 @@ import dsmc
 from dsmc.base.frozen import replace
 from dsmc.checker.verdicts import build_results
 from dsmc.engine.stop import states_limit
-from tests.support.common import ROOT
+from tests.support.common import ROOT, thin_out
 
 DATA = ROOT / "tests/data/strict"
 COUNTER = """
@@ -482,9 +482,12 @@ def test_the_models_of_the_guide_pass(run, name, monkeypatch):
     assert result.exit_code == 0, result.output
 
 
+CHANGES = sorted(path.stem for path in DATA.glob("checkout/changes/*"))
+
+
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("git"), reason="git applies the changes")
-@pytest.mark.parametrize("name", sorted(path.stem for path in DATA.glob("checkout/changes/*")))
+@pytest.mark.parametrize("name", thin_out(CHANGES, 4, start=2))
 def test_only_harmless_changes_to_a_checkout_design_pass(run, name):
     """The changes are model-labelled."""
     subprocess.run(["git", "apply", f"changes/{name}.patch"], cwd="checkout", check=True)

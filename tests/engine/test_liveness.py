@@ -20,7 +20,7 @@ from dsmc.search.temporal.api import check_temporal_in_python
 from dsmc.search.temporal.result import TemporalResult
 from dsmc.traces.replay import replay
 from tests.support import lassos
-from tests.support.common import ROOT, compile_once, system_of
+from tests.support.common import ROOT, compile_once, system_of, thin_out
 from tests.support.interrupts import interrupted
 from tests.support.liveness import (
     CORPUS,
@@ -59,7 +59,7 @@ def test_is_decided_alike_by_brute_force(job: Job) -> None:
     assert_agree(compile_once(job))
 
 
-@pytest.mark.parametrize("job", JOBS)
+@pytest.mark.parametrize("job", thin_out(JOBS, 2, start=1))
 def test_is_decided_alike_without_fairness(job: Job) -> None:
     assert_agree(compile_once(job), fair=False)
 

@@ -23,7 +23,7 @@ from dsmc.engine.simulate import Plan, simulate
 from dsmc.released.native_search import explore as in_c
 from dsmc.released.search import Explored, explore
 from dsmc.search.native.simulation import simulate as walk_in_c
-from tests.support.common import ROOT, system_of
+from tests.support.common import ROOT, if_many, system_of
 from tests.support.processes import heed_interrupts, holds, until, worked
 
 #: Of 40 bits, every one may be set: nobody sees the end of it.
@@ -77,9 +77,7 @@ def test_random_runs(walk: Callable[..., Any], text: str) -> None:
 
 
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
-@pytest.mark.parametrize(
-    "by", [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("by", [signal.SIGINT, *if_many(signal.SIGTERM)])
 @pytest.mark.parametrize("engine_", ["python", "c"])
 def test_interrupted(tmp_path: Path, text: str, by: signal.Signals, engine_: str) -> None:
     process = _check(tmp_path, text, "--engine", engine_)

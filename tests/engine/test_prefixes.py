@@ -27,7 +27,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.search.temporal.api import check_temporal_in_python
 from dsmc.search.temporal.native_builder import GraphBuilder
-from tests.support.common import compile_once, system_of
+from tests.support.common import compile_once, system_of, thin_out
 from tests.support.liveness import JOBS, live_specs
 from tests.support.liveness_c import assert_c_agrees, check_in_c, in_c
 
@@ -58,7 +58,7 @@ def assert_same(system: System) -> None:
     assert found == verdicts(system)
 
 
-@pytest.mark.parametrize("job", JOBS)
+@pytest.mark.parametrize("job", thin_out(JOBS, 2))
 def test_corpus(job: Job) -> None:
     assert_same(compile_once(job))
 

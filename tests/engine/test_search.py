@@ -15,7 +15,7 @@ import pytest
 
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.engine.outcome import Limits, Verdict
-from tests.support.common import ROOT, size, words
+from tests.support.common import ROOT, size, thin_out, words
 from tests.support.processes import heed_interrupts, until, worked
 from tests.support.specs import GROWING
 
@@ -417,7 +417,9 @@ def test_a_range_error_hides_what_comes_after(checked: Checked) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", ["two_phase_commit.dsm", "wal.dsm", "partition_handler.dsm"])
+@pytest.mark.parametrize(
+    "model", thin_out(["two_phase_commit.dsm", "wal.dsm", "partition_handler.dsm"], 3)
+)
 def test_same_output(model: str) -> None:
     """Byte for byte, whatever the hash seed; but for the times."""
     path = ROOT / "models" / model

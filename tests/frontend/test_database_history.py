@@ -11,7 +11,7 @@ from dsmc.checker.api import compile_job
 from dsmc.frontend.compile import warnings
 from dsmc.frontend.syntax import ast
 from dsmc.reports.acid import describe_acid
-from tests.support.common import words
+from tests.support.common import if_many, words
 from tests.support.laws.sentences.reading import confirm_sentences
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample
@@ -125,7 +125,10 @@ def test_verdict_and_headline(spec, name):
         assert [str(one) for one in confirm_sentences(job, trace) if one.differences] == []
 
 
-@pytest.mark.parametrize("name", ["phantom", "joined tables", "locking read", "late write"])
+@pytest.mark.parametrize(
+    "name",
+    ["phantom", *if_many("joined tables"), "locking read", "late write"],
+)
 def test_the_reference_interpreter_agrees(spec, name):
     outcome = compare(Sample(spec(CASES[name][0])))
     assert outcome.agrees, str(outcome)

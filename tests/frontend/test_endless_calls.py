@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc.checker.api import check, load
+from tests.support.common import thin_out
 from tests.support.meaning.compare import compare
 from tests.support.meaning.lowered import Lowered
 from tests.support.meaning.outcome import compare_graphs
@@ -27,7 +28,7 @@ def erase_numbers(valuation):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("form", "faults"), CASES)
+@pytest.mark.parametrize(("form", "faults"), thin_out(CASES, 2))
 def test_reused_numbers_give_the_runs_of_fresh_ones(form, faults):
     graphs = {}
     for endless in ("false", "true"):
@@ -38,7 +39,9 @@ def test_reused_numbers_give_the_runs_of_fresh_ones(form, faults):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("faults", ["", "restart Client at most 1"])
-@pytest.mark.parametrize("form", [form for form in FORMS if "TIMEOUT" not in FORMS[form][0]])
+@pytest.mark.parametrize(
+    "form", thin_out([form for form in FORMS if "TIMEOUT" not in FORMS[form][0]], 2)
+)
 def test_the_interpreter_reuses_numbers_in_the_same_way(form, faults):
     with open_text(write_bounded(form, faults, "true")) as sample:
         outcome = compare(sample, 20_000)

@@ -31,7 +31,7 @@ def crumpled(text: str) -> str:
     return "\n".join(line if "#" not in line else line.strip() for line in lines)
 
 
-@pytest.mark.parametrize("text", thin_out(TEXTS, 2), ids=thin_out(NAMES, 2))
+@pytest.mark.parametrize("text", thin_out(TEXTS, 4), ids=thin_out(NAMES, 4))
 def test_formatting_is_idempotent_and_keeps_meaning_and_comments(text: str) -> None:
     formatted = format_source("x.dsm", crumpled(text))
     before, after = parse(Source("x.dsm", crumpled(text))), parse(Source("x.dsm", formatted))

@@ -182,7 +182,7 @@ def describe(job):
     return [re.sub(r"imported[._]", "", line) for line in lines if not line.startswith("spec ")]
 
 
-@pytest.mark.parametrize("path", thin_out(SPECS, 3, start=1), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", thin_out(SPECS, 6, start=1), ids=lambda path: path.stem)
 def test_an_imported_example_is_lowered_to_the_same_system(path):
     importer = path.with_name("importer.dsm")
     texts = {importer: f'import "{path.name}" as imported\n{OTHER_NETWORK}'}

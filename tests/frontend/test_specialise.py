@@ -9,6 +9,7 @@ from dsmc.analyses.prove import prove
 from dsmc.checker.api import program_of
 from dsmc.frontend.lower import lower
 from dsmc.ir import stmt as s
+from tests.support.common import thin_out
 from tests.support.generator.shapes import designs
 from tests.support.laws.law import AGREES
 from tests.support.laws.specialising import compare_lowerings, lower_unspecialised
@@ -77,7 +78,7 @@ def test_a_database_has_only_the_code_of_its_isolation_level(level, rest, used):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(9))
+@pytest.mark.parametrize("seed", thin_out(range(9), 2, start=1))
 def test_generated_transactions_keep_their_steps(seed):
     rng = Random(seed)
     text = _CLERKS.format(

@@ -52,7 +52,7 @@ def assert_law(name, fault):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "fault", thin_out((name for name in FAULTS if name not in FORGING), 2, start=1)
+    "fault", thin_out((name for name in FAULTS if name not in FORGING), 4, start=1)
 )
 def test_reused_numbers_mean_fresh_ones(fault):
     assert_law("reused-numbers", fault)
@@ -61,14 +61,14 @@ def test_reused_numbers_mean_fresh_ones(fault):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
-    thin_out((name for name in FAULTS if name not in FORGING and TARGETS[name] != "asking"), 2),
+    thin_out((name for name in FAULTS if name not in FORGING and TARGETS[name] != "asking"), 4),
 )
 def test_a_timed_call_means_its_expansion(fault):
     assert_law("expanded-calls", fault)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("fault", thin_out(FAULTS, 2, start=1))
 def test_the_interpreter_agrees(fault):
     with open_text(write_spec(fault, 0)) as sample:
         outcome = compare(sample, 10_000)

@@ -13,6 +13,7 @@ from dsmc.engine.sampling import list_nearest
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import stmt as s
+from tests.support.common import thin_out
 from tests.support.laws.components import BUDGETS, compare_budgets, list_instances, set_budget
 from tests.support.laws.subject import Spec, open_subject
 from tests.support.laws.table import LAWS
@@ -55,7 +56,7 @@ def list_committed_faults(subject, budget):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("budget", [0, 1])
+@pytest.mark.parametrize("budget", thin_out([0, 1], 2))
 @pytest.mark.parametrize("case", CASES)
 def test_a_further_failure_keeps_every_kind_of_violation(case, budget):
     with open_subject(Spec(case, CASES[case][1] + PROPERTIES)) as subject:

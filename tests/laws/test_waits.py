@@ -13,7 +13,7 @@ from tests.support.specs.waits import TARGETS, write_spec
 
 
 @pytest.mark.parametrize(
-    "fault", thin_out((name for name in FAULTS if TARGETS[name] != "asking"), 2)
+    "fault", thin_out((name for name in FAULTS if TARGETS[name] != "asking"), 4)
 )
 def test_the_forms_mean_their_expansion(fault):
     text = write_spec(fault, 0).replace("not punctual", "")  # the expansion is of punctual threads
@@ -22,7 +22,7 @@ def test_the_forms_mean_their_expansion(fault):
     assert sum(outcome.agrees for outcome in trial.outcomes["expanded-waits"]) > 3
 
 
-@pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.parametrize("fault", thin_out(FAULTS, 2, start=1))
 def test_the_interpreter_agrees(fault):
     with open_text(write_spec(fault, 1)) as sample:
         outcome = compare(sample)

@@ -6,6 +6,7 @@ import pytest
 
 from dsmc.frontend.project import jobs_in
 from tests.reference import explore
+from tests.support.common import without_costly
 from tests.support.manual import EXAMPLES
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample, open_text
@@ -122,8 +123,14 @@ def test_every_model_in_the_manual(text):
             assert outcome.agrees, f"{job.name}: {outcome}"
 
 
+#: The interpreter needs seconds for each of these, and cheaper specs use the same components.
+COSTLY = """commit_cleanup expired_leader isolation lease_renew_forever order_service
+outbox_sequence_gap saga_barrier saga_publish_before_save semaphore_lost_wakeup stale_controller
+tcc_fence_deadlock"""
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", without_costly(NAMES, *COSTLY.split()))
 def test_shipped_specs(name):
     with open_shipped(name) as sample:
         outcome = compare(sample)

@@ -11,13 +11,13 @@ from dsmc.checker.api import Report, check
 from dsmc.frontend.project import Job
 from dsmc.traces.render import svg
 from tests.support import catalogue, golden
-from tests.support.common import MODELS, ROOT, jobs_of, small_jobs
+from tests.support.common import MODELS, ROOT, jobs_of, small_jobs, thin_out
 from tests.support.geometry import find_collisions
 from tests.support.headlines import list_undeclared_names
 from tests.support.laws.causes import confirm_report
 from tests.support.pictures.facts import find_falsehoods
 
-each_model = pytest.mark.parametrize("job", small_jobs(of=golden.may_be_violated))
+JOBS = small_jobs(of=golden.may_be_violated)
 
 
 @functools.lru_cache(maxsize=1)
@@ -35,7 +35,7 @@ def check_once(job: Job) -> Report:
 
 
 @pytest.mark.required
-@each_model
+@pytest.mark.parametrize("job", JOBS)
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     spec, _, name = request.node.callspec.id.partition("-")
     report = check_once(job)
@@ -50,7 +50,7 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     assert not changed, "run `make golden`, and look at what changed"
 
 
-@each_model
+@pytest.mark.parametrize("job", thin_out(JOBS, 4, start=2))
 def test_pictures_and_sentences_are_true(job: Job) -> None:
     report = check_once(job)
     for result in report.results:

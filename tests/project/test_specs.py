@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
 from dsmc.analyses.cap import cap
 from dsmc.checker.api import Options, check, load
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.frontend.project import Overrides
-from tests.support.common import MODELS, ROOT, SPECS
+from tests.support.common import MODELS, ROOT, SPECS, without_costly
 
 
 def explored(name: str, *constants: str) -> Statistics:
@@ -89,28 +87,21 @@ _AVAILABLE_WITHOUT_FAULTS = {
     "synchronous_backup",
     "tunable_register",
 }
-#: Specs whose plain check takes more than a second.
-LARGE = re.compile(
-    "etcd|isolation|concurrent|redlock|pbft|register|polling|async|broadcast_|_store|manager"
-    "|full_raft|multi_paxos|viewstamped|tendermint|percolator"
-    "|outbox_seq|before_save|fence|semaphore|renew|std_database|order_service"
-    "|expired_leader|commit_cleanup|stale_controller"
-)
-PLAIN = [
-    pytest.param(path, id=path.stem, marks=[pytest.mark.slow] if LARGE.search(path.stem) else [])
-    for path in sorted(ROOT.glob("specs/*.dsm"))
-]
+#: A plain check of each takes seconds, and their models are checked anyway.
+COSTLY = """concurrent_sagas etcd_election etcd_read_index isolation order_service pbft_view_change
+redlock saga_barrier semaphore_lost_wakeup tcc_fence_deadlock tendermint transaction_manager"""
+NAMES = sorted(path.stem for path in ROOT.glob("specs/*.dsm"))
 
 
-@pytest.mark.parametrize("path", PLAIN)
-def test_a_plain_check_of_a_corrected_design_passes_without_warnings(path) -> None:
-    (job,) = load(path)
+@pytest.mark.parametrize("name", without_costly(NAMES, *COSTLY.split()))
+def test_a_plain_check_of_a_corrected_design_passes_without_warnings(name) -> None:
+    (job,) = load(ROOT / f"specs/{name}.dsm")
     report = check(job)
     failed = [one.expected.split()[0] for one in report.unmet_expectations]
-    assert failed == REFUTED.get(path.stem, [])
+    assert failed == REFUTED.get(name, [])
     no_bridge = ["D812"] if failed == _RULED_OUT else []  # the default faults cannot form one
     # These specs leave partitions to their models, since most are then unavailable by design.
-    no_partition = ["D861"] if path.stem in _AVAILABLE_WITHOUT_FAULTS else []
+    no_partition = ["D861"] if name in _AVAILABLE_WITHOUT_FAULTS else []
     assert [warning.code for warning in report.warnings] == no_bridge + no_partition
 
 

@@ -194,7 +194,7 @@ def test_z3_rejects_lemmas_that_imply_too_little():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("job", thin_out(small_jobs(25), 2))
+@pytest.mark.parametrize("job", thin_out(small_jobs(25), 4))
 def test_small_models(job):
     system = compile_once(job)
     learnt = learn(system)

@@ -11,7 +11,7 @@ import pytest
 from tests.servers.etcd import CLIENTS, TTLS, collect_runs, count_events, explain_missing
 from tests.servers.etcd_client import Request
 from tests.servers.etcd_runs import OPERATIONS, TICKS_PER_LEASE
-from tests.support.common import ROOT
+from tests.support.common import ROOT, thin_out
 
 pytestmark = pytest.mark.slow
 
@@ -76,7 +76,10 @@ def test_a_real_server():
     assert_none_missing(collect_runs(seed=7, count=12))
 
 
-@pytest.mark.parametrize("mistake", MISTAKES)
+@pytest.mark.parametrize(
+    "mistake",
+    thin_out(MISTAKES, 2, start=1),
+)
 def test_a_mistake_in_the_model_is_caught(mistake, tmp_path):
     right, wrong = MISTAKES[mistake]
     text = (ROOT / "dsmc/frontend/prelude/std/store.dsm").read_text(encoding="utf-8")

@@ -54,6 +54,13 @@ def if_many(*cases: Any) -> tuple[Any, ...]:
     return cases if is_many_profile() else ()
 
 
+def without_costly(cases: Iterable[Any], *costly: Any) -> list[Any]:
+    """Return the cases of a sweep, but leave the named ones to `make test-many`."""
+    cases = list(cases)
+    assert all(case in cases for case in costly), "a costly case no longer exists"
+    return [case for case in cases if is_many_profile() or case not in costly]
+
+
 jobs_of = functools.cache(load)
 
 

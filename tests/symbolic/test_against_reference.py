@@ -31,10 +31,15 @@ CHOOSING = [name for name in SHIPPED if name[len("models/") :] in WITH_CHOICES.s
 COSTLY = {
     f"models/{name}"
     for name in (
+        "collaborative_document",
         "fifo_broadcast",
+        "fifo_broadcast_guarantees",
         "log_partition",
+        "order_service",
         "ot_editor",
         "saga_publish_before_save",
+        "task_reassignment",
+        "transaction_manager",
         "voting",
         "wal",
     )
@@ -63,7 +68,7 @@ def test_widening_proves_only_what_holds(limit, is_violated, monkeypatch):
     "seeds",
     [
         range(10),
-        pytest.param(range(10, 2_000 if is_many_profile() else 100), marks=pytest.mark.slow),
+        pytest.param(range(10, 2_000 if is_many_profile() else 50), marks=pytest.mark.slow),
     ],
     ids=["few", "more"],
 )

@@ -231,7 +231,7 @@ def test_an_operator_without_a_rule_is_declined(monkeypatch):
 
 @pytest.mark.parametrize(
     "seeds",
-    [range(6), pytest.param(range(6, 5_000 if is_many_profile() else 30), marks=pytest.mark.slow)],
+    [range(6), pytest.param(range(6, 5_000 if is_many_profile() else 16), marks=pytest.mark.slow)],
     ids=["few", "more"],
 )
 def test_generated_specs(seeds):

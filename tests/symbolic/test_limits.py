@@ -84,6 +84,7 @@ UNSUPPORTED = {
     "operation",
     [pytest.param(name, marks=[pytest.mark.slow] * ("close" in name)) for name in UNSUPPORTED],
 )
+@pytest.mark.usefixtures("early_open_loops")
 def test_an_unsupported_step_is_unknown_with_its_line(run, operation):
     report = run(UNSUPPORTED[operation] + "\ninvariant apart { x + y + n != TOP - 2 }", hunt=False)
     result = report.results[0]

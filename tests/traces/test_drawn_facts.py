@@ -33,7 +33,7 @@ SOURCES = {
         pytest.param("protocol", range(20 if is_many_profile() else 8), marks=pytest.mark.slow),
         pytest.param("timed", range(10), marks=pytest.mark.slow),
         pytest.param(
-            "tiny", range(1009, 1100 if is_many_profile() else 1040), marks=pytest.mark.slow
+            "tiny", range(1009, 1100 if is_many_profile() else 1025), marks=pytest.mark.slow
         ),
     ],
     ids=str,

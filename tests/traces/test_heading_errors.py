@@ -4,6 +4,7 @@ import pytest
 
 from dsmc.checker.api import load
 from dsmc.traces.formats import FORMATS
+from tests.support.common import thin_out
 from tests.support.engines import FINDERS, PROVERS, list_found, run_engine
 
 pytestmark = pytest.mark.quick
@@ -80,7 +81,7 @@ def test_every_engine_reports_it(spec, place, way):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("setting", SETTINGS)
-@pytest.mark.parametrize("place", MEMBERS)
+@pytest.mark.parametrize("place", thin_out(MEMBERS, 2))
 def test_with_other_networks_and_faults(spec, place, setting):
     render_error(run_engine(load_member(spec, place, setting), "symbolic"))
 

@@ -24,7 +24,7 @@ from dsmc.traces.minimal.order import rank, switches
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.runs.steps import steps_of
 from tests.support import lassos, random_systems
-from tests.support.common import ROOT, TooLarge, compile_once
+from tests.support.common import ROOT, TooLarge, compile_once, thin_out
 from tests.support.liveness import JOBS_WITH_LASSOS, list_expected_lassos, word_of
 
 PROPERTIES = (
@@ -87,7 +87,7 @@ test_random_systems = random_systems.test_of(
 )  # fmt: skip
 
 
-@pytest.mark.parametrize("job", JOBS_WITH_LASSOS)
+@pytest.mark.parametrize("job", thin_out(JOBS_WITH_LASSOS, 2))
 def test_lassos(job: Job) -> None:
     """The way into the round may change; that it is a fair run and breaks the property does not."""
     machine = PythonMachine(compile_once(job))

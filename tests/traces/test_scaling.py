@@ -15,6 +15,7 @@ from dsmc.ir.types import Role
 from dsmc.traces.runs.validate import validate
 from dsmc.traces.scaling import scale_up
 from dsmc.traces.scaling.groups import list_groupings
+from tests.support.common import thin_out
 from tests.support.laws.scaling import add_node
 from tests.support.laws.subject import Spec, open_subject
 
@@ -36,7 +37,7 @@ def prepare(path, nodes):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("nodes", [5, 7])
+@pytest.mark.parametrize("nodes", thin_out([5, 7], 2, start=1))
 @pytest.mark.parametrize("name", sorted(path.name for path in FOLDER.glob("*.dsm")))
 def test_a_run_that_does_not_replay_is_scaled_up(name, nodes):
     machine, number, trace = prepare(FOLDER / name, nodes)

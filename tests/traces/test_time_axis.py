@@ -269,8 +269,10 @@ invariant p { Store.runs <= 1 }""")
 @pytest.mark.parametrize(
     ("name", "bars"),
     [
-        ("ha_loop", {"ttl = 30, until t=30", "sleep 10, until t=10", "timeout 10, until t=20"}),
-        *if_many(("lease_election", {"leading = 20, due at t=20", "leading = 6"})),
+        *if_many(
+            ("ha_loop", {"ttl = 30, until t=30", "sleep 10, until t=10", "timeout 10, until t=20"}),
+            ("lease_election", {"leading = 20, due at t=20", "leading = 6"}),
+        ),
         ("etcd_lock", {"lease[Client.2] = 5, until t=5"}),
     ],
 )
