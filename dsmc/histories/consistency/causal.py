@@ -185,9 +185,9 @@ def _check_views(
                 one, cyclic, f"No single order explains the reads of session {session}.", cycle
             )
         for read in reads:
-            if one.seen.source[read] is None and (
-                past := list(list_bits(_others(one, order, read, None)))
-            ):
+            if one.seen.source[read] is not None:
+                continue
+            if past := list(list_bits(_others(one, order, read, None))):
                 says = f"{_saw_initial(one, read)} {one.name(past[0])} comes before it."
                 return _violated(one, initial, says, order.path(past[0], read))
     return Holds()
