@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -18,6 +19,7 @@ from unittest.mock import patch
 
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
 from dsmc import Limits, Options, Report, Verdict, check, load
+from dsmc.checker.cache import store
 from dsmc.checker.nested.purposes import REVIEWS
 from dsmc.checker.plan.schedule import Share, SideWorkKind, list_shares
 from dsmc.engine.stop import Cause
@@ -41,6 +43,8 @@ class Mechanism:
     states: int | None = None
     reductions: Reductions = Reductions()  # noqa: RUF009 - immutable
     is_strict: bool = False
+    #: Whether the row measures a second check, which finds the results of the first in the cache.
+    is_repeated: bool = False
 
 
 def _edit_schedule(*kinds: SideWorkKind, **fields: Any) -> dict[str, object]:
@@ -264,6 +268,17 @@ MECHANISMS = (
         is_strict=True,
     ),
     Mechanism(
+        "caching a search that was cut short",
+        {"dsmc.checker.review.excuses.stuck_readings._can_cache": lambda _: False},
+        Case(
+            "cancel_fence, checked again",
+            _BENCH / "side_work/cancel_fence.dsm",
+            body="expect all hold",
+        ),
+        states=1_000_000,
+        is_repeated=True,
+    ),
+    Mechanism(
         "specialised components",
         {
             "dsmc.frontend.lower.PASSES": tuple(
@@ -353,13 +368,17 @@ def disable(mechanism: Mechanism) -> Iterator[None]:
         yield
 
 
-def measure(name: str, seconds: float, prepared: Path, *, is_enabled: bool) -> Run:
+def measure(mechanism: Mechanism, seconds: float, prepared: Path, *, is_enabled: bool) -> Run:
     """Check a mechanism's model in a new process. The cache `prepared` holds only the compiled runtime."""
     spawn = multiprocessing.get_context("spawn")
-    with TemporaryDirectory(prefix="bench-") as folder, ProcessPoolExecutor(1, spawn) as pool:
+    pool = ProcessPoolExecutor(1, spawn, max_tasks_per_child=1)
+    with TemporaryDirectory(prefix="bench-") as folder, pool:
         cache = shutil.copytree(prepared, Path(folder, "cache"))
+        task = partial(_check, mechanism.name, seconds, Path(folder), is_enabled)
         with patch.dict(os.environ, DSMC_CACHE=str(cache)):
-            return pool.submit(_check, name, seconds, Path(folder), is_enabled).result()
+            if mechanism.is_repeated:
+                pool.submit(task).result()
+            return pool.submit(task).result()
 
 
 def _check(name: str, seconds: float, folder: Path, is_enabled: bool) -> Run:
@@ -373,8 +392,9 @@ def _check(name: str, seconds: float, folder: Path, is_enabled: bool) -> Run:
         reductions=mechanism.reductions,
         fail_on_caveats=mechanism.is_strict,
     )
+    cache = store.cache() if mechanism.is_repeated else None
     with nullcontext() if is_enabled else disable(mechanism):
-        report = check(job, options)
+        report = check(job, options, cache=cache)
     is_wrong = any(not surprise.unknown for surprise in report.surprises)
     decided = sum(result.verdict is not Verdict.UNKNOWN for result in report.results)
     return Run(

@@ -38,7 +38,7 @@ _NOTES = f"""\
 * The *lookahead* lets the search go on while it is paused for side work. It needs two idle cores, and
   shows in the states that are reached within the time limit.
 * *states* counts the largest search. The CPU time includes start-up and compiling the model; only the
-  runtime is cached."""
+  runtime is cached, unless a row says that the model is checked again."""
 
 
 def describe_difference(run: Run, other: Run) -> str:
@@ -73,7 +73,7 @@ def main() -> None:
     with TemporaryDirectory(prefix="bench-") as folder:
         prepare(Path(folder), _PREPARE_SECONDS)
         for mechanism in mechanisms:
-            run = partial(measure, mechanism.name, wanted.limit, Path(folder))
+            run = partial(measure, mechanism, wanted.limit, Path(folder))
             enabled, disabled = run(is_enabled=True), run(is_enabled=False)
             if enabled.is_wrong or disabled.is_wrong:
                 sys.exit(f"{mechanism.case.name}: wrong verdict")
