@@ -5,11 +5,10 @@ Most anomalies have several causes, and a run does not tell them apart. So a rep
 
 from __future__ import annotations
 
-from dsmc.ir.system import NoDeadlock, Property, Quiescent
+from dsmc.ir.system import NoDeadlock, Property
 from dsmc.traces.model import Trace
 
 _WITHOUT_DEADLOCK = "transfers"
-_WITHOUT_STUCK_RUN = "stuck_consumer"
 #: Related anomalies, and an example that avoids them. Each is the `name` of a `Diagnosis`.
 EXAMPLES = {
     (
@@ -57,7 +56,7 @@ EXAMPLES = {
 
 
 def find_example(prop: Property, trace: Trace) -> str | None:
-    """Return the example for a counterexample. There is none for an invariant, which may mean anything."""
+    """Return the example for a counterexample. A user's own condition may mean anything, so it has none."""
     if trace.diagnosis:
         for anomalies, example in EXAMPLES.items():
             if trace.diagnosis.name in anomalies:
@@ -65,6 +64,4 @@ def find_example(prop: Property, trace: Trace) -> str | None:
         return None
     if isinstance(prop, NoDeadlock):
         return _WITHOUT_DEADLOCK
-    if isinstance(prop, Quiescent) and trace.loop is not None:
-        return _WITHOUT_STUCK_RUN
     return None

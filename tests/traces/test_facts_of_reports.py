@@ -24,6 +24,15 @@ role Client { var done: bool = false
   on Yes when not answered { answered := true } }
 role Server[2] { on Ask { reply Yes } }
 quiescent p { Client.done }"""
+LOST_REQUEST = """message Ask
+message Poll
+role Client { on start { send Ask to Server }
+  timeout poll { send Poll to Server } }
+role Server { var asked: bool = false
+  on Ask { asked := true }
+  on Poll { skip } }
+faults { lose Ask at most 1 }
+never stuck p { Server.asked }"""
 BUFFER = """message Data(n: 5..6)
 history b: broadcast<5..6>
 role Sender { on start { b.send(5); send Data(5) to Site.2 } }
@@ -148,6 +157,18 @@ quiescent p { A.done }""")
     picture = trace.render("svg")
     assert "gave_up: false → true" in picture
     assert ">point of no return<" in picture
+
+
+def test_the_key_has_no_dot_for_a_point_of_no_return_that_has_no_circle():
+    trace, _ = draw(LOST_REQUEST)
+    assert trace.steps[trace.decisive].fault == "lose"
+    assert ">point of no return<" not in trace.render("svg")
+
+
+def test_a_loop_without_a_named_anomaly_gets_no_example(report):
+    output = report(LOST_REQUEST)
+    assert "stuck in a loop" in output
+    assert "dsmc examples" not in output
 
 
 def test_an_event_of_a_synchronous_receiver_belongs_to_that_node(report):

@@ -53,8 +53,10 @@ def add_key(body: Drawing, story: Story) -> Drawing:
 
 def _list_entries(body: Drawing, story: Story) -> Iterator[_Entry]:
     kinds = {kind for group in body.groups for kind in group.classes}
+    shapes = [shape for group in body.groups for shape in group.shapes]
+    circled = {shape.step for shape in shapes if isinstance(shape, Circle)}
     steps = [step for row in story.rows for step in row.steps]
-    if any(step.mark == "decisive" for step in steps):
+    if any(step.mark == "decisive" and step.number in circled for step in steps):
         meaning = "violation" if story.colour == RED else "last step"
         yield _Entry(
             "point of no return" if story.has_turning_point else meaning, _dot(story.colour)
