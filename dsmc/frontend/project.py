@@ -162,7 +162,7 @@ class _Loader:
                 "D708",
                 Span(parsed.source, 0, 0),
                 f"`{path}` declares nothing to check",
-                help=f"start with `spec {path.stem}`, or delete the file and run `dsmc new {path.stem}`",
+                help=f"add a role or a variable, or delete the file and run `dsmc new {path.stem}`",
             )
         if not models:
             jobs = [Job("", path, self._with_imports(path, parsed), extra, (), "")]
