@@ -149,7 +149,9 @@ def test_the_merged_graph_gives_the_verdict(run, name):
 @pytest.mark.slow
 def test_a_loop_at_the_bound_stays_undecided(run):
     text = SPINNER + "never stuck p { n == 2 }\nmodel bounded { explore while n == 0 }"
-    assert get_result(run(text, ONLY_MERGING)).word == "unknown"
+    report = run(text, ONLY_MERGING)
+    assert get_result(report).word == "unknown"
+    assert not list_merged_graphs(report)
 
 
 @pytest.mark.slow

@@ -126,10 +126,10 @@ def test_the_steps_are_omitted_before_the_diagram(run, monkeypatch):
         (UNGUARDED.replace("sold += 1", "assert false"), 8),
         (SPEC.replace("invariant once { Shop.sold < 2", "reachable more { Shop.sold > 2"), 12),
         (CRASH, 6),
-        (COMMIT.replace("stable commit_logged", "volatile commit_logged"), 34),
+        (COMMIT.replace("stable commit_logged", "volatile commit_logged"), 26),
         (UNSENT, 4),
     ],
-    ids=["condition", "handler", "assertion", "no run", "prevented", "erased", "unsent"],
+    ids=["condition", "handler", "assertion", "no run", "prevented", "crash", "unsent"],
 )
 def test_the_cause_is_marked_in_the_spec(run, text, line):
     write_design("a", text)
