@@ -79,10 +79,20 @@ settings.register_profile(
 settings.load_profile("dsmc")
 
 
-def pytest_collection_finish() -> None:
-    """Keep the garbage collector from scanning the collected tests and models again."""
+def _freeze_survivors() -> None:
+    """Collect the garbage, and keep the collector from scanning what is left again."""
     gc.collect()
     gc.freeze()
+
+
+def pytest_collection_finish() -> None:
+    """The collected tests and models last for the whole run."""
+    _freeze_survivors()
+
+
+def pytest_runtest_logfinish() -> None:
+    """What outlives a test is mostly cached for later ones. Its garbage is cheapest to find at once."""
+    _freeze_survivors()
 
 
 @pytest.hookimpl(tryfirst=True)

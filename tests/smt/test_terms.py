@@ -222,7 +222,6 @@ def test_terms_that_nobody_needs_are_not_kept() -> None:
         terms = [*flags, value, sc.at_most(value, 7), sc.same(value, 3)]
         return [weakref.ref(one) for one in terms]
 
-    gc.freeze()  # so that the collector need not scan what earlier tests have cached
     kept = asked()
     gc.collect()
     assert not any(one() for one in kept)

@@ -113,7 +113,6 @@ def test_python_overtakes_c_on_polyhedra(spec, monkeypatch, states, verdict):
 
 
 def test_the_states_of_a_paused_search_are_freed_with_it(spec, monkeypatch):
-    gc.freeze()  # so that the collector need not scan what earlier tests have cached
     monkeypatch.setattr(turns, "HEAD_START", 0.001)
     (job,) = load(spec(HEAD + STEPS))
     config = SearchConfig(threads=1, compiler="tcc", engine="symbolic", paused=PausedSearches())
