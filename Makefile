@@ -22,7 +22,7 @@ help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
 	@echo "make test            run the quick tests (about two minutes)"
 	@echo "make test-slow       run the other tests and models"
-	@echo "make test-all        run both (over an hour on two cores)"
+	@echo "make test-all        run both (up to an hour on two cores)"
 	@echo "make test-ci         run every other test function, with a share of its cases [SHARE=n]"
 	@echo "make test-changed    run the tests of the packages that you changed, for ten CPU minutes [BASE=commit]"
 	@echo "make test-times      run all tests, and record their CPU times for the budget of CI [TESTS=paths]"

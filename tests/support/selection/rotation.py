@@ -9,15 +9,15 @@ import zlib
 from collections import defaultdict
 from typing import NamedTuple
 
-#: The recorded CPU seconds of `make test` and `make test-ci` together. On the machine that recorded the
-#: times, that is about 35 minutes on two cores. Scale it after recording on another one.
-BUDGET = 3_600.0
+#: The recorded CPU seconds of `make test` and `make test-ci` together. It leaves room for two cores that
+#: are half as fast as those that recorded the times. Scale it after recording on another machine.
+BUDGET = 1_800.0
 #: A share may always take this long, so that the rotation stays short if the other tests grow.
-_SMALLEST_SHARE = 200.0
+_SMALLEST_SHARE = 100.0
 #: A case of fewer seconds is not worth leaving out.
-_CHEAP_SECONDS = 0.03
+_CHEAP_SECONDS = 0.015
 #: The budget counts this much for a case without a recorded time, which is about the mean.
-_UNRECORDED_SECONDS = 0.4
+_UNRECORDED_SECONDS = 0.15
 
 
 class Case(NamedTuple):
