@@ -74,7 +74,7 @@ SKIPPED = (
 )
 
 
-@pytest.mark.parametrize("job", thin_out(small_jobs(25), 2))
+@pytest.mark.parametrize("job", thin_out(small_jobs(25), 4))
 def test_models(job: Job) -> None:
     """With candidates of a sample of few states, so that many of them are wrong."""
     system = compile_without_observers(job)

@@ -253,7 +253,7 @@ role Graph {
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", thin_out(range(1, 13), 2, start=1))
+@pytest.mark.parametrize("seed", thin_out(range(1, 13), 2))
 def test_generated_specs_agree_with_an_unreduced_search(seed):
     trial = run_trial(
         Spec("generated", generate(seed).text), [LAWS["state-machine"], LAWS["probes"]]

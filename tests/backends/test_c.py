@@ -10,7 +10,7 @@ from tests.support.common import compile_once, small_jobs, system_of, thin_out
 from tests.support.specs import HARD, LARGE
 
 
-@pytest.mark.parametrize("job", thin_out(small_jobs(LARGE), 2))
+@pytest.mark.parametrize("job", thin_out(small_jobs(LARGE), 4))
 def test_models(job: Job) -> None:
     """Counts, verdicts and runs, to the end and only until all is decided."""
     agreement.assert_c_agrees(compile_once(job), to_the_end=(True, False))

@@ -29,7 +29,7 @@ STORES = ROOT / "tests" / "data" / "stores"
 DESIGNS = {
     "redo_log": 2,
     "undo_log": 1,
-    "shadow_paging": 5,
+    "shadow_paging": 10,
     "remote_clients": 3,
     "request_log": 1,
     "two_phase_commit": 7,

@@ -13,7 +13,7 @@ import dsmc
 from dsmc.base.frozen import replace
 from dsmc.checker.verdicts import build_results
 from dsmc.engine.stop import states_limit
-from tests.support.common import ROOT, thin_out
+from tests.support.common import ROOT, thin_out, without_costly
 
 DATA = ROOT / "tests/data/strict"
 COUNTER = """
@@ -474,8 +474,11 @@ def test_the_starter_passes(run):
     assert run("test locks.dsm --strict").exit_code == 0
 
 
+GUIDE_MODELS = sorted(path.name for path in ROOT.glob("models/guide/*.dsm"))
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("name", sorted(path.name for path in ROOT.glob("models/guide/*.dsm")))
+@pytest.mark.parametrize("name", without_costly(GUIDE_MODELS, "sharded_transfer.dsm"))
 def test_the_models_of_the_guide_pass(run, name, monkeypatch):
     monkeypatch.chdir(ROOT)
     result = run(f"test models/guide/{name} --strict")

@@ -90,7 +90,7 @@ def test_interrupted(tmp_path: Path, text: str, by: signal.Signals, engine_: str
 
 
 @pytest.mark.parametrize(
-    "text", [INITIAL, pytest.param(STEP, marks=pytest.mark.slow)], ids=["initial", "step"]
+    "text", [pytest.param(INITIAL, id="initial"), *if_many(pytest.param(STEP, id="step"))]
 )
 def test_no_memory(tmp_path: Path, text: str) -> None:
     """What the system refuses ends the search as a limit does."""
@@ -125,7 +125,7 @@ LIVE = (
 @pytest.mark.parametrize(
     "limits", [Limits(states=30_000), Limits(seconds=1.0)], ids=["states", "time"]
 )
-@pytest.mark.parametrize("engine_", ["python", "c", "auto"])
+@pytest.mark.parametrize("engine_", ["python", *if_many("c"), "auto"])
 def test_whole_runs(tmp_path: Path, text: str, limits: Limits, engine_: str) -> None:
     """Of what was not seen nothing is said, and nothing is said to be vacuous."""
     path = tmp_path / "many.dsm"

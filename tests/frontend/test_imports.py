@@ -211,9 +211,8 @@ COMMANDS = [
     "check --coverage --threads 1",
     "tolerate --threads 1",
     "cap --threads 1",
-    "classify --threads 1",
     "simulate --runs 20 --seed 1",
-    "prove -k 1",
+    *if_many("classify --threads 1", "prove -k 1"),
 ]
 
 

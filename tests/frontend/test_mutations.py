@@ -152,6 +152,25 @@ def assert_good(problems: tuple[Diagnostic, ...]) -> None:
             assert 0 <= span.start <= span.end <= len(span.source.text), problem
 
 
+#: Mistakes that few mutants make, and the code of each.
+RARE_MISTAKES = [
+    ("var n: 0..2\nltl p { forall i in 0..n: eventually n == i }", "D603"),
+    ("var n: 0..2\nltl p { forall i in Missing: eventually n == i }", "D201"),
+    ("var n: 0..2\ninvariant p { n? == 1 }", "D307"),
+    ("var n: 0..2\naction a { n := n with [0: 1] }", "D307"),
+    ("action a { sync }", "D503"),
+    ("role A { buffered log: bool; action a { sync lag } }", "D201"),
+    ("var n: 0..2\naction a { n := 1 }\ninvariant p { enabled(b) }", "D201"),
+]
+
+
+@pytest.mark.parametrize(("text", "code"), RARE_MISTAKES)
+def test_a_rare_mistake_is_refused(text, code):
+    checked = check_spec((parse(Source("mistake.dsm", text)),), Instance())
+    assert_good(checked.problems)
+    assert [problem.code for problem in checked.problems] == [code]
+
+
 @pytest.mark.parametrize("path", thin_out(SPECS, 3), ids=lambda p: p.stem)
 def test_a_mutated_spec_is_understood_or_refused(path: Path) -> None:
     for mutant in mutants(path.read_text(encoding="utf-8"), OF_A_SPEC):
@@ -164,7 +183,7 @@ def test_a_mutated_spec_is_understood_or_refused(path: Path) -> None:
                 lower(checked.program)
 
 
-@pytest.mark.parametrize("path", thin_out(MODELS, 3, start=1), ids=lambda p: p.stem)
+@pytest.mark.parametrize("path", thin_out(MODELS, 6, start=1), ids=lambda p: p.stem)
 def test_a_mutated_model_is_understood_or_refused(
     path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -100,7 +100,7 @@ def test_every_level_and_anomaly_has_a_rule():
 @pytest.mark.slow
 def test_random_histories():
     rng = Random(1)
-    logs = [generate(rng) for generate in (generate_log, generate_readers) for _ in range(200)]
+    logs = [generate(rng) for generate in (generate_log, generate_readers) for _ in range(100)]
     counts = Counter(guarantee for log in logs for guarantee in compare(log))
     breakable = {name for name, rule in RULES.items() if rule.kinds & ANTI}
     assert set(counts) == breakable

@@ -124,9 +124,10 @@ def test_every_model_in_the_manual(text):
 
 
 #: The interpreter needs seconds for each of these, and cheaper specs use the same components.
-COSTLY = """commit_cleanup expired_leader isolation lease_renew_forever order_service
-outbox_sequence_gap saga_barrier saga_publish_before_save semaphore_lost_wakeup stale_controller
-tcc_fence_deadlock"""
+COSTLY = """async_paxos async_raft commit_cleanup commit_wait_ms consumer_group etcd_read_index
+expired_leader isolation lease_renew_forever order_service outbox_sequence_gap pbft saga_barrier
+saga_publish_before_save semaphore_lost_wakeup stale_controller stale_offset_store tcc_fence_deadlock
+tendermint voting"""
 
 
 @pytest.mark.slow

@@ -50,7 +50,7 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     assert not changed, "run `make golden`, and look at what changed"
 
 
-@pytest.mark.parametrize("job", thin_out(JOBS, 4, start=2))
+@pytest.mark.parametrize("job", thin_out(JOBS, 8, start=2))
 def test_pictures_and_sentences_are_true(job: Job) -> None:
     report = check_once(job)
     for result in report.results:

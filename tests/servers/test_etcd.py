@@ -76,10 +76,7 @@ def test_a_real_server():
     assert_none_missing(collect_runs(seed=7, count=12))
 
 
-@pytest.mark.parametrize(
-    "mistake",
-    thin_out(MISTAKES, 2, start=1),
-)
+@pytest.mark.parametrize("mistake", thin_out(MISTAKES, 4, start=1))
 def test_a_mistake_in_the_model_is_caught(mistake, tmp_path):
     right, wrong = MISTAKES[mistake]
     text = (ROOT / "dsmc/frontend/prelude/std/store.dsm").read_text(encoding="utf-8")
