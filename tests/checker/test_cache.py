@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import platformdirs
 import pytest
 from click.testing import CliRunner
 
@@ -341,6 +342,8 @@ def test_where_it_is(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.delenv("DSMC_CACHE")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     assert home() == tmp_path / "dsmc"
+    monkeypatch.delenv("XDG_CACHE_HOME")
+    assert home() == platformdirs.user_cache_path("dsmc", appauthor=False)
     monkeypatch.setenv("DSMC_CACHE", "")
     assert home() is None
 

@@ -161,6 +161,7 @@ RARE_MISTAKES = [
     ("action a { sync }", "D503"),
     ("role A { buffered log: bool; action a { sync lag } }", "D201"),
     ("var n: 0..2\naction a { n := 1 }\ninvariant p { enabled(b) }", "D201"),
+    ("var n: 0..2\naction a { n := 1 }\nscenario s { b }", "D201"),
 ]
 
 
