@@ -16,7 +16,7 @@ from tests.support.common import ROOT
 from tests.support.warm import serve_commands
 
 #: CI runs the commands of this release for every commit, and those of the earlier ones in shares.
-NEWEST = "release_2e621c92"
+NEWEST = "release_fe982d26"
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
