@@ -51,6 +51,11 @@ CORRECTED = {
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
         Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),
     ),
+    "0.13.0: `time_format` drops the zone": Fault(
+        "analyses/conformance/test_time_formats.py"
+        "::test_a_format_gives_the_same_instant_as_the_shape[UTC]",
+        Edit("analyses.conformance.reading.times", "leap_seconds - offset", "leap_seconds"),
+    ),
     "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
         "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
         Edit("checker.plan.variants", "if not combined.may_hide_range_error():", "if True:"),

@@ -50,15 +50,23 @@ _BRACKETED = re.compile(
     r"^( ?[AP]M)? ?[(\[]([A-Z]{0,3} ?[-+][\d:]+|[A-Z]{2,4}T|(?!UTC|ETC)\w+/.*)\)?$"
 )
 
+#: A directive of `strptime` with its modifiers. The group is its letter, or the second sign of `%%`.
+_DIRECTIVE = re.compile(r"%[-_0^#:EO]*(.)")
+_YEAR_DIRECTIVES = frozenset("YyGCcxDF")
+_OFFSET = r"(?P<sign>[-+])(?P<hours>[01]?\d|2[0-3])(?::?(?P<minutes>[0-5]\d))?"
+_ZONE_NAME = r"[A-Za-z][A-Za-z_/]*"
+#: What `%Z` may stand for, such as `GMT+2`, `CET` or `+03`. The last may touch other letters.
+_ZONE_SPELLINGS = (f"{_ZONE_NAME} ?{_OFFSET}", _ZONE_NAME, _OFFSET, "(?i)UTC|GMT")
+#: Replaces the zone in both the format and the text.
+_PLACEHOLDER = "\0"
+
 
 def parse_time(value: object, format: str = "", zones: Mapping[str, float] = ZONES) -> float:
     """Parse a timestamp by a unit, by a `strptime` format, or by its shape. Raises `LineError`."""
     text = as_text(value).strip()
-    with suppress(ValueError, OverflowError):
+    with suppress(ValueError, OverflowError, re.error):  # the last for a format such as `%c %Y`
         if format and format not in UNITS:
-            if "%f" in format:
-                text = re.sub(r"(?<=[.,]\d{6})\d+", "", text)  # `%f` stops at microseconds
-            return _count_seconds(datetime.strptime(text, format))  # noqa: DTZ007
+            return _parse_by_format(text, format, zones)
         if not format and (compact := _COMPACT.match(text)):
             fraction = text[compact.end() :] or "0"
             text = compact.expand(r"\1-\2-\3 \4:\5:\6.") + fraction
@@ -81,6 +89,63 @@ def _scale(number: float, unit: str) -> float:
     return number
 
 
+def _parse_by_format(text: str, format: str, zones: Mapping[str, float]) -> float:
+    """Parse a text by a `strptime` format. Raises `ValueError`, or `LineError` for an unknown zone.
+
+    The result must equal that of `_parse_by_shape` on every machine. So `strptime` is left neither to
+    supply the year, for which it takes 1900 or refuses the date, nor to read the name of a zone.
+    """
+    directives = set(_DIRECTIVE.findall(format))
+    if directives.isdisjoint(_YEAR_DIRECTIVES):
+        format = f"%Y {format}"
+        text = f"{DEFAULT_DATE.year} {text}"
+    if "f" in directives:
+        text = re.sub(r"(?<=[.,]\d{6})\d+", "", text)  # `%f` stops at microseconds
+    if format.endswith("%z"):
+        text = re.sub(r"[-+]\d\d$", r"\g<0>00", text)  # `%z` needs the minutes
+    leap_seconds = 0
+    if "%M:%S" in format:
+        text, leap_seconds = re.subn(":59:60", ":59:59", text)
+
+    if "Z" not in directives:
+        return _count_seconds(datetime.strptime(text, format)) + leap_seconds  # noqa: DTZ007
+    time, zone = _split_off_zone(text, format)
+    offset = 0 if time.tzinfo else _find_offset(zone.upper(), zones)
+    return _count_seconds(time) + leap_seconds - offset
+
+
+def _split_off_zone(text: str, format: str) -> tuple[datetime, str]:
+    """Return the time in a text, and the part of the text that `%Z` stands for. Raises `ValueError`.
+
+    `strptime` accepts only the names of UTC and of this machine's zone, and ignores their offsets. So each
+    part that looks like a zone is taken out in turn, until the rest fits the format.
+    """
+    if len(text) > _LONGEST:
+        raise ValueError(text)
+    format = _DIRECTIVE.sub(lambda match: _PLACEHOLDER if match[1] == "Z" else match[0], format)
+    for spelling in _ZONE_SPELLINGS:
+        candidates = list(re.finditer(spelling, text))
+        for zone in reversed(candidates):  # the zone usually comes last
+            rest = text[: zone.start()] + _PLACEHOLDER + text[zone.end() :]
+            with suppress(ValueError):
+                return datetime.strptime(rest, format), zone[0]  # noqa: DTZ007
+    raise ValueError(text)
+
+
+def _find_offset(zone: str, zones: Mapping[str, float]) -> float:
+    """Return the seconds by which a zone, given in capitals, is east of UTC. Raises `LineError`."""
+    if zone in ("", "UTC", "GMT", "Z"):
+        return 0
+    if zone in zones:
+        return 3600 * zones[zone]
+    if offset := re.fullmatch(f"[A-Z]* ?{_OFFSET}", zone):
+        seconds = 3600 * int(offset["hours"]) + 60 * int(offset["minutes"] or 0)
+        return -seconds if offset["sign"] == "-" else seconds
+    key = zone if zone.isalpha() else f'"{zone}"'
+    help = f"give its hours east of UTC in the rules file, such as `zones.{key} = -6`"
+    raise LineError(BAD_TIME, f"the time zone `{zone}` is unknown or ambiguous", help, zone)
+
+
 def _parse_by_shape(text: str, zones: Mapping[str, float]) -> float:
     """Parse a text with a time of day in it. Raises `ValueError`, or `LineError` for an unknown zone."""
     if len(text) > _LONGEST:
@@ -95,10 +160,7 @@ def _parse_by_shape(text: str, zones: Mapping[str, float]) -> float:
 
     # Adding the seconds separately admits leap seconds, and lets lines share a parsed minute.
     minute, zone = _parse_minute(date.strip(), clock, rest)
-    if zone and zone not in zones:
-        help = f"give its hours east of UTC in the rules file, such as `zones.{zone} = -6`"
-        raise LineError(BAD_TIME, f"the time zone `{zone}` is unknown or ambiguous", help, zone)
-    return minute + float(f"{seconds}.{fraction}") - 3600 * zones.get(zone, 0)
+    return minute + float(f"{seconds}.{fraction}") - _find_offset(zone, zones)
 
 
 @lru_cache(maxsize=64)
