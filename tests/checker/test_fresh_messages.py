@@ -64,6 +64,30 @@ never stuck agree { Copy.version == Source.version and not Copy.is_out }
     ),
     "one node has no way out": ONE_WAY.partition("}\nnever stuck")[0]
     + "  never stuck agree { version == writes }\n}\n",
+    # The two chunks would merge into one, which the store accepts.
+    "copies merge in a queue": """message Beat
+message Chunk fifo
+message End fifo
+message Result(ok: bool) fifo
+role Client {
+  var busy: bool = false
+  var done: bool = false
+  timeout upload when not busy and not done {
+    busy := true; send Chunk to Store; send Chunk to Store; send End to Store
+  }
+  on Result(ok) { done := ok; busy := false }
+  timeout heartbeat { send Beat to Store }
+}
+role Store {
+  var chunks: 0..2 = 0
+  var has_heard: bool = false
+  on Beat { has_heard := not has_heard }
+  on Chunk { chunks := min(chunks + 1, 2) }
+  on End { reply Result(chunks == 1); chunks := 0 }
+}
+faults { duplicate Chunk }
+never stuck agree { Client.done and Store.has_heard }
+""",
     # A `Beat(1)` that arrives late is never received.
     "the goal reads the network": ROUNDS + "never stuck agree { network.len == 0 }",
 }

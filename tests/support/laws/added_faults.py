@@ -6,8 +6,9 @@ from dsmc import Mistakes
 from dsmc.checker.api import program_of
 from dsmc.ir import types as t
 from dsmc.ir.protocol import NetworkKind
-from dsmc.ir.system import Temporal
+from dsmc.ir.system import Temporal, is_never_stuck
 from tests.support.laws.faults import join_lines, list_lines
+from tests.support.laws.fresh_messages import WAYS, prove
 from tests.support.laws.law import AGREES, Law, differ, skip
 from tests.support.laws.subject import get_verdict, identify
 from tests.support.meaning.outcome import describe_rejection
@@ -42,6 +43,36 @@ def add_faults(subject, rng):
                 yield skip("no verdict to compare")
             else:
                 yield differ("a fault hides a run", f'{result.name} with --faults "{faults}"')
+
+
+def add_copies_to_stuck_design(subject):
+    """The proof by fresh messages accepts no stuck design to which an unlimited `duplicate` was added.
+
+    A check of a small spec never gets to that proof, so this calls it directly. A brute-force search cannot
+    be its oracle here, because that would merge the same copies.
+    """
+    results = subject.report.results
+    stuck = [r.name for r in results if is_never_stuck(r.prop) and r.steps is not None]
+    queued = [m for m in program_of(subject.job).messages if m.network is NetworkKind.FIFO]
+    if not (stuck and queued):
+        return
+    declared = [line.text for line in list_lines(subject.job)]
+    for message in queued:
+        faults = join_lines((*declared, f"duplicate {message.kind.name}"))
+        try:
+            found = prove(subject.load(faults=faults), WAYS["in Python"])
+        except Mistakes as mistakes:
+            yield skip(describe_rejection(mistakes))
+            continue
+        if found and not set(stuck).isdisjoint(found.proved):
+            yield differ("a fault hides a stuck state", f'with --faults "{faults}"')
+        else:
+            yield AGREES
+
+
+def _apply(subject, rng):
+    yield from add_faults(subject, rng)
+    yield from add_copies_to_stuck_design(subject)
 
 
 def _draw_lines(program, rng, has_lasso):
@@ -88,7 +119,7 @@ LAWS = (
     Law(
         "added-fault",
         "No counterexample or witness disappears when a fault is added.",
-        add_faults,
+        _apply,
         max_skipped=0.3,
         reads_traces=False,
     ),

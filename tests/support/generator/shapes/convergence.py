@@ -1,7 +1,7 @@
 """Replicas that gossip their version forever, with a `never stuck` goal. Many of the designs are flawed.
 
 The flaws are those that the proof by fresh messages could miss: only a fault, a plain action or an old
-message leads to the goal, or an old message does harm.
+message leads to the goal, an old message does harm, or merged copies in a queue invent a way out.
 """
 
 _MERGE = "version := max(version, n)"
@@ -42,6 +42,9 @@ def write_convergence(rng):
     # Under duplicates, equal messages merge, which keeps a larger design within reach of brute force.
     if "duplicate" not in faults[0] and (has_hub or top > 1 or rng.random() < 0.4):
         faults.append("duplicate")
+    has_queue = form == "global" and top == 1 and not has_hub and rng.random() < 0.3
+    if has_queue:
+        faults = rng.choice(([], [], ["duplicate Chunk"], ["duplicate State"]))
     lines = [
         "spec convergence",
         f"message State(version: 0..{top})",
@@ -51,7 +54,10 @@ def write_convergence(rng):
     ]
     if has_hub:
         lines.append(_write_hub(rng, top))
-    if form == "global":
+    if has_queue:
+        lines.append(_write_upload(rng))
+        lines.append(f"never stuck agree {{ Client.done and {_GOALS[0]} }}")
+    elif form == "global":
         lines.append(f"never stuck agree {{ {rng.choice(_GOALS)} }}")
     elif form == "guarantee":
         lines += ["history b: broadcast<1..1>", "guarantee reliable(b) never stuck"]
@@ -106,6 +112,25 @@ def _write_gossip(rng, targets):
     if rng.random() < 0.5:
         return f"{head} gossip when {when} {{ broadcast State(version) to {targets} }}"
     return f"{head} gossip(peer in {targets}) when {when} {{ send State(version) to peer }}"
+
+
+def _write_upload(rng):
+    """A client retries an upload on a FIFO link. The store expects a certain number of chunks."""
+    chunks = "send Chunk to Store; " * rng.choice((1, 2, 2))
+    return f"""message Chunk fifo
+message End fifo
+message Result(ok: bool) fifo
+role Client {{
+var busy: bool = false
+var done: bool = false
+timeout upload when not busy and not done {{ atomic {{ busy := true; {chunks}send End to Store }} }}
+on Result(ok) {{ atomic {{ done := ok; busy := false }} }}
+}}
+role Store {{
+var chunks: 0..2 = 0
+on Chunk {{ chunks := min(chunks + 1, 2) }}
+on End {{ atomic {{ reply Result(chunks == {rng.choice((1, 1, 2))}); chunks := 0 }} }}
+}}"""
 
 
 def _write_hub(rng, top):
