@@ -85,6 +85,8 @@ class Job(Frozen):
     asked: tuple[AskedProperty, ...] = ()
     #: The expressions of `--show`.
     shown: tuple[str, ...] = ()
+    #: See `Program`.
+    disabled_shortcuts: frozenset[str] = frozenset()
 
     @property
     def all_files(self) -> tuple[Parsed, ...]:

@@ -506,6 +506,10 @@ class Program(Frozen):
     #: False to abstract unbounded channels without the rule for backlogs, for checkpoints up to 0.9.0.
     drains_backlogs: bool = True
     call_instances: tuple[CallInstance, ...] = ()
+    #: The names of the shortcuts that are switched off, to compare with the plain meaning.
+    disabled_shortcuts: frozenset[str] = frozenset()
+    #: What `list_features` has found at the start of lowering.
+    features: frozenset[str] | None = None
 
     @property
     def folds_conditions(self) -> bool:

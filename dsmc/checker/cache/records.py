@@ -35,7 +35,8 @@ def identify_check(job: Job, options: Options) -> tuple[object, ...]:
     texts = tuple((source.name, source.text) for source in sources)
     limits = Limits(options.limits.states)
     options = replace(options, limits=limits, threads=0, workers=0, cluster="")
-    return os.fspath(job.path), job.name, texts, job.instance, job.expectations, options
+    model = job.name, job.instance, job.expectations, job.disabled_shortcuts
+    return os.fspath(job.path), texts, model, options
 
 
 def store_record(store: Store, key: str, record: object) -> None:

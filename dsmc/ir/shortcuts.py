@@ -1,0 +1,99 @@
+"""The table of shortcuts: each place outside `reduce/` that omits, merges or moves behaviour.
+
+Example: a node runs `log := 1; cache := 1`. A crash between the two statements leaves the same state as a
+crash after the step, so lowering omits that crash point. But if the step handles a synchronous message,
+its sender goes on in between, and the argument fails.
+
+Every engine searches what a shortcut leaves, so comparing engines cannot find a mistake in one. A row
+therefore lists the features (see `features.py`) for which its argument holds, and the shortcut declines a
+program with any other. It lists those too, so that a test can tell when a new feature is in neither list.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from dsmc.base.frozen import Frozen
+from dsmc.ir.features import list_features, name_fault_forms
+from dsmc.ir.protocol import Program
+
+
+class Shortcut(Frozen):
+    """What a shortcut leaves out, why that is safe, and the features for which it is."""
+
+    name: str
+    #: The module that takes it, relative to `dsmc`.
+    module: str
+    omits: str
+    argument: str
+    allows: frozenset[str]
+    #: The features that break the argument, or for which nobody has made it.
+    declines: frozenset[str] = frozenset()
+    #: False if a spec cannot be checked without it. Otherwise `disabled_shortcuts` of a job can name it.
+    has_switch: bool = True
+
+    def applies(self, program: Program, despite: Iterable[str] = ()) -> bool:
+        """Return whether the shortcut may be taken in a program.
+
+        A caller names a declined feature in `despite` if it has shown that the feature cannot meet the
+        code at hand. For example, a synchronous message does not concern a step that cannot receive it.
+        """
+        if self.name in program.disabled_shortcuts:
+            return False
+        return list_features(program) <= self.allows.union(despite)
+
+
+# ---------------------------------------------------------------- groups of features
+# These are written out, and not derived from the language. Add a feature to a group only after checking
+# the argument of every row that names the group.
+
+STOPPING_FAULTS = name_fault_forms("crash", "restart", "outage", "byzantine", "cascade") | {
+    "between steps",
+    "with torn writes",
+    "together",
+    "forging",
+    "replaying",
+    "from start",
+}
+MESSAGE_FAULTS = name_fault_forms(
+    "lose", "duplicate", "reorder", "corrupt", "delay", "omit send", "omit receive"
+)
+LINK_FAULTS = name_fault_forms("partition", "flap") | {"servers", "asymmetric", "heals"}
+TIMING_FAULTS = name_fault_forms("slow", "pause", "drift")
+CODE_FAULTS = name_fault_forms("fail", "lose reply of", "mutate", "misconfigure")
+NETWORKS = frozenset(
+    {"unordered", "fifo", "synchronous", "lossy", "signed", "counted", "fair", "delay bound"}
+)
+STORAGE = frozenset(
+    {"var", "volatile", "stable", "buffered", "ghost", "local", "control", "internal"}
+)
+HOOKS = frozenset({"start", "on crash", "on restart"})
+CODE = frozenset(
+    {"handler", "quorum handler", "action", "process", "lock", "component", "remote call"}
+)
+TIME = frozenset({"timer", "deadline", "clock", "detector"})
+#: The properties that depend only on which states are reachable, and on which steps are enabled there.
+STATE_PROPERTIES = frozenset(
+    {"Invariant", "Reachable", "Quiescent", "NoDeadlock", "Fires", "Law", "NoError", "Assertion"}
+) | {"never stuck", "guarantee", "enabled", "network"}
+#: What also depends on the way from one state to another.
+RUN_PROPERTIES = frozenset(
+    {"Transition", "Temporal", "Scenario", "refines", "next", "strong fair", "explore while", "log"}
+)
+
+_FAULTS = STOPPING_FAULTS | MESSAGE_FAULTS | LINK_FAULTS | TIMING_FAULTS | CODE_FAULTS
+#: All the groups.
+REVIEWED = _FAULTS | NETWORKS | STORAGE | HOOKS | CODE | TIME | STATE_PROPERTIES | RUN_PROPERTIES
+
+# ---------------------------------------------------------------- crashes and lost replies
+
+# ---------------------------------------------------------------- remote calls
+
+# ---------------------------------------------------------------- copies of messages
+
+# ---------------------------------------------------------------- components and time
+
+# ---------------------------------------------------------------- the search plan
+
+#: Every row above.
+SHORTCUTS = tuple(row for row in globals().values() if isinstance(row, Shortcut))
