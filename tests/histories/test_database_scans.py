@@ -10,9 +10,9 @@ import pytest
 
 from dsmc.backends.python.events import Emitted
 from dsmc.backends.python.wide import build_machine
+from dsmc.backends.python.worlds import make_world
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.ir.evaluate import evaluate
-from dsmc.traces.explanation.why import make_world
 from tests.support.common import words
 from tests.support.laws.sentences.reading import confirm_sentences
 

@@ -11,6 +11,7 @@ from tests.support.meaning.sample import open_text
 #: The specs in `tests/data/laws/disagreements/` on which a law once failed.
 DISAGREEMENTS = [
     ("needs", "needs_range_error"),
+    ("internal-errors", "fifo_saga"),
     ("property", "observer_selection"),
     ("side-check", "observer_side_check"),
     ("resume", "observer_side_check"),

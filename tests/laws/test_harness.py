@@ -4,6 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from dsmc.base.defects import STRICT
+from dsmc.traces.explanation.why import Why
 from tests.support.laws import corpus
 from tests.support.laws.__main__ import MOST_FURTHER_SPECS, list_tasks, main, parse_arguments
 from tests.support.laws.law import AGREES, Law, skip
@@ -59,6 +61,23 @@ def test_an_exception_fails(run_law):
     code, output = run_law(Law("planted", "A claim.", lambda *_: (1 // n for n in [0])))
     assert code == 1
     assert "ZeroDivisionError" in output
+
+
+def test_a_contained_error_fails_on_a_spec_that_is_too_large_for_other_laws(monkeypatch):
+    def explain(*_):
+        raise KeyError
+
+    monkeypatch.delenv(STRICT)
+    monkeypatch.setattr(Why, "explain", explain)
+    text = """
+        var count: 0..5000 = 0
+        action tick when count < 5000 { count += 1 }
+        invariant small { count < 2 }
+        invariant bounded { count <= 5000 }
+    """
+    trial = run_trial(Spec("planted", text), [LAWS["order"], LAWS["internal-errors"]])
+    assert "order" not in trial.outcomes
+    assert {difference.kind for _, difference in trial.list_failures()} == {"contained error D847"}
 
 
 def test_too_many_skips_fail(run_law):

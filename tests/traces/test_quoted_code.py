@@ -3,10 +3,10 @@
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.worlds import make_world
 from dsmc.checker.api import Options, check, load
 from dsmc.traces.explanation.crashes import describe_pending, list_prevented_steps
 from dsmc.traces.explanation.replays import Replays
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.blocked import blocked, describe_idle_node
 

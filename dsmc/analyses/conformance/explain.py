@@ -21,13 +21,14 @@ from dsmc.analyses.explorer.guards import explain_conjunct
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.python.events import Envelope, MessageEvent
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.limits import poll
 from dsmc.frontend.lower.network.fifo import QUEUES
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World, evaluate, members
+from dsmc.ir.evaluate import evaluate, members
 from dsmc.ir.execute import Ends, Interpreter, update_variable
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import MESSAGE
@@ -83,7 +84,6 @@ class Explainer(Interpreter[_Execution]):
         super().__init__(MAX_ROUNDS)
         self._system = relaxed
         self._nodes = t.NodeId(relaxed.roles)
-        self._functions = {function.name: function for function in relaxed.functions}
 
         last_state = machine.decode(run.states[-1])
         self._state = {variable.name: t.default(variable.type) for variable in relaxed.variables}
@@ -170,7 +170,7 @@ class Explainer(Interpreter[_Execution]):
                     self._guess_messages(param.type), self._list_sent_messages(param.type)
                 )
             else:
-                domain = evaluate(param.domain, World(self._functions, self._state), names)
+                domain = evaluate(param.domain, make_world(self._system, self._state), names)
                 values = members(param.domain.type, domain)
             for value in values:
                 yield from self._list_arguments(rest, {**names, param.name: value})
@@ -201,7 +201,7 @@ class Explainer(Interpreter[_Execution]):
                 yield address_message(record, self._nodes, sender, receiver, payload)
 
     def _evaluate(self, e: x.Expr, at: _Execution) -> Value:
-        return evaluate(e, World(self._functions, at.state), at.names)
+        return evaluate(e, make_world(self._system, at.state), at.names)
 
     def execute(self, statement: s.Statement, at: _Execution) -> Ends[_Execution]:
         """A range error ends only its own path. Nothing matters after the last line."""
@@ -254,7 +254,7 @@ class Explainer(Interpreter[_Execution]):
 
     def require(self, condition: x.Expr, at: _Execution) -> _Execution:
         """Note each false conjunct as an obstacle, and go on."""
-        world = World(self._functions, at.state)
+        world = make_world(self._system, at.state)
         for conjunct in x.conjuncts(condition):
             explanation = explain_conjunct(self._system, at.origin, conjunct, world, at.names)
             if not explanation or explanation["value"]:
@@ -269,7 +269,7 @@ class Explainer(Interpreter[_Execution]):
         return at
 
     def _object_to_true(self, condition: x.Expr, at: _Execution) -> _Execution:
-        why = Why(World(self._functions, at.state)).explain(condition, at.names, wanted=True)
+        why = Why(make_world(self._system, at.state)).explain(condition, at.names, wanted=True)
         return at.add_obstacle(_FALSE_CONDITION, describe_inline(why) or "another branch is taken")
 
     def _execute_mark(self, mark: s.Mark, at: _Execution) -> _Execution:

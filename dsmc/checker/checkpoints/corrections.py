@@ -14,6 +14,7 @@ from itertools import product
 from dsmc.backends.c.codegen.support import list_expressions
 from dsmc.backends.choices import may_count_beyond_32_bits
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.checkpoints import lost_paths, lost_self_loops, overflows, spellings
 from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
@@ -41,7 +42,7 @@ from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.histories.observing.database.cycles import SEARCH_RULES
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import FALSE, TRUE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
 from dsmc.ir.names import HOST
@@ -369,10 +370,9 @@ def _has_undefined_start(_: Job, system: System) -> bool:
     if not conditions:
         return False
     machine = PythonMachine(system)
-    functions = {function.name: function for function in system.functions}
     try:
         for state, condition in product(machine.starts, conditions):
-            evaluate(condition, World(functions, machine.decode(state)))
+            evaluate(condition, make_world(system, machine.decode(state)))
     except RangeError:
         return True
     return False

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
@@ -39,11 +40,11 @@ class StateExpression:
         with question.locate_errors():
             named_property = _compile_property(job, system, question)
             extended, self.expr = named_property or _compile_value(job, system, question)
-        self._functions = extended.functions_by_name
+        self._extended = extended
         #: A system without crashes does not store who is up, but the expression may ask.
         self._all_up = {f"{role.name}.{UP}": (True,) * role.size for role in system.roles}
 
-        read = looked_at([self.expr], self._functions)
+        read = looked_at([self.expr], extended.functions_by_name)
         #: The variables of the system on which the value depends.
         self.variables = [name for name in read if _is_stored_alike(name, system, extended)]
         unavailable = set(read).difference(self.variables, self._all_up)
@@ -52,7 +53,8 @@ class StateExpression:
 
     def build_world(self, state: Values) -> World:
         """Return the environment in which to evaluate `expr` for a state."""
-        return World(self._functions, self._all_up | {name: state[name] for name in self.variables})
+        values = {name: state[name] for name in self.variables}
+        return make_world(self._extended, self._all_up | values)
 
 
 def _expand_stars(system: System, text: str) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import stmt as s
@@ -14,7 +15,7 @@ from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
 from dsmc.ir.names import written
 from dsmc.traces.explanation.cone import Cone
-from dsmc.traces.explanation.why import decide, make_world
+from dsmc.traces.explanation.why import decide
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.steps import steps_of
 from dsmc.traces.wording.forever import UNFAIR

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.backends.python.machine import TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of, looked_at, of_property
-from dsmc.ir.evaluate import World
 from dsmc.ir.temporal import Now
 from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.accesses import Values, list_reads
@@ -28,7 +28,7 @@ class Cone:
         self._variables = _find_influences(system, prop)
         #: For each role that the claims read, the numbers of the nodes that they read.
         self._nodes: dict[object, set[int]] = {}
-        world = World(system.functions_by_name, state or {})
+        world = make_world(system, state)
         conditions = [claim.formula.expr for claim in claims if isinstance(claim.formula, Now)]
         for condition in conditions:
             for read in list_reads(condition, world, {}):

@@ -10,6 +10,7 @@ from itertools import count, pairwise
 
 from dsmc.backends.python.events import Described
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.engine.machine import State
 from dsmc.ir import stmt as s
@@ -20,7 +21,6 @@ from dsmc.ir.ops import RangeError
 from dsmc.reduce.delays.step import TICKS_IN_REACH
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import Goal
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.minimal.budget import TICKS, Budget, Spent, weigh_state
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.following import Path

@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 
 from dsmc.backends.python.events import Received
+from dsmc.backends.python.worlds import make_world
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -22,7 +23,6 @@ from dsmc.traces.explanation.absences import Absences, link_withheld
 from dsmc.traces.explanation.frontier import MessagePart, NeededMessages, NeededValues
 from dsmc.traces.explanation.relevance import Criterion, list_awaited
 from dsmc.traces.explanation.steps import find_test, has_effects, locate_own_part
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.accesses import Access, Evaluation, Location, Tracer, list_reads
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.code import is_quotable

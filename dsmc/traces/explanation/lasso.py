@@ -6,11 +6,11 @@ import enum
 from collections.abc import Iterator
 from typing import NamedTuple, assert_never
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.aliases import forward
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression
 from dsmc.ir import temporal as f
-from dsmc.ir.evaluate import World
 from dsmc.ir.expr import Apply, Expr, Let, Lit, Local, substitute, walk
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op
@@ -188,7 +188,7 @@ class _Refuter(Lasso):
 
     def _explain(self, now: f.Now, state: Values) -> tuple[Fact, ...]:
         """Return why a condition is false, leaving out the bare fact that it is."""
-        world = World(self._functions, state)
+        world = make_world(self._system, state)
         facts: list[Fact] = []
         for fact in Why(world).explain(_bind(now.expr), {}):
             match fact:

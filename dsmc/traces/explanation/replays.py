@@ -12,6 +12,7 @@ from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.events import Received
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
@@ -19,7 +20,6 @@ from dsmc.ir.types import Value
 from dsmc.traces.explanation.continuation import Continuation, has_failure, identify_code
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.explanation.waits import list_waits
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.changes import changes
 from dsmc.traces.record.data import Change, Message, Thread, TraceData

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from dsmc.backends.python.events import Described, Event, Recorded, Sent, Stopped
 from dsmc.backends.python.machine import TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
@@ -21,7 +22,7 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.waits import Attempt, Wait, list_attempts, list_waits
-from dsmc.traces.explanation.why import Names, is_bound, make_world
+from dsmc.traces.explanation.why import Names, is_bound
 from dsmc.traces.record.accesses import (
     Access,
     Location,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple, TypeAlias, TypeGuard
 
+from dsmc.base.aliases import forward
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression, list_syntax
 from dsmc.ir import expr as x
@@ -13,7 +14,6 @@ from dsmc.ir.elimination.quantifiers import restrict_quantifier
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import is_own, written
 from dsmc.ir.ops import CallDepthError, Op, RangeError
-from dsmc.ir.system import System
 from dsmc.ir.types import Map, Option, Value, is_sparse
 from dsmc.traces.record.accesses import Values
 from dsmc.traces.record.code import is_inside, replace_spans, write_expression, write_span
@@ -74,11 +74,6 @@ class Likewise(NamedTuple):
 
 
 Fact: TypeAlias = Condition | Binding | Likewise
-
-
-def make_world(system: System, state: Values | None = None, old: Values | None = None) -> World:
-    """Return the world of a system in a state. `old` is the state before it."""
-    return World(system.functions_by_name, state, old)
 
 
 def decide(e: x.Expr, world: World, names: Names) -> bool | None:
@@ -366,3 +361,6 @@ def _is_one_thing(e: x.Expr, parts: tuple[x.Expr, ...]) -> bool:
             return False
     spans = [one.span for one in parts if one.span.source.name]
     return bool(e.span.text) and all(is_inside(span, e.span) for span in spans)
+
+
+__getattr__ = forward(__name__, "dsmc.backends.python.worlds", "make_world")

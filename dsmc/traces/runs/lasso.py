@@ -6,10 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import assert_never
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.limits import polled
 from dsmc.ir import temporal as f
 from dsmc.ir.access import looked_at
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import Expr, Function
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import System
@@ -37,6 +38,7 @@ class Lasso:
     """An infinite run, given by states of which the last equals the one after `start` steps."""
 
     def __init__(self, system: System, states: States, start: int) -> None:
+        self._system = system
         self._functions = system.functions_by_name
         self._start = start
         self._stutters = start == len(states) - 1
@@ -106,7 +108,7 @@ class Lasso:
 
     def _is_true(self, condition: Expr, state: dict[str, Value], undefined: bool) -> bool:
         try:
-            return bool(evaluate(condition, World(self._functions, state)))
+            return bool(evaluate(condition, make_world(self._system, state)))
         except RangeError:
             return undefined
 

@@ -15,10 +15,11 @@ from weakref import WeakKeyDictionary
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import Owed, PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import system as y
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.evaluate import evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.stmt import TAKES_MERGED
 from dsmc.traces.runs.alike import arrive_as_one, overtakes_merged
@@ -118,7 +119,7 @@ def _is_decided_by_steps(machine: PythonMachine, number: int, run: Run) -> bool:
 
 def starts_badly(machine: PythonMachine, prop: y.Transition, state: State) -> bool:
     """Does an initial state violate what a property requires of initial states?"""
-    world = World(machine.system.functions_by_name, machine.decode(state))
+    world = make_world(machine.system, machine.decode(state))
     try:
         return not evaluate(prop.initial, world)
     except RangeError:

@@ -15,11 +15,12 @@ from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.evaluate import evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.selections import PartialValue
 from dsmc.ir.stmt import assigned
@@ -350,9 +351,7 @@ class _Play:
     def _expect(self, positions: list[_Position], line: y.Expectation) -> _Stage:
         good, errors = [], []
         for position in positions:
-            world = World(
-                self._machine.system.functions_by_name, self._machine.decode(position.state)
-            )
+            world = make_world(self._machine.system, self._machine.decode(position.state))
             try:
                 if evaluate(line.expr, world):
                     good.append(position)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import inf
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.explanation.overwrites import Overwrites
 from dsmc.traces.explanation.relevance import Criterion
 from dsmc.traces.explanation.steps import has_effects
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.accesses import Location, list_reads
 from dsmc.traces.record.components import is_deferral
 from dsmc.traces.record.data import AnyTrace, Change, Execution, Step, TraceData

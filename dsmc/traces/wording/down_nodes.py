@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.ir import system as y
 from dsmc.ir.access import of_property
 from dsmc.ir.faults import BYZANTINE
-from dsmc.traces.explanation.why import is_bound, make_world
+from dsmc.traces.explanation.why import is_bound
 from dsmc.traces.record.accesses import Location, list_reads
 from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.data import TraceData

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.outcome import Run
 from dsmc.ir.names import CUT
 from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.cone import Cone
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.changes import list_down
 from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.record.code import write_statement

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.ir import system as y
 from dsmc.ir.system import Property, System
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import Step
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.conditions import explain

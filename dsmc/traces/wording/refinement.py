@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice, pairwise
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.backends.tracking import Reached, Tracker, View
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.machine import State
@@ -20,7 +21,7 @@ from dsmc.ir.names import is_own, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.retype import retype
 from dsmc.ir.traversal import filter_block
-from dsmc.traces.explanation.why import Binding, Fact, Why, decide, make_world
+from dsmc.traces.explanation.why import Binding, Fact, Why, decide
 from dsmc.traces.record.changes import HIDDEN, Values, changes
 from dsmc.traces.record.code import write_title
 from dsmc.traces.record.data import AbstractStep, AnyTrace, Witness

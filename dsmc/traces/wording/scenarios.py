@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from itertools import product
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
@@ -22,7 +23,7 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.selections import PartialValue, fits
 from dsmc.ir.show import show
 from dsmc.traces.explanation.waits import list_waits
-from dsmc.traces.explanation.why import Names, Why, decide, is_bound, make_world
+from dsmc.traces.explanation.why import Names, Why, decide, is_bound
 from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.code import is_quotable, write_span, write_statement
 from dsmc.traces.record.data import Message, TraceData

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Run
 from dsmc.ir import system as y
 from dsmc.ir.goals import find_saga_observer
 from dsmc.ir.history import BROKEN
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import AnyTrace
 from dsmc.traces.record.phrases import Phrase, fill, quote
 from dsmc.traces.record.threads import name_node

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
@@ -18,7 +19,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.types import BOOL, Map, Role
 from dsmc.traces.explanation.lasso import Claim, Truth, find_goal
 from dsmc.traces.explanation.relevance import list_conditions
-from dsmc.traces.explanation.why import Condition, Operand, Why, make_world
+from dsmc.traces.explanation.why import Condition, Operand, Why
 from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.code import list_names, reads_old_state, replace_spans, write_span
 from dsmc.traces.record.data import TraceData, Witness

@@ -22,6 +22,8 @@ class Law:
 
     `rules` are the parts of the law that its outcomes name. A run counts the specs for each. If no law
     of a run `reads_traces`, its checks record none.
+
+    A spec that the plain check cannot finish gets only the laws that `takes_large_specs`, and all of those.
     """
 
     name: str
@@ -31,6 +33,7 @@ class Law:
     rate: float = 1.0
     rules: tuple[str, ...] = ()
     reads_traces: bool = True
+    takes_large_specs: bool = False
 
 
 def differ(kind, detail):

@@ -19,6 +19,7 @@ from tests.support.meaning.outcome import Outcome, describe_error, describe_reje
 
 #: The row that counts the specs whose plain check gives something to compare with.
 BASELINE = "plain check"
+_TOO_LARGE = skip("too large")
 #: Compiling so many actions takes about as long as searching so many states.
 _TINY_ACTIONS, _TINY_STATES = 12, 300
 #: The corpus has fewer specs than a run generates, so each of them gets this many times the laws.
@@ -62,10 +63,17 @@ def run_trial(spec, laws, seed=0, *, weight=None):
     reads_traces = any(law.reads_traces for law in laws)
     with open_subject(spec) as subject, nullcontext() if reads_traces else omit_explanations():
         _record(trial, BASELINE, _check_baseline(subject))
-        if trial.outcomes[BASELINE][0].agrees:
-            for law in _draw_laws(subject, laws, seed, weight) if weight else laws:
-                subject.write()  # an earlier law may have left another text in the file
-                _record(trial, law.name, law.apply(subject, Random(f"{law.name} {seed}")))
+        (baseline,) = trial.outcomes[BASELINE]
+        if baseline == _TOO_LARGE:
+            laws = [law for law in laws if law.takes_large_specs]
+        elif not baseline.agrees:
+            laws = []
+        elif weight:
+            laws = _draw_laws(subject, laws, seed, weight)
+
+        for law in laws:
+            subject.write()  # an earlier law may have left another text in the file
+            _record(trial, law.name, law.apply(subject, Random(f"{law.name} {seed}")))
     return trial
 
 
@@ -83,7 +91,7 @@ def _check_baseline(subject):
     except Mistakes as mistakes:
         yield skip(describe_rejection(mistakes))
     else:
-        yield skip("too large") if report.is_limited else AGREES
+        yield _TOO_LARGE if report.is_limited else AGREES
 
 
 def _record(trial, name, outcomes):

@@ -1,9 +1,10 @@
 """Confirms on a fresh machine that a run fails without the node that a picture calls a bystander."""
 
 from dsmc.backends.python.wide import build_machine
+from dsmc.backends.python.worlds import make_world
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Quiescent
-from dsmc.traces.explanation.why import decide, make_world
+from dsmc.traces.explanation.why import decide
 from dsmc.traces.runs.validate import decides
 
 

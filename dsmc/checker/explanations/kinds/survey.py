@@ -10,12 +10,12 @@ from collections import deque
 from collections.abc import Iterator
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.limits import poll
 from dsmc.checker.details.kinds import Code, Kind, name_handler
 from dsmc.engine.judge import Expansion, expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.stop import CUT_OFF, Cause, Stop
-from dsmc.ir.evaluate import World
 from dsmc.ir.system import System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.waits import list_waits
@@ -65,7 +65,7 @@ class Survey:
 
 def classify_deadlock(system: System, values: dict[str, Value]) -> Kind:
     """Return the kind of a state in which nothing can move."""
-    waits = list_waits(system, World(system.functions_by_name, values))
+    waits = list_waits(system, make_world(system, values))
     places = {name_handler(wait.attempts[0].action.origin) for wait in waits if wait.attempts}
     return Kind(waits=tuple(sorted(places, key=lambda code: (code.span.start, code.text))))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.worlds import make_world
 from dsmc.checker.strategies.lineage.gates import Run
 from dsmc.checker.strategies.lineage.schedule import Schedule
 from dsmc.engine import outcome
@@ -12,7 +13,7 @@ from dsmc.engine.judge import expand
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.evaluate import evaluate
 from dsmc.ir.ops import RangeError
 
 
@@ -68,10 +69,9 @@ class Judge:
         """Is the goal true, in each state?"""
         wanted = goal(self.prop)
         assert wanted is not None
-        functions = {function.name: function for function in self._schedule.system.functions}
         for values in run.values:
             try:
-                yield bool(evaluate(wanted, World(functions, values)))
+                yield bool(evaluate(wanted, make_world(self._schedule.system, values)))
             except RangeError:
                 yield False
 

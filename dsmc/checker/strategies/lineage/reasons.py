@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.checker.strategies.lineage.facts import (
     Fact,
     OneOf,
@@ -20,7 +21,7 @@ from dsmc.checker.strategies.lineage.slots import Slot, Slots
 from dsmc.checker.strategies.lineage.things import Made, Scope, Thing
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import Op
 from dsmc.ir.system import System
@@ -35,6 +36,7 @@ class Reasons(ABC):
     def __init__(self, system: System, slots: Slots) -> None:
         self.formulas: Formulas[Fact] = Formulas()
         self.functions = {function.name: function for function in system.functions}
+        self._system = system
         self._slots = slots
         self._known: dict[int, tuple[Expr, bool]] = {}
         self.all, self.any = self.formulas.all, self.formulas.any
@@ -50,7 +52,7 @@ class Reasons(ABC):
 
     def value(self, e: Expr, scope: Scope) -> Value:
         """What it is. Raises `RangeError`."""
-        return evaluate(e, World(self.functions, scope.values), scope.plain)
+        return evaluate(e, make_world(self._system, scope.values), scope.plain)
 
     def thing(self, e: Expr, scope: Scope) -> Thing:
         """The value with its reasons."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from dsmc.backends.python.machine import numbered
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.histories.naming import Breach
 from dsmc.histories.observing.commitment import AtomicCommit
@@ -16,7 +17,6 @@ from dsmc.histories.observing.sagas import AllOrCompensated, Saga
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir.system import Observer
 from dsmc.traces.explanation.whereabouts import find_whereabouts
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.causality import find_chain, find_future
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from dsmc.backends.observing import build_event, find_initial_value
 from dsmc.backends.python.machine import numbered
+from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.model import Value
@@ -27,7 +28,6 @@ from dsmc.ir.history import READY, RECOVER, History
 from dsmc.ir.names import split_qualified
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Observer, Property, Quiescent, System
-from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Tag
 from dsmc.traces.record.events import DOES, Entry, Story
 from dsmc.traces.record.operations import Transaction, list_transactions

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from dsmc.backends.python.worlds import make_world
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression
 from dsmc.ir import expr as x
@@ -18,7 +19,7 @@ from dsmc.ir.names import SELF
 from dsmc.ir.system import SAVED, Kind, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.waits import list_waits
-from dsmc.traces.explanation.why import decide, make_world
+from dsmc.traces.explanation.why import decide
 from dsmc.traces.record.changes import list_down
 from dsmc.traces.record.code import write_statement
 from dsmc.traces.record.data import TraceData

@@ -5,11 +5,11 @@ from __future__ import annotations
 import functools
 
 from dsmc.backends.observing import build_event
+from dsmc.backends.python.worlds import make_world
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Quiescent
-from dsmc.traces.explanation.why import make_world
 from tests.support.laws.sentences.events import ANOMALY, is_before, write
 from tests.support.laws.sentences.grammar import Category, Clause
 from tests.support.laws.sentences.transactions import list_events
