@@ -130,6 +130,12 @@ class Choices:
 
         return tuple((name, *map(normalise_value, fields[name], values)) for name, values in events)
 
+    def copy_offers(self, other: Choices) -> None:
+        """Offer what is on offer to the choices of a related system."""
+        if self._numbers != other._numbers:
+            self._numbers = other._numbers
+            self._registers = {}
+
     def offer_all(self) -> None:
         """Let each choice range over all of its values."""
         self._numbers = None

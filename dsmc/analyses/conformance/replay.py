@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from pathlib import PurePath
@@ -147,9 +147,13 @@ def _set_aside(state: Any, stored: Any, bags: dict[int, str]) -> State:
     return tuple(parts)
 
 
-def find_violations(machine: PythonMachine, run: Replay) -> Iterator[tuple[y.Property, int]]:
+def find_violations(
+    machine: PythonMachine, run: Replay, only: Container[str] | None = None
+) -> Iterator[tuple[y.Property, int]]:
     """Yield each invariant, transition property and assertion that the run violates, with the step."""
     for number, prop in enumerate(machine.system.properties):
+        if only is not None and prop.name not in only:
+            continue
         poll()
         length = _locate_violation(machine, run, number)
         if length >= 0:

@@ -58,6 +58,13 @@ class Violation(Frozen):
     trace: Trace
 
 
+class UncheckedProperty(Frozen):
+    """A property of the spec that was not judged on the replayed run. `reason` continues "because"."""
+
+    name: str
+    reason: str
+
+
 class OpenField(Frozen):
     """A field of an event that some of its lines do not give, so that any value fits them."""
 
@@ -142,6 +149,8 @@ class LogReport(Frozen):
     #: Whether any event has a time. If none does, `skew` has no effect.
     has_times: bool = True
     open_fields: tuple[OpenField, ...] = ()
+    #: The properties on which `violations` is silent. It is empty unless the logs conform.
+    unchecked: tuple[UncheckedProperty, ...] = ()
 
     @property
     def conforms(self) -> bool:
@@ -173,7 +182,9 @@ class LogReport(Frozen):
         ids = self.ids and replace(
             self.ids, diverging=0, undecided=self.ids.undecided + self.ids.diverging
         )
-        return replace(self, verdict=LogVerdict.UNKNOWN, reason=reason, trace=None, ids=ids)
+        return replace(
+            self, verdict=LogVerdict.UNKNOWN, reason=reason, trace=None, ids=ids, unchecked=()
+        )
 
     def describe_scope(self) -> list[str]:
         """Return what became of the ids, and what the verdict assumes."""
@@ -187,7 +198,17 @@ class LogReport(Frozen):
             lines.append(self.sharing)
         lines += (f"assumed: {assumption}" for assumption in self.assumptions)
         lines += self.caveats
+        lines += self._describe_unchecked()
         return lines
+
+    def _describe_unchecked(self) -> list[str]:
+        names_by_reason: dict[str, list[str]] = {}
+        for prop in self.unchecked:
+            names_by_reason.setdefault(prop.reason, []).append(prop.name)
+        return [
+            f"not checked: {', '.join(names)}, because {reason}"
+            for reason, names in names_by_reason.items()
+        ]
 
     def describe_lines(self) -> list[str]:
         """Return the first unexplained line with its reasons, and the places of the others."""
@@ -277,6 +298,7 @@ class LogReport(Frozen):
             "unexplained": unexplained,
             "trace": trace,
             "violations": violations,
+            "unchecked": [_pick(prop, "name", "reason") for prop in self.unchecked],
             **_pick(self, "unseen_events", "unexercised", "steps", "states"),
             "ids": ids,
             "sharing": self.sharing or None,

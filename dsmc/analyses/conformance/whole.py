@@ -13,10 +13,12 @@ from dsmc.analyses.conformance.choices import Choices
 from dsmc.analyses.conformance.decide import Decider, Finding, Outcome
 from dsmc.analyses.conformance.explain import NO_MESSAGE, Explainer, show_event
 from dsmc.analyses.conformance.gaps import MissingLine, find_lost_batches, find_lost_lines
+from dsmc.analyses.conformance.guarantees import GuaranteeJudge
 from dsmc.analyses.conformance.guide import Advice, Guide
 from dsmc.analyses.conformance.late import explain_late_start, find_late_nodes
 from dsmc.analyses.conformance.moves import Point
 from dsmc.analyses.conformance.nodes import SlicedMachine, list_nodes
+from dsmc.analyses.conformance.properties import select_properties
 from dsmc.analyses.conformance.raw import get_marks
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.replay import Replay, draw, find_violations, list_unexercised, replay
@@ -24,6 +26,7 @@ from dsmc.analyses.conformance.report import (
     NO_EVENTS,
     LogReport,
     LogVerdict,
+    UncheckedProperty,
     Unexplained,
     Violation,
 )
@@ -42,6 +45,7 @@ from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.traces.model import CULPRIT, Tag, Trace
 from dsmc.traces.replay import lanes
@@ -73,20 +77,22 @@ class Lowered(NamedTuple):
 
     program: Program
     system: y.System
+    #: The guarantees to judge on a matching run. The system lacks their observers.
+    promises: tuple[Promise, ...] = ()
+    unchecked: tuple[UncheckedProperty, ...] = ()
 
 
 def lower_for_logs(program: Program, *, complete: bool, omitted: Container[str] = ()) -> Lowered:
     """Lower a program with its safety properties, except the `omitted` ones."""
-    kept = (p for p in program.properties if p.name not in omitted)
-    safety = tuple(p for p in kept if isinstance(p, y.Invariant | y.Transition))
+    safety, promises, unchecked = select_properties(program, omitted)
     program = replace(program, properties=safety, promises=(), within=x.TRUE, cuts_at_emits=True)
     program = replace(program, watches_deadlines=False)  # a log cannot show an endless cycle
     system = lower(program)
     if complete:
         restricted = remove_unlogged_crashes(program, system)
         if restricted.faults != program.faults:
-            return Lowered(restricted, lower(restricted))
-    return Lowered(program, system)
+            return Lowered(restricted, lower(restricted), promises, unchecked)
+    return Lowered(program, system, promises, unchecked)
 
 
 def blame_clocks(report: LogReport) -> LogReport:
@@ -105,7 +111,10 @@ class SystemChecker:
         self.job = job
         self.complete = complete
         self.choices = Choices()
-        self._program, system = lowered or lower_for_logs(unchosen(job), complete=complete)
+        lowered = lowered or lower_for_logs(unchosen(job), complete=complete)
+        self._program = lowered.program
+        self._unchecked = lowered.unchecked
+        system = lowered.system
         #: The system with its wide choices as written, and as the searches use it.
         self.lowered = system
         self.system = self.choices.narrow(system)
@@ -124,6 +133,10 @@ class SystemChecker:
             )
         refuse_no_start(len(self.machine.raw_starts), {})
         self.choices.attach(self.machine)
+        #: Judges the guarantees on a matching run, if the spec has any that a run can violate.
+        self.judge: GuaranteeJudge | None = None
+        if lowered.promises:
+            self.judge = GuaranteeJudge(self._program, lowered.promises, self.machine, self.choices)
         #: Makes a guide that is tried before the system's own.
         self.advise: Callable[[SystemChecker, Timeline], Advice | None] = lambda *_: None
         #: Revises the report on complete logs that a run emits, if that may have work left.
@@ -273,15 +286,20 @@ class SystemChecker:
 
     def _describe_run(self, report: LogReport, timeline: Timeline, run: Replay) -> LogReport:
         """Add to the report on a conforming run the properties that it violates, and its steps."""
-        violations = []
+        report = self.describe_steps(report, run.steps, timeline.ends)
         with overtime():
-            for prop, length in find_violations(self.machine, run):
-                trace = take_tail(draw(self.machine, timeline, run, prop, length), _DRAWN_STEPS)
-                violations.append(
-                    Violation(prop.name, _find_last_line(timeline, run, length), trace)
+            violations = [
+                _draw_violation(self.machine, timeline, run, prop, length)
+                for prop, length in find_violations(self.machine, run)
+            ]
+            if self.judge:
+                judgement = self.judge.judge(run)
+                violations += (
+                    _draw_violation(self.judge.machine, timeline, judgement.run, prop, length)
+                    for prop, length in judgement.violations
                 )
-        report = replace(report, violations=tuple(violations))
-        return self.describe_steps(report, run.steps, timeline.ends)
+                report = replace(report, unchecked=(*judgement.unchecked, *report.unchecked))
+        return replace(report, violations=tuple(violations))
 
     def describe_steps(
         self, report: LogReport, steps: Sequence[RawStep], ends: Positions
@@ -296,6 +314,7 @@ class SystemChecker:
             verdict=LogVerdict.CONFORMS,
             steps=len(steps),
             unexercised=unexercised,
+            unchecked=self._unchecked,
             assumptions=tuple(list_assumptions(self.system, steps, ends)),
         )
 
@@ -446,6 +465,13 @@ class SystemChecker:
                 Tag(None, lane, first.event, CULPRIT),
             ),
         )
+
+
+def _draw_violation(
+    machine: PythonMachine, timeline: Timeline, run: Replay, prop: y.Property, length: int
+) -> Violation:
+    trace = take_tail(draw(machine, timeline, run, prop, length), _DRAWN_STEPS)
+    return Violation(prop.name, _find_last_line(timeline, run, length), trace)
 
 
 def _find_goal(timeline: Timeline, fronts: Positions, line: Entry) -> Positions:

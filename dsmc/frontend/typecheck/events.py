@@ -28,6 +28,7 @@ from dsmc.ir.history import (
     History,
     Method,
 )
+from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
 
 #: The steps that an `end` can require if its saga declares none. A set needs a small type.
@@ -206,6 +207,8 @@ def _delegate(
     parts = written.key.items if isinstance(written.key, ast.TupleValue) else (written.key,)
     client = [as_only_node(expressions.infer(scope, part, env)) for part in parts]
     client += [x.number(0)] * (len(client) == 1)
+    if isinstance(client[-1].type, t.Symbols):
+        client[-1] = _number_symbol(client[-1], client[-1].type)
     match [part.type for part in client]:
         case [t.Role() | t.NodeId(), t.Int(low)] if low >= 0:
             scope.histories[history.name] = replace(history, delegated=True)
@@ -213,7 +216,7 @@ def _delegate(
             return (replace(event, client=pair.at(written.key.span)),)
         case found if t.UNKNOWN not in found:
             shown = ", ".join(map(t.show, found[: len(parts)]))
-            help = f"write `{history.name}[node]`, or `{history.name}[(node, session number)]`"
+            help = f"write `{history.name}[node]`, or `{history.name}[(node, number or symbol)]`"
             owner = (
                 "orchestrator of the saga"
                 if history.object == "saga"
@@ -222,6 +225,15 @@ def _delegate(
             message = f"expected the {owner}, found `{shown}`"
             scope.problems.add("D531", written.key.span, message, help=help)
     return ()
+
+
+def _number_symbol(symbol: x.Expr, of: t.Symbols) -> x.Expr:
+    """Return the position of a symbol, counted from 1, since sessions and sagas are known by number."""
+    if of.size > t.MAX_DOMAIN:
+        return symbol
+    number_type = t.Int(1, of.size)
+    numbers = x.Lit(tuple(range(1, of.size + 1)), t.Map(of, number_type))
+    return x.Apply(Op.GET, (numbers, symbol), number_type).at(symbol.span)
 
 
 def _event(

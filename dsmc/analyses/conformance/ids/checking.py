@@ -26,8 +26,14 @@ from dsmc.analyses.conformance.ids.splitting import COMMON, Split, widen
 from dsmc.analyses.conformance.late import ADVICE, LATE, find_late_nodes
 from dsmc.analyses.conformance.raw import get_action_number
 from dsmc.analyses.conformance.reading import Entry, Logs
-from dsmc.analyses.conformance.replay import find_violations
-from dsmc.analyses.conformance.report import IdCounts, LogReport, LogVerdict, Violation
+from dsmc.analyses.conformance.replay import Replay, find_violations
+from dsmc.analyses.conformance.report import (
+    IdCounts,
+    LogReport,
+    LogVerdict,
+    UncheckedProperty,
+    Violation,
+)
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import (
     STATES_PER_EVENT,
@@ -58,6 +64,8 @@ _FEW_STATES = 20_000
 _FEWEST_STATES = 1000
 #: A role with at most this many nodes is a fixed cluster, unless the logs have more than it declares.
 _CLUSTER = 8
+
+_NOT_CONFIRMED = "the run of one id violates it, but no such run was found from the initial state"
 
 
 class IdChecker:
@@ -477,7 +485,7 @@ class _Check:
             line_counts[self._split.own_node] = 1
         report = self._single.describe_steps(self._report, steps, tuple(line_counts))
         assumptions = (*self._list_assumptions(), *report.assumptions)
-        return replace(report, violations=self._find_violations(), assumptions=assumptions)
+        return self._judge_properties(replace(report, assumptions=assumptions))
 
     def _check_together(self, ids: Sequence[int], stuck: Entry) -> LogReport:
         """Search the system with all ids, if they are few enough. Merging their scripts got `stuck`."""
@@ -558,20 +566,41 @@ class _Check:
     def _name_id(self, id: int) -> str:
         return show_controls(self._names.get(id) or show(self._spec.wide, id))
 
-    def _find_violations(self) -> tuple[Violation, ...]:
-        """Return the first violation of each property. A run from the start is found to draw it."""
-        # Similar ids share one run, which is checked only for the first of them.
-        first_owners = {id(script.run): owner for owner, script in reversed(self._scripts.items())}
+    def _judge_properties(self, report: LogReport) -> LogReport:
+        """Add the first violation of each property. A run from the start is found to draw it."""
         violations: dict[str, Violation] = {}
+        unchecked: dict[str, UncheckedProperty] = {}
         tried: set[str] = set()
-        for owner in reversed(first_owners.values()):
-            run = self._scripts[owner].run
+        judged: set[Hashable] = set()
+        for owner, run in self._list_distinct_runs():
             violated = {prop.name for prop, _ in find_violations(self._single.machine, run)}
+            judge = self._single.judge
+            if judge and (history := judge.summarise(run)) not in judged:
+                judged.add(history)
+                self._single.offer_values(self._split.select(owner))
+                judgement = judge.judge(run)
+                violated |= {prop.name for prop, _ in judgement.violations}
+                unchecked |= {prop.name: prop for prop in judgement.unchecked}
+
             if violated - tried:
                 tried |= violated
                 for violation in self._describe_group([owner]).violations:
                     violations.setdefault(violation.name, violation)
-        return tuple(violations.values())
+
+        # The run that was found for drawing may differ from the one that had the violation.
+        unchecked |= {name: UncheckedProperty(name, _NOT_CONFIRMED) for name in sorted(tried)}
+        remaining = (prop for name, prop in unchecked.items() if name not in violations)
+        return replace(
+            report, violations=tuple(violations.values()), unchecked=(*remaining, *report.unchecked)
+        )
+
+    def _list_distinct_runs(self) -> Iterator[tuple[int, Replay]]:
+        """Yield each run with the first id that has it. Similar ids share one run."""
+        seen: set[int] = set()
+        for owner, script in self._scripts.items():
+            if id(script.run) not in seen:
+                seen.add(id(script.run))
+                yield owner, script.run
 
     def _count_ids(self) -> IdCounts:
         """Count the ids by their outcome, and cite the last line of each unfinished one."""

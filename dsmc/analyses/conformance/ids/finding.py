@@ -11,18 +11,21 @@ from dsmc.analyses.conformance.ids.checking import IdChecker
 from dsmc.analyses.conformance.ids.finishing import finish_together
 from dsmc.analyses.conformance.ids.footprints import is_in_footprint, use_footprints
 from dsmc.analyses.conformance.ids.guiding import guide_by_id
+from dsmc.analyses.conformance.ids.histories import concerns_each_id
 from dsmc.analyses.conformance.ids.resizing import IdType, find_total_use, list_id_types, resize
 from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
 from dsmc.analyses.conformance.whole import Lowered, SystemChecker, lower_for_logs
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import find_history
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.protocol import Program
 from dsmc.ir.system import Purpose, Storage, System
 from dsmc.ir.traversal import filter_block
 
@@ -38,6 +41,14 @@ class Refusal(NamedTuple):
     def text(self) -> str:
         """The sentence for reports."""
         return f"the ids of `{self.type}` are checked together, because {self.reason}"
+
+
+class _TwoIds(NamedTuple):
+    """A spec with enough ids to show what they share."""
+
+    program: Program
+    system: System
+    id_type: t.Type
 
 
 def choose_checker(job: Job, *, complete: bool) -> tuple[IdChecker | SystemChecker, list[Refusal]]:
@@ -75,7 +86,7 @@ def _try_type(
     if lowered is None:
         return None
 
-    system, id_type = lowered
+    program, system, id_type = lowered
     sharing = Sharing(system, id_type)
     try:
         sharing.prove_independence()
@@ -93,6 +104,9 @@ def _try_type(
     if not is_role and not any(sharing.has_id(variable.type) for variable in system.variables):
         return None
     omitted = {prop.name for prop in system.properties if not sharing.concerns_each_id(prop)}
+    for promise in program.promises:
+        if not concerns_each_id(promise, find_history(program, promise), sharing):
+            omitted.add(promise.property)
     return IdChecker(job, candidate, omitted, sharing.classify_variables(), complete=complete)
 
 
@@ -128,9 +142,7 @@ def _compile_together(job: Job, lowered: Lowered, *, complete: bool) -> SystemCh
     return checker
 
 
-def _lower_footprints(
-    job: Job, candidate: IdType, *, complete: bool
-) -> tuple[System, t.Type] | None:
+def _lower_footprints(job: Job, candidate: IdType, *, complete: bool) -> _TwoIds | None:
     """Lower the spec with the footprints of its components, if the ids can be inside one of them."""
     simpler = use_footprints(job)
     if simpler is None:
@@ -155,7 +167,7 @@ def _lower_footprints(
         variables.append(variable)
     program = map_all(replace(program, variables=tuple(variables)), _update_at_once)
     program = replace(program, specialises=False)  # in a footprint, every assignment counts
-    return lower_for_logs(program, complete=complete).system, id_type
+    return _TwoIds(program, lower_for_logs(program, complete=complete).system, id_type)
 
 
 def _update_at_once(block: s.Block) -> s.Block:
@@ -165,15 +177,16 @@ def _update_at_once(block: s.Block) -> s.Block:
 
 def _lower_two_ids(
     job: Job, candidate: IdType, lower_as_written: Callable[[], Lowered], *, complete: bool
-) -> tuple[System, t.Type] | None:
+) -> _TwoIds | None:
     """Return the system with two ids, and their type. Integers that cannot be symbols stay as they are."""
     if program := check_spec(resize(job, candidate, size=2).files, job.instance).program:
         id_type = candidate.find(program)
         if id_type is None:
             return None
-        return lower_for_logs(program, complete=complete).system, id_type
+        return _TwoIds(program, lower_for_logs(program, complete=complete).system, id_type)
     if integers := _find_logged_range(job, candidate):
-        return lower_as_written().system, integers
+        as_written = lower_as_written()
+        return _TwoIds(as_written.program, as_written.system, integers)
     return None
 
 

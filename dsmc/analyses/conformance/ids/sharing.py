@@ -49,7 +49,7 @@ class Sharing:
 
     def __init__(self, system: y.System, id_type: t.Type) -> None:
         self._system = system
-        self._id_type = id_type
+        self.id_type = id_type
         self._functions = {function.name: function for function in system.functions}
         self._variables = {variable.name: variable for variable in system.variables}
         steps = locate_steps(system)
@@ -66,6 +66,8 @@ class Sharing:
         }
         self._locals = {name: list_locals(system, counter) for name, counter in counters.items()}
         self._thread_variables = set[str]().union(*self._locals.values())
+        #: The other marks that the proof has met, each with whether a common step has it.
+        self._marks: list[tuple[s.Mark, bool]] = []
         self._scratch = y.Purpose.SCRATCH.select(system.variables)
         self._transaction_flags = {
             v.name
@@ -76,9 +78,7 @@ class Sharing:
     def has_id(self, type: t.Type) -> bool:
         """Can a value of the type contain an id?"""
         for part in t.inside(type):
-            if part == self._id_type or (
-                isinstance(part, t.NodeId) and self._id_type in part.roles
-            ):
+            if part == self.id_type or (isinstance(part, t.NodeId) and self.id_type in part.roles):
                 return True
         return False
 
@@ -104,7 +104,7 @@ class Sharing:
         self._check_variables()
         self._check_block(self._remove_resets(self._system.init), is_common=True, is_start=True)
         for event in self._system.events:
-            if any(field != self._id_type and self.has_id(field) for _, field in event.fields):
+            if any(field != self.id_type and self.has_id(field) for _, field in event.fields):
                 raise SharingError(f"`{event.name}` has an id inside a field")
 
     def _check_thread_ends(self, counter: str) -> None:
@@ -149,31 +149,49 @@ class Sharing:
             return False
         return sum(self.has_id(binder.type) for binder in binders) < 2
 
+    def list_own_events(self, history: str) -> list[s.Mark] | None:
+        """Return the events of a history, or None unless each depends on the id of its step alone.
+
+        Call it after `prove_independence`.
+        """
+        events = []
+        for mark, is_common in self._marks:
+            if not mark.text.startswith(f"{history}."):
+                continue
+            if is_common:
+                return None
+            try:
+                self._check_expressions(_list_inputs(mark))
+            except SharingError:
+                return None
+            events.append(mark)
+        return events
+
     # ------------------------------------------------------------ types
 
-    def _is_key(self, type: t.Type) -> bool:
+    def is_key(self, type: t.Type) -> bool:
         """Is it the type of the ids, or a variant that has an id in every case?"""
         if not isinstance(type, t.Tuple | t.Record | t.Message):
-            return type == self._id_type
+            return type == self.id_type
         cases = t.cases(type)
         for _, fields in cases:
             id_fields = [field for _, field in fields if self.has_id(field)]
-            if not id_fields or not all(map(self._is_key, id_fields)):
+            if not id_fields or not all(map(self.is_key, id_fields)):
                 return False
         return bool(cases)
 
     def _count_ids(self, type: t.Type) -> int:
         """Return the most ids in one key."""
         if not isinstance(type, t.VARIANTS):
-            return int(type == self._id_type)
+            return int(type == self.id_type)
         return max(sum(self._count_ids(part) for _, part in fields) for _, fields in t.cases(type))
 
     def _is_table(self, type: t.Type) -> bool:
         """Is it a collection in which each entry belongs to the id in its key?"""
         match type:
             case t.Set(key) | t.Bag(key, None):
-                return self._is_key(key)
-            case t.Map(key, value) if self._is_key(key):
+                return self.is_key(key)
+            case t.Map(key, value) if self.is_key(key):
                 return not self._names_id(value, t.default(value))
             case t.Map(key, value):
                 return not self.has_id(key) and self._is_table(value)
@@ -248,9 +266,10 @@ class Sharing:
                 case s.Assign() if not is_common:
                     self._check_write(statement)
                 case s.Mark(s.EMIT, args, event):
-                    if not (is_common or any(arg.type == self._id_type for arg in args)):
+                    if not (is_common or any(arg.type == self.id_type for arg in args)):
                         raise SharingError(f"a step for one of them emits `{event}` without an id")
                 case s.Mark():
+                    self._marks.append((statement, is_common))
                     continue
                 case s.For() if self.has_id(statement.type):
                     if not (is_common and self._is_table(statement.domain.type)):
@@ -271,7 +290,7 @@ class Sharing:
                         raise self._blame_variable(place.base.name)
                     self._check_write(statement)
                 case s.Mark(s.EMIT, (node, *_), event) if not (
-                    may_emit and node.type == self._id_type
+                    may_emit and node.type == self.id_type
                 ):
                     raise SharingError(f"one step emits `{event}` for several of them")
                 case s.For() if self.has_id(statement.type):
@@ -286,7 +305,7 @@ class Sharing:
         place = statement.place
         if self.has_id(place.base.type):
             keys = (step.key.type for step in place.path if isinstance(step, s.Key))
-            is_indexed_by_id = any(map(self._is_key, keys))
+            is_indexed_by_id = any(map(self.is_key, keys))
             is_own = is_indexed_by_id or self._keeps_others(statement.value, place.value)
         else:
             is_own = self._variables[place.base.name].purpose is y.Purpose.BUDGET
@@ -296,7 +315,7 @@ class Sharing:
     def _keeps_others(self, new: x.Expr, old: x.Expr) -> bool:
         """Does a table differ from the old one only in the entries of the step's id?"""
         match new:
-            case x.Apply(op, (table, key, *_)) if op in _UPDATES and self._is_key(key.type):
+            case x.Apply(op, (table, key, *_)) if op in _UPDATES and self.is_key(key.type):
                 return self._keeps_others(table, old)
             case x.Apply(Op.UNION | Op.MINUS, (table, x.Make())):
                 return self._keeps_others(table, old)
@@ -305,7 +324,7 @@ class Sharing:
             case x.Fold(x.Quantifier.BAG, (binder,)) if binder.domain == old:
                 match binder.where:  # a crash drops the messages to its node
                     case x.Apply(Op.NE, (x.Field(x.Local(binder.name)) as end, x.Local())):
-                        return end.type == self._id_type
+                        return end.type == self.id_type
         return new == old
 
     # ------------------------------------------------------------ expressions
@@ -333,7 +352,7 @@ class Sharing:
         match e:
             case x.Apply(Op.BAG_LEN, (x.Fold(_, (binder,), x.Local()),)):
                 match binder.where:
-                    case x.Apply(Op.EQ, (x.Local(binder.name), key)) if self._is_key(key.type):
+                    case x.Apply(Op.EQ, (x.Local(binder.name), key)) if self.is_key(key.type):
                         return [] if binder.name in x.free_names(key) else [binder.domain, key]
         return []
 
@@ -361,7 +380,7 @@ class Sharing:
             case x.Apply(Op.EQ | Op.NE):
                 return True
             case x.Apply():
-                return all(part.type != self._id_type for part in (e, *e.args))
+                return all(part.type != self.id_type for part in (e, *e.args))
             case x.Fold(quantifier, binders, body) if any(self.has_id(b.type) for b in binders):
                 keeps_key = quantifier is x.Quantifier.MAP or (
                     isinstance(body, x.Local) and body.name == binders[0].name
@@ -369,7 +388,7 @@ class Sharing:
                 return is_table and keeps_key and len(binders) == 1
             case x.Convert(source):
                 preserves_table = self._is_table(source.type) == is_table
-                preserves_id = (source.type == self._id_type) == (e.type == self._id_type)
+                preserves_id = (source.type == self.id_type) == (e.type == self.id_type)
                 return preserves_table and preserves_id
             case x.Observe():
                 return not any(self.has_id(arg.type) for arg in e.args)
@@ -406,3 +425,14 @@ class Sharing:
             case _:
                 what = f"`{written(variable.name)}`"
         return what
+
+
+def _list_inputs(event: s.Mark) -> list[x.Expr]:
+    """Return what an event of a history depends on, without the conversions of its node and session."""
+    node, session, *values = event.args
+    if isinstance(node, x.Convert):
+        node = node.of
+    match session:
+        case x.Apply(Op.GET, (x.Lit(), symbol)):
+            session = symbol
+    return [node, session, *values]

@@ -1,0 +1,63 @@
+"""Divides the properties of a spec into those that a matching run can violate, and the others."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from typing import NamedTuple
+
+from dsmc.analyses.conformance.report import UncheckedProperty
+from dsmc.frontend.guarantees import find_parts, is_temporal, list_properties
+from dsmc.ir import system as y
+from dsmc.ir.history import Promise
+from dsmc.ir.protocol import Program
+
+_NOT_OF_STEPS = "logs are checked only for what must hold at every step"
+_NOT_OF_EACH_ID = "the ids are checked one at a time"
+
+
+class SelectedProperties(NamedTuple):
+    """The invariants, transition properties and guarantees to judge, and the properties that are left."""
+
+    safety: tuple[y.Property, ...]
+    promises: tuple[Promise, ...]
+    unchecked: tuple[UncheckedProperty, ...]
+
+
+def select_properties(program: Program, omitted: Container[str]) -> SelectedProperties:
+    """Divide the properties. The `omitted` ones cannot be judged on the run of a single id."""
+    safety: list[y.Property] = []
+    reasons: dict[str, str] = {}
+    for prop in program.properties:
+        if not isinstance(prop, y.Invariant | y.Transition):
+            if prop.span.text:  # the implicit `no_deadlock` is not worth a line in every report
+                reasons[prop.name] = _NOT_OF_STEPS
+        elif prop.name in omitted:
+            reasons[prop.name] = _NOT_OF_EACH_ID
+        else:
+            safety.append(prop)
+
+    promises = []
+    for promise in program.promises:
+        names = list_properties(program, promise)
+        if _has_safety_part(program, promise):
+            safety_name = names.pop(0)
+            if promise.property in omitted:
+                reasons[safety_name] = _NOT_OF_EACH_ID
+            else:
+                promises.append(promise)
+        reasons |= dict.fromkeys(names, _NOT_OF_STEPS)
+
+    unchecked = (UncheckedProperty(name, reason) for name, reason in reasons.items())
+    return SelectedProperties(tuple(safety), tuple(promises), tuple(unchecked))
+
+
+def _has_safety_part(program: Program, promise: Promise) -> bool:
+    if is_temporal(program, promise):
+        return False
+    return any(part.safety for part in find_parts(program, promise))
+
+
+def name_safety_part(promise: Promise) -> str:
+    """Return the name of the property for what a guarantee requires at every step."""
+    name, _ = promise.list_names()
+    return name

@@ -1,0 +1,209 @@
+"""`log check` judges the guarantees on the matching run, and names the properties that it does not check."""
+
+import json
+import random
+
+import pytest
+
+import dsmc
+from dsmc.analyses.conformance import guarantees
+from dsmc.analyses.conformance.choices import Choices
+from dsmc.analyses.conformance.guarantees import GuaranteeJudge
+from dsmc.analyses.conformance.replay import Replay
+from dsmc.analyses.conformance.whole import lower_for_logs
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.limits import LimitReached
+from dsmc.frontend.compile import unchosen
+from tests.support.common import ROOT, words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+CHARGES = """
+message Charge
+event charged
+history s: saga<1..1>
+role Shop { on start { s[self].begin; send Charge to Bank; send Charge to Bank } }
+role Bank { on Charge from shop { s[shop].step(1); emit charged } }
+guarantee all_or_compensated(s)
+"""
+ORDERS = """
+%s
+message Charge(order: Order)
+event placed(order: Order)
+event charged(order: Order)
+history s: saga<1..1>
+history b: broadcast<Order>
+role Shop {
+  var seen: set<Order> = {}
+  action place(o in Order) when o not in seen {
+    seen += o; s[(self, o)].begin; b.send(o); emit placed(o); send Charge(o) to Bank
+  }
+}
+role Bank { on Charge(o) { s[(Shop, o)].step(1); b.deliver(o); emit charged(o) } }
+faults { duplicate Charge at most 1 }
+guarantee all_or_compensated(s)
+guarantee no_duplication(b)
+"""
+SYMBOLS = ORDERS % "symbols Order[2]"
+NUMBERS = ORDERS % "type Order = 1..2"
+CHARGED = {"node": "Bank", "event": "charged"}
+
+
+@pytest.fixture
+def check_log(spec, tmp_path):
+    def check(text, lines):
+        log = tmp_path / "run.jsonl"
+        log.write_text("".join(json.dumps(line) + "\n" for line in lines))
+        report = dsmc.check_logs(spec(text), log)
+        assert report.conforms, str(report)
+        return report
+
+    return check
+
+
+def log_orders(count, twice=None):
+    for order in range(1, count + 1):
+        yield {"node": "Shop", "event": "placed", "order": order}
+        for _ in range(2 if order == twice else 1):
+            yield CHARGED | {"order": order}
+
+
+def list_violations(report):
+    return {one.name: int(one.place.rpartition(":")[2]) for one in report.violations}
+
+
+def list_unchecked(report):
+    return {prop.name: prop.reason for prop in report.unchecked}
+
+
+def test_a_guarantee_is_judged_on_the_matching_run(check_log):
+    assert list_violations(check_log(CHARGES, [CHARGED])) == {}
+
+    report = check_log(CHARGES, [CHARGED, CHARGED])
+    assert list_violations(report) == {"all_or_compensated": 2}
+    assert "step 1 took effect twice" in str(report)
+
+
+def test_a_violated_guarantee_keeps_the_exit_code(run_dsmc, spec, tmp_path):
+    log = tmp_path / "run.jsonl"
+    log.write_text(f"{json.dumps(CHARGED)}\n" * 2)
+    result = run_dsmc("log", "check", spec(CHARGES), str(log), "--json")
+    (report,) = json.loads(result.stdout)
+    assert result.exit_code == 0
+    assert [violation["name"] for violation in report["violations"]] == ["all_or_compensated"]
+    assert [prop["name"] for prop in report["unchecked"]] == ["all_or_compensated_at_rest"]
+
+
+def test_each_property_of_whole_runs_is_named(check_log):
+    text = (
+        CHARGES + "invariant fine { true }\nquiescent rests { true }\nreachable some_day { true }"
+    )
+    report = check_log(text + "\nno deadlock", [CHARGED])
+    assert set(list_unchecked(report)) == {
+        "rests",
+        "some_day",
+        "no_deadlock",
+        "all_or_compensated_at_rest",
+    }
+    assert "not checked: rests, some_day" in str(report)
+
+
+@pytest.mark.parametrize("text", [SYMBOLS, NUMBERS], ids=["symbols", "numbers"])
+def test_guarantees_are_judged_for_each_id(check_log, text):
+    correct = check_log(text, log_orders(30))
+    assert correct.ids.conforming == 30
+    assert list_violations(correct) == {}
+    assert set(list_unchecked(correct)) == {"all_or_compensated_at_rest"}
+
+    faulty = check_log(text, log_orders(30, twice=20))
+    assert list_violations(faulty) == {"all_or_compensated": 41, "no_duplication": 41}
+
+
+@pytest.mark.parametrize(
+    ("text", "name"),
+    [
+        (SYMBOLS + "guarantee fifo_order(b)", "fifo_order"),
+        (SYMBOLS + "invariant few { Shop.seen.len < 2 }", "few"),
+        (SYMBOLS.replace("(self, o)", "self").replace("(Shop, o)", "Shop"), "all_or_compensated"),
+        (
+            SYMBOLS.replace("s[(self, o)].begin", "s[(self, o)].end(seen != {o})"),
+            "all_or_compensated",
+        ),
+    ],
+    ids=["order of ids", "count of ids", "one saga for all", "event that counts ids"],
+)
+def test_a_property_of_several_ids_is_named(check_log, text, name):
+    report = check_log(text, log_orders(10))
+    assert report.ids.conforming == 10
+    assert list_unchecked(report)[name] == "the ids are checked one at a time"
+
+
+def test_an_ill_formed_history_is_named(check_log):
+    text = """
+    event sent
+    history b: broadcast<1..1>
+    role Peer { action post { b.send(1); b.deliver(1); emit sent } }
+    guarantee no_duplication(b)
+    """
+    report = check_log(text, [{"event": "sent"}] * 2)
+    assert "range error" in list_unchecked(report)["no_duplication"]
+
+
+def test_a_limit_leaves_a_guarantee_unchecked(check_log, monkeypatch):
+    def stop():
+        raise LimitReached("time", 30)
+
+    monkeypatch.setattr(guarantees, "poll", stop)
+    report = check_log(CHARGES, [CHARGED, CHARGED])
+    assert list_unchecked(report)["all_or_compensated"] == "the limit of 30 seconds was reached"
+
+
+def test_a_symbol_names_a_saga(checked):
+    text = SYMBOLS.replace("guarantee no_duplication(b)", "")
+    assert words(checked(text))["all_or_compensated"] == "violated"
+    without_duplicates = text.replace("faults { duplicate Charge at most 1 }", "")
+    assert words(checked(without_duplicates))["all_or_compensated"] == "holds"
+
+
+def walk(machine, generator, length):
+    state, _ = generator.choice(machine.raw_starts)
+    run = Replay([state], [], [])
+    for _ in range(length):
+        steps = machine.list_raw_steps(run.states[-1])
+        if not steps:
+            break
+        run.steps.append(generator.choice(steps))
+        run.states.append(run.steps[-1][-1])
+    return run
+
+
+@pytest.mark.parametrize(
+    ("name", "violated"),
+    [
+        ("causal_chat", "causal_order"),
+        ("atomic_commit", "atomic_commit"),
+        ("trip_saga", "all_or_compensated"),
+        ("quorum_reads", "linearizable"),
+        ("write_skew", "serializable"),
+    ],
+)
+def test_random_runs_violate_only_the_broken_design(name, violated):
+    jobs = {job.name: job for job in dsmc.load(ROOT / f"models/guide/{name}.dsm")}
+    for model, expected in (("bug", {violated}), ("fixed", set())):
+        lowered = lower_for_logs(unchosen(jobs[model]), complete=False)
+        machine = PythonMachine(lowered.system)
+        judge = GuaranteeJudge(lowered.program, lowered.promises, machine, Choices())
+        generator = random.Random(1)
+        found = set()
+        for _ in range(150):
+            judgement = judge.judge(walk(machine, generator, 30))
+            assert not judgement.unchecked
+            found |= {prop.name for prop, _ in judgement.violations}
+        assert found >= expected if expected else not found
+
+
+def test_the_reference_interpreter_agrees_on_symbols_as_sagas():
+    text = SYMBOLS.replace("guarantee no_duplication(b)", "")
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
