@@ -13,6 +13,8 @@ from types import ModuleType
 MOVED = {
     "analyses.cap.partitions": "checker.inputs.partitions",
     "analyses.cap.requirements": "frontend.cap_requirements",
+    "analyses.conformance.reading.errors": "base.line_errors",
+    "analyses.conformance.reading.times": "base.timestamps",
     "backends.c.access": "backends.c.codegen.access",
     "backends.c.answers": "search.native.observers",
     "backends.c.build": "backends.c.toolchain.build",

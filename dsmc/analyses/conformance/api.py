@@ -14,7 +14,6 @@ from dsmc.analyses.conformance.ids.finding import choose_checker
 from dsmc.analyses.conformance.numbering import MOST_MAPPINGS, list_mappings, renumber
 from dsmc.analyses.conformance.open_fields import list_open_fields
 from dsmc.analyses.conformance.reading import Logs, load_rules, read_logs
-from dsmc.analyses.conformance.reading.errors import OUT_OF_RANGE
 from dsmc.analyses.conformance.reading.joining import list_orders
 from dsmc.analyses.conformance.report import NO_EVENTS, LogReport, LogVerdict
 from dsmc.analyses.conformance.skew import parse_skew
@@ -22,6 +21,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce
+from dsmc.base.line_errors import OUT_OF_RANGE
 from dsmc.base.source import NOWHERE
 from dsmc.checker.details.configuration import Configuration, evaluate_configuration
 from dsmc.checker.inputs.endless_calls import lift_call_limits

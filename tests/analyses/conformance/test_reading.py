@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 
 from dsmc.analyses.conformance.reading import load_rules, read_logs
-from dsmc.analyses.conformance.reading.errors import LineError
-from dsmc.analyses.conformance.reading.times import parse_time
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
+from dsmc.base.line_errors import LineError
+from dsmc.base.timestamps import parse_time
 from dsmc.frontend.compile import compile_job, load
 from dsmc.ir.show import show
 

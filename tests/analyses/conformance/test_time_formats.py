@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from dsmc.analyses.conformance.reading.errors import LineError
-from dsmc.analyses.conformance.reading.times import ZONES, parse_time
+from dsmc.base.line_errors import LineError
+from dsmc.base.timestamps import ZONES, parse_time
 
 ISO = "%Y-%m-%d %H:%M:%S"
 

@@ -8,7 +8,6 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from dsmc.analyses.conformance.reading.errors import DAMAGED, LineError, as_text
 from dsmc.analyses.conformance.reading.records import (
     Record,
     clean_text,
@@ -18,6 +17,7 @@ from dsmc.analyses.conformance.reading.records import (
 )
 from dsmc.analyses.conformance.reading.rules import Rules
 from dsmc.base.limits import polled
+from dsmc.base.line_errors import DAMAGED, LineError, as_text
 from dsmc.base.source import Source
 
 _CRI = re.compile(r"(?P<time>\d{4}-\S+) (?P<stream>stdout|stderr) (?P<tag>[FP])(?: |$)(?P<log>.*)")

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.reading.model import Entry
-from dsmc.analyses.conformance.reading.times import DEFAULT_DATE
+from dsmc.base.timestamps import DEFAULT_DATE
 
 #: The date or the number that rotation puts in the name of a file.
 DATE = re.compile(r"[._-]20\d\d-?[01]\d-?[0-3]\d(?:[T_.-]?\d)*(?=(?:\.[A-Za-z]+)?$)")

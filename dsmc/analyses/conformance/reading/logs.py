@@ -10,7 +10,6 @@ from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
-from dsmc.analyses.conformance.reading.errors import BAD_NODE, LineError, as_text
 from dsmc.analyses.conformance.reading.joining import DATE, Rotation, list_joins
 from dsmc.analyses.conformance.reading.matching import ANY, Match, MatchedFile, match_file
 from dsmc.analyses.conformance.reading.model import Entry, LogFile, Logs
@@ -23,6 +22,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import show_controls
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll, polled
+from dsmc.base.line_errors import BAD_NODE, LineError, as_text
 from dsmc.base.source import NOWHERE, Source
 from dsmc.frontend.project import Job
 from dsmc.ir import types as t

@@ -8,15 +8,6 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 from dsmc.analyses.conformance.reading.envelopes import has_dropped, has_envelopes, split_wrapped
-from dsmc.analyses.conformance.reading.errors import (
-    BAD_NODE,
-    BAD_RULE,
-    BAD_TIME,
-    BAD_VALUE,
-    LineError,
-    as_text,
-    quote,
-)
 from dsmc.analyses.conformance.reading.records import (
     MISSING,
     Record,
@@ -26,10 +17,19 @@ from dsmc.analyses.conformance.reading.records import (
     split_text,
 )
 from dsmc.analyses.conformance.reading.rules import RESERVED, Rule, Rules
-from dsmc.analyses.conformance.reading.times import parse_time
 from dsmc.base.diagnostics import Mistakes, did_you_mean
 from dsmc.base.limits import poll
+from dsmc.base.line_errors import (
+    BAD_NODE,
+    BAD_RULE,
+    BAD_TIME,
+    BAD_VALUE,
+    LineError,
+    as_text,
+    quote,
+)
 from dsmc.base.source import Source
+from dsmc.base.timestamps import parse_time
 from dsmc.ir import types as t
 from dsmc.ir.system import EventDecl
 

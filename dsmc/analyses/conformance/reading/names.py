@@ -7,9 +7,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from dsmc.analyses.conformance.reading.errors import BAD_NODE, BAD_VALUE, LineError, quote
 from dsmc.analyses.conformance.reading.model import Guess
 from dsmc.analyses.conformance.reading.ranges import OutOfRange
+from dsmc.base.line_errors import BAD_NODE, BAD_VALUE, LineError, quote
 from dsmc.ir import types as t
 
 #: The size of a type that takes any number of ids. Its values are interchangeable.

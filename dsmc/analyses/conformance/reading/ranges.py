@@ -6,8 +6,8 @@ import unicodedata
 from collections.abc import Collection, Iterable, Iterator
 from itertools import islice
 
-from dsmc.analyses.conformance.reading.errors import OUT_OF_RANGE, LineError, quote
 from dsmc.base.frozen import Node
+from dsmc.base.line_errors import OUT_OF_RANGE, LineError, quote
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items

@@ -9,9 +9,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from dsmc.analyses.conformance.reading.errors import DAMAGED, LineError
 from dsmc.base.interpreter import parse_integer
 from dsmc.base.limits import poll
+from dsmc.base.line_errors import DAMAGED, LineError
 from dsmc.base.source import Source
 from dsmc.histories.formats import files
 

@@ -8,13 +8,13 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any, NoReturn
 
-from dsmc.analyses.conformance.reading.errors import BAD_RULE, as_text, quote
 from dsmc.analyses.conformance.reading.records import load_source
-from dsmc.analyses.conformance.reading.times import UNITS, ZONES
 from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.interpreter import MAX_DIGITS
+from dsmc.base.line_errors import BAD_RULE, as_text, quote
 from dsmc.base.source import Source, Span
+from dsmc.base.timestamps import UNITS, ZONES
 from dsmc.ir.system import EventDecl, System
 
 #: The settings whose values are keys of a record.

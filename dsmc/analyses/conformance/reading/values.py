@@ -10,10 +10,10 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, NoReturn
 
-from dsmc.analyses.conformance.reading.errors import BAD_VALUE, LineError, as_text, quote
 from dsmc.analyses.conformance.reading.names import Names
 from dsmc.analyses.conformance.reading.ranges import OutOfRange
 from dsmc.analyses.conformance.reading.records import DECODER
+from dsmc.base.line_errors import BAD_VALUE, LineError, as_text, quote
 from dsmc.ir import types as t
 from dsmc.ir.show import show
 from dsmc.ir.types import Type, Value

@@ -1,4 +1,4 @@
-"""Coded errors that point into a log or a rules file."""
+"""Coded errors that point into a line of a log, a rules file or a recording."""
 
 from __future__ import annotations
 

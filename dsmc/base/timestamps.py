@@ -8,7 +8,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from functools import lru_cache
 
-from dsmc.analyses.conformance.reading.errors import BAD_TIME, LineError, as_text, quote
+from dsmc.base.line_errors import BAD_TIME, LineError, as_text, quote
 
 UNITS = {"s": 1.0, "ms": 1e3, "us": 1e6, "ns": 1e9}
 #: Hours east of UTC. Names with several common meanings, such as CST, IST and BST, are absent.
