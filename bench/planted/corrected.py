@@ -64,6 +64,10 @@ CORRECTED = {
         "::test_a_format_gives_the_same_instant_as_the_shape[UTC]",
         Edit("analyses.conformance.reading.times", "leap_seconds - offset", "leap_seconds"),
     ),
+    "0.13.0: the exit code of a library is a verdict": Fault(
+        "cli/test_supervisor.py::test_only_an_announced_exit_code_counts",
+        Edit("cli.process.supervisor", "report_sudden_exit(status, facts)", "status"),
+    ),
     "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
         "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
         Edit("checker.plan.variants", "if not combined.may_hide_range_error():", "if True:"),

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from dsmc.base.limits import enforce
-from dsmc.cli.process.encoding import use_utf8
 from dsmc.cli.process.facts import keep
+from dsmc.cli.process.json_output import print_json, reserve_standard_output
 from dsmc.cli.viewing import Page
 from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.reduce.plan import FLAGS, RETIRED, Reductions, at_once
@@ -153,9 +153,9 @@ def _parse_size(_: click.Context, __: click.Parameter, value: str | None) -> int
     return size
 
 
-def _prepare_json(_: click.Context, __: click.Parameter, wanted: bool) -> bool:
-    if wanted:
-        use_utf8()
+def _prepare_json(context: click.Context, _: click.Parameter, wanted: bool) -> bool:
+    if wanted and not context.params.get("watch"):  # a watcher leaves the output to its checks
+        reserve_standard_output(context)
         keep(is_json=True)
     return wanted
 
@@ -429,7 +429,7 @@ def or_mistakes(action: Callable[[], T], models: int = 1, junit: Path | None = N
         problem = caught.reason
         code, as_data = LIMIT, functools.partial(stop_as_data, stop=caught.reason)
     if given.get("as_json"):
-        click.echo(json.dumps([as_data(given["file"])], indent=1, ensure_ascii=False))
+        print_json(json.dumps([as_data(given["file"])], indent=1, ensure_ascii=False))
     if junit:
         from dsmc.reports.cases import build_error_case
         from dsmc.reports.junit import write_junit_file

@@ -29,6 +29,7 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.pictures import Pictures, write_smaller_traces
 from dsmc.cli.process.facts import forget_verdicts, keep
+from dsmc.cli.process.json_output import print_json
 from dsmc.cli.questions import NO_QUESTIONS, Questions
 from dsmc.cli.viewing import Page, get_scenario_folder, save_scenarios
 from dsmc.cli.writing import within_memory, write_all
@@ -140,7 +141,7 @@ class Reporter(Generic[A]):
     def end(self) -> None:
         """Print the JSON list. Write errors come last, so that they lose no result."""
         if self._is_json:
-            click.echo(format_json(self._entries), nl=False)
+            print_json(format_json(self._entries))
             keep(is_json=False)
         write_all(self._page.write, self._pictures.end)
 

@@ -5,16 +5,17 @@ from __future__ import annotations
 import functools
 import json
 import sys
-import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import redirect_stdout, suppress
+from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TextIO, cast
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from dsmc.base.resources import cores
 from dsmc.cli.options import MISTAKE, chosen, complain
+from dsmc.cli.process.facts import keep
+from dsmc.cli.process.json_output import print_json
 
 if TYPE_CHECKING:
     from dsmc.frontend.project import Job, Overrides
@@ -72,6 +73,7 @@ def stay_connected(cluster: str, workers: int, jobs: Iterable[Job] | None = None
     from dsmc.engine.outcome import Limits
     from dsmc.reports.json import mistakes_as_data
 
+    keep(cluster=cluster)
     context = click.get_current_context()
     limits = Limits(seconds=context.params.get("max_time"), memory=context.params.get("max_memory"))
     if jobs is not None and not any(is_valid(job, limits) for job in jobs):
@@ -82,9 +84,8 @@ def stay_connected(cluster: str, workers: int, jobs: Iterable[Job] | None = None
         complain(mistakes)
         if context.params.get("as_json"):
             data = mistakes_as_data(context.params.get("file", Path()), mistakes)
-            click.echo(json.dumps([data], indent=1, ensure_ascii=False))
+            print_json(json.dumps([data], indent=1, ensure_ascii=False))
         sys.exit(MISTAKE)
-    context.with_resource(redirect_stdout(cast("TextIO", _ReportStream(sys.stdout))))
     return cluster
 
 
@@ -97,14 +98,3 @@ def load_quietly(
     for file in files:
         with suppress(Mistakes):
             yield from chosen(file, models, overrides)
-
-
-class _ReportStream:
-    """Standard output without the notices that Ray's threads print, which would corrupt --json."""
-
-    def __init__(self, stream: TextIO) -> None:
-        self._stream = stream
-
-    def __getattr__(self, name: str) -> Any:
-        is_ray = threading.current_thread().name.startswith("ray_")
-        return getattr(sys.stderr if is_ray else self._stream, name)

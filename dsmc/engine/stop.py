@@ -26,7 +26,7 @@ class Cause(enum.Enum):
     ABANDONED = "the plan moved on"
     INTERRUPTED = "interrupted"
     OUT_OF_MEMORY = "out of memory"
-    PARTITION_LOST = "a worker's states could not be recovered"
+    PARTITION_LOST = "a worker or node of the cluster was lost"
     UNBOUNDED_CHANNEL = "the messages in flight grow without bound"
     FIRST_FOUND = "only the first violation was requested"
     LOST_TRACE = "a trace could not be reconstructed"

@@ -665,6 +665,8 @@ class TestOnRay:
         )
         assert report.statistics.cause is Cause.PARTITION_LOST
         assert words(report)["consistent"] == "unknown"
+        assert "was lost" in report.result("consistent").note
+        assert any("ray status" in note for note in report.notes)
 
     @pytest.mark.slow
     def test_losing_a_node_with_its_saved_levels_is_unknown(self, instance):

@@ -11,6 +11,7 @@ import pytest
 
 from dsmc.checker.results import UNEXPLAINED
 from dsmc.cli.process.salvage import report_death
+from dsmc.cli.process.supervisor import _Supervisor
 from tests.support.common import ROOT
 from tests.support.processes import heed_interrupts, lives, until
 from tests.support.specs import TWO_COUNTERS
@@ -56,6 +57,44 @@ def test_verdicts_survive_a_crash(spec):
     assert "shallow  violated" in out
     assert "deep     unknown (crashed)" in out
     assert out.count("right   [line") == 2
+
+
+@linux
+@pytest.mark.parametrize("statement", ["os._exit(1)", "os._exit(0)", "raise SystemExit(1)"])
+def test_the_exit_code_of_a_library_is_no_verdict(spec, statement):
+    process = start(statement, spec(TWO_COUNTERS), "--json", "--engine=c", "-p", "deep")
+    (entry,) = json.loads(process.communicate(timeout=60)[0])
+    assert (process.returncode, entry["code"]) == (4, "D750")
+    assert [prop["verdict"] for prop in entry["properties"]] == ["unknown"]
+
+
+def test_only_an_announced_exit_code_counts():
+    supervisor = _Supervisor(worker=0, pipe=0, beat=None)
+    assert supervisor._conclude(1) == 4
+    supervisor._received.write(b'{"exit_code": 1}\n')
+    assert supervisor._conclude(1) == 1
+
+
+@linux
+def test_a_lost_head_of_a_cluster_is_unknown(spec, tmp_path, monkeypatch):
+    (tmp_path / "ray.py").write_text("import os; os._exit(1)")  # as Ray does without its head
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    process = start("pass", spec(TWO_COUNTERS), "--json", "--cluster=local")
+    (entry,) = json.loads(process.communicate(timeout=60)[0])
+    assert process.returncode == 3
+    assert entry["stopped"] == "a worker or node of the cluster was lost"
+
+
+@linux
+def test_nothing_that_a_library_prints_reaches_the_json(spec):
+    statement = (
+        "print('in Python'); os.write(1, b'in C'); os.system('echo in a child');"
+        " import atexit; atexit.register(print, 'at exit')"
+    )
+    process = start(statement, spec(TWO_COUNTERS), "--json", "--engine=c", "-p", "shallow")
+    out, err = process.communicate(timeout=60)
+    assert json.loads(out)[0]["properties"][0]["verdict"] == "violated"
+    assert all(text in err for text in ("in Python", "in C", "in a child", "at exit"))
 
 
 @linux

@@ -19,6 +19,10 @@ from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, cause_of
 _MOST_SECONDS = 8.0
 _URGENT_STOPS = (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY, Cause.INTERRUPTED)
 _NO_ADVICE = "advice may be missing, because the time or memory for it ran out"
+_LOST_NODE = (
+    "the states of the lost worker or node could not be recovered;"
+    " look at the cluster with `ray status`, and check again"
+)
 
 
 def explain(check: CheckContext, report: Report, clock: PhaseClock) -> Report:
@@ -62,6 +66,8 @@ def _add_advice(report: Report, options: Options) -> Report:
             report = replace(report, notes=(*report.notes, *explain_ticks(report, options)))
         report = replace(report, notes=(*report.notes, *explain_refusals(report)))
         report = _note_stopped_advice(report, caught.reason)
+    if _has_lost_node(report):  # the size of the instance is not the cause
+        return replace(report, notes=(*report.notes, _LOST_NODE))
     if report.is_limited:
         from dsmc.checker.explanations.explosion import explain_explosion
 
@@ -69,6 +75,12 @@ def _add_advice(report: Report, options: Options) -> Report:
             report = replace(report, explosion=explain_explosion(report, options))
         report = _note_stopped_advice(report, caught.reason)
     return report
+
+
+def _has_lost_node(report: Report) -> bool:
+    """Return whether a result is unknown because a part of the cluster was lost."""
+    stops = (report.statistics.stopped, *(result.note for result in report.results))
+    return report.is_limited and any(cause_of(stop) is Cause.PARTITION_LOST for stop in stops)
 
 
 @contextmanager

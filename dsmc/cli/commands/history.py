@@ -27,6 +27,7 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, find_free_stem, write_cycle
 from dsmc.cli.process.facts import keep
+from dsmc.cli.process.json_output import print_json
 from dsmc.cli.viewing import Page, page_options
 from dsmc.cli.writing import write_all
 
@@ -105,7 +106,7 @@ def check(
         import json
 
         data = [report.data for report in reports if report.data]
-        click.echo(json.dumps(data, indent=1, ensure_ascii=False, default=str))
+        print_json(json.dumps(data, indent=1, ensure_ascii=False, default=str))
     write_all(page.write, *(report.pictures.end for report in reports))
     codes = {code}.union(*(report.codes for report in reports))
     sys.exit(worst(codes))

@@ -27,6 +27,7 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures, write_traces
 from dsmc.cli.process.facts import keep
+from dsmc.cli.process.json_output import print_json
 from dsmc.cli.viewing import Page, page_options
 from dsmc.cli.writing import write_all
 from dsmc.engine.stop import catch_stop, raise_stop
@@ -148,7 +149,11 @@ def check(
     or_mistakes(run)
     job = jobs[0]
     report, basis = results[0]
-    click.echo(render_report(job, report, basis, as_json=as_json), nl=False)
+    document = render_report(job, report, basis, as_json=as_json)
+    if as_json:
+        print_json(document)
+    else:
+        click.echo(document, nl=False)
     if files := pictures.drawn(lambda out: write_pictures(job, report, out, pictures.extensions)):
         click.echo(f"  traces: {files}", err=as_json)
     if page.wanted:

@@ -21,6 +21,7 @@ from dsmc.cli.options import (
     max_states,
     or_mistakes,
 )
+from dsmc.cli.process.json_output import print_json
 from dsmc.cli.workers import parallel_options
 
 if TYPE_CHECKING:
@@ -54,7 +55,7 @@ def mutate(jobs: Sequence[Job], options: Options, as_json: bool) -> None:
     if found.mistakes:
         complain(Mistakes(found.mistakes))
     if as_json:
-        click.echo(json.dumps(as_data(jobs, found, bases), indent=1, ensure_ascii=False))
+        print_json(json.dumps(as_data(jobs, found, bases), indent=1, ensure_ascii=False))
     else:
         click.echo(render_text(build_document(found, bases)), nl=False)
     for warning in dict.fromkeys(w for basis in bases.values() for w in basis.warnings):

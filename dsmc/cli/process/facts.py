@@ -28,3 +28,8 @@ def keep(**facts: object) -> None:
 def forget_verdicts() -> None:
     """Drop the kept verdicts of a model whose report is now safe."""
     keep(head=None, verdicts=None, traces=None, is_surprising=False)
+
+
+def has_supervisor() -> bool:
+    """Return whether this process is the worker of a supervisor."""
+    return _pipe is not None

@@ -11,6 +11,8 @@
 | `traces` | The text of their counterexamples, until it is printed |
 | `is_surprising` | One of those verdicts is not as expected |
 | `rules` | The rules file of a log check, whose patterns cannot be cancelled |
+| `cluster` | The address of the Ray cluster that the command uses |
+| `exit_code` | The command has ended with this code, so nothing is left to report |
 """
 
 from __future__ import annotations
@@ -30,11 +32,32 @@ from dsmc.cli.process.encoding import use_utf8
 from dsmc.engine.stop import Cause, Stop, stop_of
 
 _CRASHES = (signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT)
+_NO_LATER_MODEL = "no later model or file was checked"
+_REPORT_BUG = "this is a bug in dsmc or a library; please report it with the spec"
 
 
 def report_death(number: int, killed_for: KeyboardInterrupt | None, facts: dict[str, Any]) -> int:
     """Print what is known and why the worker died of this signal. Return the exit code."""
     error, stop = _explain(number, killed_for, facts.get("rules"))
+    return _report(error, stop, facts)
+
+
+def report_sudden_exit(code: int, facts: dict[str, Any]) -> int:
+    """Print what is known after a library has ended the worker with this code. Return the exit code."""
+    if cluster := facts.get("cluster"):
+        message = (
+            f"Ray ended the process, probably because the head of the cluster `{cluster}` was lost"
+        )
+        help = "look at the cluster with `ray status`, and check again"
+        error = Diagnostic("D751", message, NOWHERE, _NO_LATER_MODEL, help)
+        return _report(error, Stop(Cause.PARTITION_LOST), facts)
+    message = f"a library ended the process, with exit code {code}"
+    error = Diagnostic("D750", message, NOWHERE, _NO_LATER_MODEL, _REPORT_BUG)
+    return _report(error, "crashed", facts)
+
+
+def _report(error: Diagnostic, stop: str, facts: dict[str, Any]) -> int:
+    """Print the facts, with `stop` as the reason for each unknown verdict. Return the exit code."""
     for verdict in _list_values(facts, "verdicts"):
         if verdict["verdict"] == "unknown" and not verdict["note"]:
             verdict["note"] = stop
@@ -117,7 +140,7 @@ def _explain(
         stop = "crashed"
         code = "D750"
         message = f"dsmc crashed in native code ({signal.Signals(number).name})"
-        help = "this is a bug in dsmc or a library; please report it with the spec"
+        help = _REPORT_BUG
     elif number == signal.SIGKILL:
         stop = Stop(Cause.OUT_OF_MEMORY)
         code = "D751"
@@ -128,4 +151,4 @@ def _explain(
         code = "D751"
         message = f"the system killed dsmc ({signal.strsignal(number)})"
         help = ""
-    return Diagnostic(code, message, NOWHERE, "no later model or file was checked", help), stop
+    return Diagnostic(code, message, NOWHERE, _NO_LATER_MODEL, help), stop

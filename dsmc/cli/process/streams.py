@@ -13,9 +13,12 @@ import stat
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, TextIO
 
 from dsmc.base.escaping import escape_workflow_commands
+
+#: The real standard output, once `detach_output` has taken it from `sys.stdout`.
+_detached: TextIO | None = None
 
 
 class _Output(io.FileIO):
@@ -77,19 +80,50 @@ def guard_streams(*, only_prints: bool) -> None:
         elif os.name == "nt" and stream.isatty():  # a console is not a file there
             continue
         elif number and stream is getattr(sys, f"__{name}__"):
-            raw = _Output(number, "w", closefd=False)
-            raw.stops = only_prints and os.path.sameopenfile(number, 1)
-            stream = io.TextIOWrapper(_DefusingWriter(raw), stream.encoding, line_buffering=True)
+            stops = only_prints and os.path.sameopenfile(number, 1)
+            stream = _open_guarded(number, stream.encoding, stops=stops)
         else:
             continue
         setattr(sys, name, stream)
         setattr(sys, f"__{name}__", stream)
 
 
+def _open_guarded(descriptor: int, encoding: str, *, stops: bool) -> io.TextIOWrapper:
+    raw = _Output(descriptor, "w", closefd=False)
+    raw.stops = stops
+    return io.TextIOWrapper(_DefusingWriter(raw), encoding, line_buffering=True)
+
+
+def _find_guard(stream: TextIO) -> _Output | None:
+    """Return the file below a stream of `guard_streams`, or None for any other stream."""
+    raw = getattr(getattr(stream, "buffer", None), "raw", None)
+    return raw if isinstance(raw, _Output) else None
+
+
+def detach_output() -> TextIO:
+    """Return a stream to standard output, and send all other writes to its descriptor to standard error.
+
+    That includes those of native code and child processes. Without `guard_streams`, the descriptors belong
+    to a program that merely calls a command, so they stay as they are.
+    """
+    global _detached  # noqa: PLW0603 - one per process
+    guard = _find_guard(sys.stdout)
+    if guard is None:
+        return sys.stdout
+    sys.stdout.flush()
+    stream = _open_guarded(os.dup(1), sys.stdout.encoding, stops=guard.stops)
+    stream.reconfigure(errors=sys.stdout.errors)
+    os.dup2(2, 1)
+    guard.stops = False
+    _detached = stream
+    return stream
+
+
 def flush_output() -> None:
     """Flush standard output. Raises the `OSError` by which some of it was lost, if any."""
-    sys.stdout.flush()
-    raw = getattr(getattr(sys.stdout, "buffer", None), "raw", None)
-    if isinstance(raw, _Output) and raw.failure:
-        raw.failure.filename = "standard output"
-        raise raw.failure
+    stream = _detached or sys.stdout
+    stream.flush()
+    guard = _find_guard(stream)
+    if guard and guard.failure:
+        guard.failure.filename = "standard output"
+        raise guard.failure

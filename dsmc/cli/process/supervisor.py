@@ -3,6 +3,9 @@
 The supervisor forwards signals, and kills a worker that is past a limit or Ctrl-C and does not poll.
 The worker prints its own output. It shares a heartbeat with the supervisor, and sends it with
 `facts.keep` what would otherwise be lost.
+
+The worker announces its exit, and any other end is a death. An exit code alone proves nothing: Ray ends its
+process with 1 when it loses the head of the cluster, and that code would mean a violation.
 """
 
 from __future__ import annotations
@@ -93,13 +96,21 @@ class _Supervisor:
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
             self._watch()
             signal.pthread_sigmask(signal.SIG_BLOCK, limits.SIGNALS)
-            code = os.waitstatus_to_exitcode(os.waitpid(self._worker, 0)[1])
-            if code < 0:
-                from dsmc.cli.process.salvage import report_death
-
-                code = report_death(-code, self._killed_for, self._read_facts())
+            _, status = os.waitpid(self._worker, 0)
+            code = self._conclude(os.waitstatus_to_exitcode(status))
         finally:
             os._exit(code)  # the rest of the program is the worker's
+
+    def _conclude(self, status: int) -> int:
+        """Return the command's exit code, given the worker's code or its negated signal. Report a death."""
+        facts = self._read_facts()
+        if "exit_code" in facts:
+            return int(facts["exit_code"])
+        from dsmc.cli.process.salvage import report_death, report_sudden_exit
+
+        if status < 0:
+            return report_death(-status, self._killed_for, facts)
+        return report_sudden_exit(status, facts)
 
     def _forward(self, number: int, _: object) -> None:
         self._is_interrupted = True

@@ -24,6 +24,7 @@ from dsmc.cli.pictures import (
     update_smaller_traces,
 )
 from dsmc.cli.process.facts import keep
+from dsmc.cli.process.json_output import print_json
 from dsmc.reports.cases import Case, Skipped, Status, list_remarks, summarise
 from dsmc.reports.failures import list_failures, omit_repeated_runs
 from dsmc.reports.json import FORMAT, mistakes_as_data
@@ -116,7 +117,7 @@ class Console:
         """Print the results of all cases, and what they leave unchecked."""
         has_table = not self._as_json and any(case.title for case in cases)
         if self._as_json:
-            click.echo(json.dumps(list(_list_data(cases)), indent=1, ensure_ascii=False))
+            print_json(json.dumps(list(_list_data(cases)), indent=1, ensure_ascii=False))
         elif has_table:
             _print_table([case for case in cases if case.status is not Status.NOT_RUN])
             _print_caveats(cases)

@@ -17,6 +17,7 @@ FLAG = "--watch"
 WATCH = click.option(
     FLAG,
     is_flag=True,
+    is_eager=True,  # `--json` needs to know of it
     help="Check again whenever a spec or model is saved.",
 )
 #: By parameter name: why the option does not suit a check that is repeated, and what to do instead.
