@@ -68,6 +68,14 @@ CORRECTED = {
         "cli/test_supervisor.py::test_only_an_announced_exit_code_counts",
         Edit("cli.process.supervisor", "report_sudden_exit(status, facts)", "status"),
     ),
+    "0.13.0: one expected unknown excuses all": Fault(
+        "cli/test_expected_unknown.py::test_another_unknown_property_fails[all hold]",
+        Edit(
+            "checker.expectations",
+            "if result.name in named or isinstance(result.prop, _IMPLICIT):",
+            "if True:",
+        ),
+    ),
     "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
         "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
         Edit("checker.plan.variants", "if not combined.may_hide_range_error():", "if True:"),

@@ -191,6 +191,7 @@ def _summarise_report(report: Report, settings: Settings) -> Case:
         verdict_text=verdict_text,
         sizes=describe_sizes(report.system),
         parts=tuple(map_parts(report.system).items()),
+        unknown=tuple(r.name for r in report.results if r.verdict is Verdict.UNKNOWN),
         basis=get_basis(report),
         settled_class=find_settled_class(report),
         settled_excuses=find_settled_excuses(report),

@@ -177,6 +177,8 @@ def _render_rows(cases: Sequence[Case], width: int) -> Iterator[str]:
     for case, name in zip(cases, names, strict=True):
         gap = " " * (status_width - len(case.status.value))
         yield f"{name:<{name_width}}  {_style_status(case)}{gap}  {_describe_search(case)}".rstrip()
+        if case.passed and case.unknown:  # a failure names them itself
+            yield click.style(f"  still unknown: {', '.join(case.unknown)}", fg="yellow")
         if case.instance:
             yield f"  {case.instance}"
 

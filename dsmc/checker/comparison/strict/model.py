@@ -6,13 +6,18 @@ from collections.abc import Iterator
 
 from dsmc.base.caveats import CaveatKind
 from dsmc.base.frozen import replace
-from dsmc.checker.expectations import demand_holding, list_accepted_excuses, should_hold
+from dsmc.checker.expectations import (
+    demand_holding,
+    is_excused_unknown,
+    list_accepted_excuses,
+    should_hold,
+)
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise, Vacuous
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job
-from dsmc.frontend.typecheck.models import AcceptExcuse, AcceptVacuity, ExpectProperty
+from dsmc.frontend.typecheck.models import AcceptExcuse, AcceptVacuity
 
 
 def add_strict_failures(report: Report, options: Options) -> Report:
@@ -79,8 +84,7 @@ def _has_other_cause(job: Job, result: Result) -> bool:
     """Does a property fail only because another one does, or stay open because the user chose that?"""
     if result.verdict is Verdict.VIOLATED:
         return bool(result.follows_from)
-    expected_verdicts = [line.word for line in job.expectations if isinstance(line, ExpectProperty)]
-    return "unknown" in expected_verdicts or cause_of(result.note) is Cause.FIRST_FOUND
+    return is_excused_unknown(job, result) or cause_of(result.note) is Cause.FIRST_FOUND
 
 
 def _refuse_needless_acceptances(report: Report) -> Iterator[Surprise]:
