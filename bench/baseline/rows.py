@@ -21,8 +21,7 @@ from bench.wide.__main__ import FILES, MODELS
 from dsmc import Options, Report, Result, Verdict, check, load
 from dsmc.analyses.prove import prove
 from dsmc.base.work import measure_work
-from dsmc.checker.nested.purposes import LABELS
-from dsmc.checker.results import LogEntry
+from dsmc.checker.results import Aim, LogEntry
 from dsmc.frontend.project import Job
 
 #: The rows of `dsmc prove`. All others are checked.
@@ -110,7 +109,7 @@ def _list_deciding_attempts(report: Report) -> list[LogEntry]:
     unassigned = set(_list_verdicts(report.results))
     deciding = []
     for entry in reversed(report.attempts):
-        if entry.reason == "shortest_trace" or entry.variant.startswith(LABELS):
+        if entry.reason == "shortest_trace" or entry.aim is not Aim.VERDICTS:
             continue
         if unassigned.intersection(entry.decided):
             deciding.append(entry)

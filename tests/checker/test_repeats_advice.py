@@ -10,7 +10,7 @@ from dsmc.checker.explanations.advice.next_steps import list_next_steps
 from dsmc.checker.explanations.counts import show_largest_search
 from dsmc.checker.explanations.smaller.instances import proves_all
 from dsmc.checker.options import Growth, SmallerInstance
-from dsmc.checker.results import LogEntry
+from dsmc.checker.results import Aim, LogEntry
 from dsmc.engine.stop import time_limit
 from dsmc.reports.commands.check import report_text
 from tests.support.common import words
@@ -135,14 +135,16 @@ def test_a_budget_that_was_tried_in_vain_is_not_advised(spec):
 def test_the_counts_are_those_of_the_largest_search(spec):
     report = check(*load(spec(HEARTBEATS.replace("MODE", ""))), replace(OPTIONS, limits=Limits(5)))
 
-    def log(reason, variant, states):
-        return LogEntry(reason, "", variant, 1.0, replace(report.statistics, states=states))
+    def log(reason, variant, states, aim=Aim.VERDICTS):
+        return LogEntry(
+            reason, "", variant, 1.0, replace(report.statistics, states=states), aim=aim
+        )
 
     attempts = [
         log("initial", "", 100),
         log("static_reductions", "requests resent at any time", 700),
         log("random", "", 9_000),
-        log("initial", "fault analysis", 9_000),
+        log("initial", "fault analysis", 9_000, Aim.REVIEW),
     ]
     late = replace(report, statistics=replace(report.statistics, states=0, stopped=time_limit(45)))
     statistics = show_largest_search(late, attempts).statistics
@@ -158,3 +160,15 @@ def test_advice_needs_nothing_of_the_allowance(spec, monkeypatch):
     report = check(job, replace(OPTIONS, limits=Limits(20)), on_smaller=None)
     assert "to try next" in report_text(report)
     assert "advice may be missing" not in report_text(report)
+
+
+def test_the_log_tells_reviews_from_the_searches_for_verdicts(spec):
+    text = """
+    message Pay
+    role Customer { on start { send Pay to Till } }
+    role Till { var cash: 0..2 = 0; on Pay { cash += 1 } }
+    faults { duplicate Pay at most 1 }
+    invariant paid_once { Till.cash <= 1 }
+    """
+    aims = {entry.variant: entry.aim for entry in check(*load(spec(text))).attempts}
+    assert (aims[""], aims["fault analysis"]) == (Aim.VERDICTS, Aim.REVIEW)

@@ -8,9 +8,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.options import Report
-from dsmc.checker.results import LogEntry
+from dsmc.checker.results import Aim, LogEntry
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 
@@ -45,5 +44,4 @@ def _find_stop(report: Report) -> str:
 
 def _seeks_verdicts(entry: LogEntry) -> bool:
     """Return whether an attempt is a search for the verdicts, unlike random runs and explanations."""
-    is_explanation = entry.variant.startswith(LABELS) and entry.reason != "stuck"
-    return entry.reason != "random" and not is_explanation
+    return entry.reason != "random" and entry.aim is not Aim.REVIEW

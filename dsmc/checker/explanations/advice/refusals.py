@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.checker.explanations.advice.remedies import fit_to_source
-from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.options import Options, Report
+from dsmc.checker.results import Aim
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
@@ -26,7 +26,7 @@ def list_declined(report: Report) -> list[Declined]:
     The searches of reviews are ignored, since they decide no verdict. A reason for keeping a kind of
     message is left out if another analysis has discarded that kind.
     """
-    deciding = [entry for entry in report.attempts if not entry.variant.startswith(LABELS)]
+    deciding = [entry for entry in report.attempts if entry.aim is Aim.VERDICTS]
     discarded = {kind for entry in deciding for kind in entry.leftover_messages}
     recorded = (declined for entry in deciding for declined in entry.declined)
     standing = (declined for declined in recorded if declined.message not in discarded)

@@ -19,7 +19,6 @@ from dsmc.checker.explanations.pruning.facts import list_facts
 from dsmc.checker.explanations.pruning.unfolding import has_same_code, lower_unfolded
 from dsmc.checker.findings import skip_search
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.options import Options, Report
 from dsmc.checker.run.context import RunState
 from dsmc.engine.outcome import Limits, Statistics
@@ -49,9 +48,7 @@ def add_proved_facts(report: Report, runner: RunState) -> Report:
     """Add what Z3 proved for the verdicts. Call this before other analyses use Z3."""
     tried_proof = any(attempt.reason == "invariant" for attempt in report.attempts)
     used_z3 = tried_proof or was_called(get_context)
-    searched = (runner.reduced or {}).items()
-    # The searches of reviews decide no verdict. Their variants have one of the `LABELS`.
-    reduced_systems = [part for (variant, _), part in searched if not variant.startswith(LABELS)]
+    reduced_systems = list((runner.reduced or {}).values())
     facts = list_facts(report, reduced_systems) if used_z3 else ()
     return replace(report, pruning=Pruning(used_z3, facts))
 

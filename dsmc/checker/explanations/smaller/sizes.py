@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from dsmc.checker.nested.purposes import LABELS
-from dsmc.checker.results import LogEntry
+from dsmc.checker.results import Aim, LogEntry
 from dsmc.engine.outcome import Statistics
 
 
@@ -49,7 +48,7 @@ def _list_searches(size: Size) -> dict[tuple[str, str], Statistics]:
     largest: dict[tuple[str, str], Statistics] = {}
     for entry in size.attempts:
         search = entry.statistics
-        if search is None or entry.variant.startswith(LABELS):
+        if search is None or entry.aim is not Aim.VERDICTS:
             continue
         method = (entry.variant, entry.reason if search.applied else "")
         if method not in largest or search.states >= largest[method].states:
