@@ -9,29 +9,25 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 COMPILE := $(BIN)/python -m compileall -q -j 0 dsmc
 # Otherwise every process that a test starts would compile each edited module again.
 unexport PYTHONDONTWRITEBYTECODE
-PYTEST := $(BIN)/python -m pytest -n auto --dist worksteal $(if $(RECORD_TIMES),--record-times)
+PYTEST := $(BIN)/python -m pytest -n auto --dist worksteal
 
 # Stamps: what is installed in .venv.
 MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow test-all test-ci test-changed test-times check format golden bench bench-release bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
+.PHONY: help demo test test-ci test-all check format golden bench bench-release bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-minimums test-platforms wheel clean
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
 	@echo "make test            run the quick tests (about two minutes)"
-	@echo "make test-slow       run the other tests and models"
-	@echo "make test-all        run both (up to an hour on two cores)"
-	@echo "make test-ci         run every other test function, with a share of its cases [SHARE=n]"
-	@echo "make test-changed    run the tests of the packages that you changed, for ten CPU minutes [BASE=commit]"
-	@echo "make test-times      run all tests, and record their CPU times for the budget of CI [TESTS=paths]"
+	@echo "make test-ci         run every test function, and check every shipped model"
+	@echo "make test-all        run every case of every test, as a release needs"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
 	@echo "make golden          regenerate counterexamples/ and tests/golden/"
 	@echo "make docs            regenerate the manual's tables and example output"
 	@echo "make fuzz            test reductions, lowering and the laws on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
-	@echo "make test-many       run every test, with all cases and many random examples (hours)"
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
 	@echo "make bench           run the benchmarks and update their pages (several hours)"
@@ -71,20 +67,11 @@ demo: $(RUN)
 test: $(DEV)
 	$(PYTEST)
 
-test-slow: $(DEV)
-	$(PYTEST) --tier slow
+test-ci: $(DEV)
+	$(PYTEST) --tier ci
 
 test-all: $(DEV)
 	$(PYTEST) --tier all
-
-test-ci: $(DEV)
-	$(PYTEST) --tier ci $(SHARE:%=--share %)
-
-test-changed: $(DEV)
-	$(PYTEST) --tier changed $(BASE:%=--base %)
-
-test-times: $(DEV)
-	$(PYTEST) --tier all --record-times $(TESTS)
 
 check: $(DEV)
 	$(BIN)/ruff format --check .
@@ -164,9 +151,6 @@ fuzz: $(DEV)
 	  $(BIN)/python -m tests.support.symbolic $(FLAGS) || status=1; \
 	  $(BIN)/python -m tests.support.symbolic --in-c $(FLAGS) || status=1; \
 	  $(BIN)/python -m tests.support.laws $(FLAGS) && exit $$status
-
-test-many: $(DEV)
-	$(PYTEST) --hypothesis-profile=many
 
 # import-linter needs newer versions of click and rich than dsmc does, so it is installed last.
 test-minimums: OLD := build/minimums

@@ -23,14 +23,13 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job, Overrides
 from dsmc.ir.system import System
 from tests.support import verify
-from tests.support.common import LazyJob, is_many_profile
+from tests.support.common import LazyJob
 from tests.support.miniature import ScriptedRuntime, count_shared_states, use_runtime
 from tests.support.tiers import (  # noqa: F401 - hooks
     pytest_addoption,
     pytest_collection_modifyitems,
     pytest_configure,
     pytest_ignore_collect,
-    pytest_sessionstart,
 )
 from tests.support.verdicts import Verdicts, find_verdicts
 
@@ -72,7 +71,7 @@ settings.register_profile(
     derandomize=True,  # the same every time; `many` looks for what is new
     suppress_health_check=[HealthCheck.too_slow],
 )
-#: `pytest --hypothesis-profile=many` runs every test, with many more random examples.
+#: `pytest --hypothesis-profile=many` gives the tests far more random input.
 settings.register_profile(
     "many", settings.get_profile("dsmc"), max_examples=2_000, derandomize=False
 )
@@ -161,8 +160,8 @@ def explained(spec: Callable[[str], Path]) -> Callable[..., Report]:
 
 @pytest.fixture
 def checked(spec: Callable[[str], Path], request: pytest.FixtureRequest) -> Callable[..., Report]:
-    """Like `explained`, but a test marked `verdicts` skips the explanations unless there is time."""
-    is_brief = request.node.get_closest_marker("verdicts") and not is_many_profile()
+    """Like `explained`, but a test marked `verdicts` skips the explanations."""
+    is_brief = request.node.get_closest_marker("verdicts")
     return functools.partial(_check_text, find_verdicts if is_brief else check, spec)
 
 

@@ -17,7 +17,6 @@ import pytest
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
-from bench.planted import verified
 from bench.planted.conditions import collect_uncaught
 from bench.planted.edits import Fault
 from bench.planted.faults import FAULTS
@@ -116,12 +115,9 @@ def render_results(names: Sequence[str], caught: Sequence[str], method: Sequence
 def main() -> None:
     """Plant the faults whose name or test matches the selection, and fail if one is missed."""
     parser = page_parser("bench.planted.named", "Run the named test of each planted fault.")
-    parser.add_argument("--changed", action="store_true", help="only those not in verified.txt")
-    parser.add_argument("--record", action="store_true", help="add the caught ones to verified.txt")
     args = parser.parse_args()
-    candidates = verified.list_unverified() if args.changed else list(FAULTS)
     names = [
-        name for name in candidates if args.only.search(name) or args.only.search(FAULTS[name].test)
+        name for name in FAULTS if args.only.search(name) or args.only.search(FAULTS[name].test)
     ]
     if not names:
         sys.exit("no row matches the selection")
@@ -130,8 +126,6 @@ def main() -> None:
     put(args.output, render_results(names, caught, list(heading(None))))
     print(f"{len(caught)} of {len(names)} faults were caught.")
     missed = [name for name in names if name not in caught]
-    if args.record:
-        verified.record(caught, missed)
     sys.exit("\n".join(f"missed: {name}" for name in missed) or 0)
 
 

@@ -41,6 +41,7 @@ CUT = "partition {Client, Site.1} | {Site.2}"
 FORMS = ["available(reg)", "available(reg, majority)", "available(reg, sticky)"]
 
 
+@pytest.mark.not_in_ci(but=["1-partition {Client, Site.1} | {Site.2}", "2-lose at most 1"])
 @pytest.mark.parametrize(
     ("needs", "faults", "kept"),
     [
@@ -160,6 +161,7 @@ VERSIONS = {
 }
 
 
+@pytest.mark.not_in_ci(but=["cap_counter-overwrites", "cap_register-acknowledged"])
 @pytest.mark.parametrize(("name", "version"), [(n, v) for n, of in VERSIONS.items() for v in of])
 def test_versions_of_shipped_specs(name, version):
     one = "WRITERS=1" if name == "cap_register" else "ADDERS=1"

@@ -33,6 +33,7 @@ def test_the_catalogue_has_twelve_asynchronous_designs_of_which_five_are_ap():
         assert not re.search(r"\bsynchronous\b", read_spec(name))
 
 
+@pytest.mark.not_in_ci(but=["certified_transactions", "follower_reads", "grow_only_counter"])
 @pytest.mark.parametrize(("name", "known", "keeps"), DESIGNS, ids=[row[0] for row in DESIGNS])
 def test_a_textbook_design_gets_its_class(name, known, keeps):
     table = cap(*load(ROOT / f"specs/{name}.dsm"), Options())
@@ -84,7 +85,7 @@ CASES = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["a taken name", "one site in use, and the fault of cap"])
 @pytest.mark.parametrize("case", CASES)
 def test_the_class_and_the_cut_and_that_check_agrees(spec, monkeypatch, case):
     monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
@@ -101,7 +102,6 @@ def test_the_class_and_the_cut_and_that_check_agrees(spec, monkeypatch, case):
             assert report.result(row["property"]).word == row["during"]["verdict"]
 
 
-@pytest.mark.slow
 def test_an_abort_after_a_timeout_loses_no_consistency(spec):
     text = read_spec("two_phase_abort").replace("k, ac1, ac2, ac4", "k")
     data = classify(spec(text))
@@ -120,7 +120,6 @@ role Peer[2] {
 guarantee reliable(b)"""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("send", "known", "keeps"),
     [
@@ -134,7 +133,6 @@ def test_only_a_totally_ordered_broadcast_is_cp(spec, send, known, keeps):
     assert [kept.promise.property for kept in table.keeps] == keeps
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("faults", [None, "lose at most 1"])
 def test_a_broadcast_to_the_others_is_not_called_unavailable(spec, faults):
     text = GROUP.replace("SEND", "broadcast Post(self.index) to others")
@@ -144,12 +142,10 @@ def test_a_broadcast_to_the_others_is_not_called_unavailable(spec, faults):
     assert any("do not deliver their own messages in b" in note for note in data["notes"])
 
 
-@pytest.mark.slow
 def test_a_limit_gives_no_class(spec):
     assert cap(*load(spec(LAZY)), Options(limits=Limits(states=3))).cap_class is None
 
 
-@pytest.mark.slow
 def test_endless_reads_leave_only_the_remaining_guarantees_unknown(spec, monkeypatch):
     monkeypatch.setattr("dsmc.analyses.cap.remainder._REMAINDER_SECONDS", 0.5)
     text = """history h: register<0..1> = 0
@@ -163,7 +159,6 @@ def test_endless_reads_leave_only_the_remaining_guarantees_unknown(spec, monkeyp
     assert any("it may also keep" in note for note in data["notes"])
 
 
-@pytest.mark.slow
 def test_each_lost_property_is_drawn(run_dsmc, tmp_path):
     path = str(ROOT / "specs/follower_reads.dsm")
     result = run_dsmc("cap", path, "--json", "--out", tmp_path)
@@ -171,7 +166,7 @@ def test_each_lost_property_is_drawn(run_dsmc, tmp_path):
     assert {svg.stem for svg in tmp_path.rglob("*.svg")} == {"linearizable", "available"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("classify")
 @pytest.mark.parametrize("command", ["cap", "classify"])
 def test_a_limit_of_the_model_is_named_as_unused(run_dsmc, spec, command):
     path = spec(LAZY + "model m { explore at most 2 states; explore at most 9 seconds }")
@@ -189,7 +184,7 @@ STATED = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["op_log_shipping"])
 @pytest.mark.parametrize("name", STATED)
 def test_requests_and_refusals_give_the_textbook_class(spec, monkeypatch, name):
     monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
@@ -221,7 +216,6 @@ archived: Reader.has leads to Archive.has
 """
 
 
-@pytest.mark.slow
 def test_check_and_cap_split_the_roles_that_decide_a_one_way_broadcast(run_dsmc, spec):
     path = spec(ARCHIVED_NEWS)
     servers = ["Publisher", "Reader", "Archive"]
@@ -233,7 +227,6 @@ def test_check_and_cap_split_the_roles_that_decide_a_one_way_broadcast(run_dsmc,
     assert not report["as_expected"]
 
 
-@pytest.mark.slow
 def test_a_broadcast_that_only_a_search_shows_to_be_one_way_has_the_same_servers(spec):
     text = ARCHIVED_NEWS.replace(
         "role Publisher {", "role Publisher { on News { b.deliver(true) }\n"
@@ -242,7 +235,7 @@ def test_a_broadcast_that_only_a_search_shows_to_be_one_way_has_the_same_servers
     assert (found["class"], found["servers"]) == ("CP", ["Publisher", "Reader", "Archive"])
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["guarantee serializable(db)"])
 @pytest.mark.parametrize("guarantee", ["", "guarantee serializable(db)"])
 def test_the_guarantee_of_a_database_does_not_replace_the_invariants(spec, guarantee):
     text = """import "std/database.dsm"

@@ -7,8 +7,6 @@ from dsmc.analyses.cap import cap
 from dsmc.reports.commands.cap import as_data, build_document
 from tests.support.common import ROOT
 
-pytestmark = pytest.mark.slow
-
 HANDLERS = (ROOT / "tests/data/laws/availability/any_replica.dsm").read_text()
 HANDLERS = HANDLERS.replace("= false", "= true").replace(
     "read; phase := 3 }", "read; phase := 3 } # gives up"
@@ -71,6 +69,7 @@ def classify(spec, monkeypatch):
     return lambda text, faults: as_data(cap(*load(spec(text), Overrides(faults=faults)), Options()))
 
 
+@pytest.mark.not_in_ci(but=["two timeouts and a resend"])
 @pytest.mark.parametrize("case", CASES)
 def test_the_timeouts_are_named(classify, case):
     text, faults, as_written, if_waiting = CASES[case]

@@ -52,7 +52,6 @@ def rows_of(text: str, spec: Write) -> tuple[Row, ...]:
     return classify(job, Options()).rows
 
 
-@pytest.mark.slow
 def test_fault_classes(spec: Write) -> None:
     """Without faults the register is linearizable; a restart loses what was written; a cut blocks."""
     rows = {(row.faults, row.family.name): row for row in rows_of(SERVER, spec)}
@@ -70,7 +69,6 @@ def test_fault_classes(spec: Write) -> None:
     assert all(cell.result is not None and cell.result.trace for cell in restarted.boundary)
 
 
-@pytest.mark.slow
 def test_what_follows_is_what_is_found(spec: Write) -> None:
     """Each verdict is that of the guarantee asked alone."""
     text = SERVER.replace("; partition at most 1", "")
@@ -112,7 +110,6 @@ faults { lose at most 1 }
 """
 
 
-@pytest.mark.slow
 def test_what_is_read_for_ever_may_settle(spec: Write) -> None:
     """Eventual consistency is asked where something shows it, and only there."""
     (job,) = load(spec(STORE))
@@ -122,7 +119,6 @@ def test_what_is_read_for_ever_may_settle(spec: Write) -> None:
     assert "convergent" not in {row.family.name for row in rows_of(SERVER, spec)}
 
 
-@pytest.mark.slow
 def test_the_time_is_for_all_searches(spec: Write) -> None:
     """Most guarantees have to remember ever more here: they do not take the time of the others."""
     (job,) = load(spec(STORE))
@@ -152,7 +148,6 @@ def test_interrupted(spec: Write, monkeypatch: pytest.MonkeyPatch) -> None:
     assert last.note == INTERRUPTED
 
 
-@pytest.mark.slow
 def test_command(spec: Write) -> None:
     path = spec(SERVER)
     told = CliRunner().invoke(main, ["classify", str(path), "--traces"])

@@ -32,7 +32,7 @@ def check_shop(bug, **options):
     return check_code(DATA / "saga.dsm", roles, **options)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("8")
 @pytest.mark.parametrize(
     ("bug", "length"), [("keys_in_memory", 8), ("assume_paid", 5), ("reserve_again", 8)]
 )
@@ -44,7 +44,6 @@ def test_each_defect_of_the_shop_is_found_with_a_shortest_run(bug, length, tmp_p
         assert f"differs from the spec in step {length}" in caught.value.diagram.read_text()
 
 
-@pytest.mark.slow
 def test_the_correct_shop_passes():
     assert check_shop("").uncovered == ()
 
@@ -145,6 +144,7 @@ class LockServer:
             self.send(holder, "Grant", Lease(holder, token))
 
 
+@pytest.mark.not_in_ci("forgets", "raises", "unfair")
 @pytest.mark.parametrize(
     ("bug", "error"),
     [
@@ -154,7 +154,6 @@ class LockServer:
         ("raises", "the code raises IndexError"),
     ],
 )
-@pytest.mark.slow
 def test_a_lock_server(bug, error, spec, tmp_path):
     def check(bug):
         return check_code(

@@ -80,14 +80,13 @@ def check_shop(path, bug, out):
     return dsmc.check_code(path, roles, state=state, faults=["restart", "lose"], runs=40, out=out)
 
 
-@pytest.mark.slow
 def test_correct_callbacks_pass(spec, tmp_path):
     report = check_shop(spec(SHOP), "", tmp_path)
     assert report.calls > 40
     assert report.uncovered == ()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("accepts twice", "ships twice")
 @pytest.mark.parametrize(
     ("bug", "reason"),
     [
@@ -120,6 +119,7 @@ class Writer:
         self.node.emit("saved", k + self.offset)
 
 
+@pytest.mark.not_in_ci("action save(k in 1..2) when k not in db.rows", "on Save(k)")
 @pytest.mark.parametrize(
     ("head", "label", "step"),
     [

@@ -32,7 +32,6 @@ role A {
         test(text, runs=2, put=lambda self, k, v: self.data.update({k: v}), get=get_stale)
 
 
-@pytest.mark.slow
 def test_a_call_with_retries_times_out_and_the_code_learns_how_often(test):
     text = """import "std/rpc.dsm"
 use bank: RemoteCall<A, Bank, bool, bool> { const RETRIES = 2 }
@@ -70,7 +69,6 @@ role A {
 BILLION, SIGNED = "0..1000000000", "-9223372036854775807..9223372036854775807"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("values", "result", "correct", "is_wrong"),
     [
@@ -112,7 +110,6 @@ def test_a_comparison_meets_its_boundary_steps_after_the_choice(
     assert caught.value.trace.length == 5
 
 
-@pytest.mark.slow
 def test_a_guard_that_random_values_never_satisfy_is_reached(test):
     text = """type Wide = 0..1000000000
 record Pair { low: Wide, high: Wide }
@@ -128,7 +125,6 @@ role A {
     assert not test(text, fill=lambda _: None, hit=lambda _: None).uncovered
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "action",
     [
@@ -153,7 +149,6 @@ role A {{ var now: Time; {action} }}"""
     assert sum(one > most * 0.99 for one in times) < len(times) / 4
 
 
-@pytest.mark.slow
 def test_a_lease_is_renewed_and_used_before_it_expires(test):
     text = """type Time = 0..9000000000000000000
 event held(is_held: bool)

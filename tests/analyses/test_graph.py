@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from dsmc.analyses.state_graph import draw, state_graph
 from dsmc.checker.api import load
 from dsmc.cli import main
-from tests.support.common import MODELS, ROOT, WIDE_MODELS, jobs_of, thin_out
+from tests.support.common import MODELS, ROOT, VARIED_SPECS, WIDE_MODELS, jobs_of
 
 CYCLE = """spec cycle
 var n: 0..3 = 0
@@ -93,7 +93,8 @@ def labels_of(path: Path, most: int = 400) -> list[set[str]]:
     return [set(label.split("\n")) for _, label in graph.nodes(data="label")]
 
 
-@pytest.mark.parametrize("path", thin_out(MODELS, 6), ids=lambda path: path.stem)
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("path", MODELS, ids=lambda path: path.stem)
 def test_no_two_states_look_alike(path: Path) -> None:
     job = next(job for job in jobs_of(path) if f"{path.stem}-{job.name}" not in WIDE_MODELS)
     graph = state_graph(job, max_states=60)
@@ -143,7 +144,6 @@ dsmc.cli.entry()
 """
 
 
-@pytest.mark.slow
 def test_interrupted(spec: Callable[[str], Path]) -> None:
     """As every command ends: in a word, and nothing is decided."""
     done = subprocess.run(

@@ -112,6 +112,7 @@ def test_a_blocked_witness_is_not_said_to_hold(spec):
     assert attempt.explain("crowded", "") == "it is unreachable if `exclusive` can be proved"
 
 
+@pytest.mark.not_in_ci("assertion", "bound", "transition")
 @pytest.mark.usefixtures("_no_candidates")
 @pytest.mark.parametrize(
     ("text", "name", "length"),
@@ -176,7 +177,6 @@ def test_the_lemmas_are_invariants_of_the_spec(spec, request, is_learnt):
     assert {result.verdict.value for result in check(*load(spec(text))).results} == {"holds"}
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("_no_candidates")
 def test_the_options(run_dsmc, spec):
     path = str(spec(LOCK.replace("[3]", "[5]")))

@@ -31,7 +31,7 @@ def run(run_dsmc, spec):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["expect alive violated in 2 steps", "expect alive violated in 3 steps"])
 @pytest.mark.parametrize(
     ("line", "code", "simulated"),
     [

@@ -21,7 +21,7 @@ from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.variants import derive
 from dsmc.ir.system import System
-from tests.support.common import SPECS, is_many_profile, thin_out
+from tests.support.common import SPECS, VARIED_SPECS, is_many_profile
 
 COUNTER = """spec counter
 const N = 3
@@ -128,7 +128,8 @@ def test_a_procedure_is_changed_wherever_it_is_called(spec: Callable[[str], Path
     assert [action.body for action in system.actions] == [(), ()]
 
 
-@pytest.mark.parametrize("path", thin_out(SPECS, 6, start=2), ids=lambda p: p.stem)
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("path", SPECS, ids=lambda p: p.stem)
 def test_mutations_of_shipped_specs_can_be_made(path: Path) -> None:
     """Each changes the program, which still compiles. One of each kind is tried, or all under `many`."""
     job = load(path)[0]
@@ -350,7 +351,6 @@ def _list_failures(path):
     return sorted(r.name for r in report.results if r.verdict is Verdict.VIOLATED)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", EDITED)
 def test_a_mutant_is_killed_if_the_edited_text_has_other_verdicts(case, spec):
     original = _list_failures(spec(EDITED[case]))
@@ -371,7 +371,6 @@ quiescent survives { Store.1.stored }
 """
 
 
-@pytest.mark.slow
 def test_a_changed_tolerance_kills(spec):
     model = "model m { faults { lose at most 1 }; expect survives tolerates {} }"
     assert set(_fates(_mutated(spec, STORE + model)).values()) == {"survives never holds None"}

@@ -25,7 +25,7 @@ from dsmc.smt.proving import Prover
 from dsmc.smt.solving import Clock
 from dsmc.traces.render.text import render
 from tests.support import oracle, random_systems
-from tests.support.common import ROOT, small_jobs, thin_out
+from tests.support.common import ROOT, VARIED_SPECS, small_jobs
 from tests.support.encoding import CountedClock, compile_without_observers, limit_solver
 from tests.support.invariants import exhaust_memory_share
 from tests.support.results import get_notes as notes
@@ -74,7 +74,8 @@ SKIPPED = (
 )
 
 
-@pytest.mark.parametrize("job", thin_out(small_jobs(25), 4))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     """With candidates of a sample of few states, so that many of them are wrong."""
     system = compile_without_observers(job)
@@ -165,9 +166,7 @@ invariant behind { copied <= epoch }
 """
 
 
-@pytest.mark.parametrize(
-    "witness", ["", pytest.param("reachable far { copied == 3 }", marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("witness", ["", "reachable far { copied == 3 }"])
 def test_no_lemma_is_learnt_where_candidates_are_quick(spec, monkeypatch, witness) -> None:
     monkeypatch.delattr("dsmc.search.invariants.learner.Learner.learn")
     proof = prove(*load(spec(COPIES + witness)))
@@ -206,7 +205,6 @@ invariant fine { n != 9 }
     assert proof.lemmas is None
 
 
-@pytest.mark.slow
 def test_rest_and_guarantees() -> None:
     """Only the learnt invariant covers them. Its samples lead to the witnesses."""
     proof = proof_of(ROOT / "specs/polling_commit.dsm")
@@ -310,7 +308,6 @@ def run(*args: str) -> Result:
     return CliRunner().invoke(main, ["prove", *args])
 
 
-@pytest.mark.slow
 def test_exit_codes(spec: Callable[[str], Path]) -> None:
     good = run(str(ROOT / "specs/two_phase.dsm"))
     assert good.exit_code == 0
@@ -321,7 +318,6 @@ def test_exit_codes(spec: Callable[[str], Path]) -> None:
     assert run(str(spec("spec s\nvar n: 0..9 = true\n"))).exit_code == 2
 
 
-@pytest.mark.slow
 def test_as_data(spec: Callable[[str], Path], tmp_path: Path) -> None:
     told = run(str(spec(HARD)), "-p", "hard", "-k", "1", "--json", "--out", str(tmp_path / "out"))
     (data,) = json.loads(told.stdout)

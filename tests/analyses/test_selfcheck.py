@@ -57,7 +57,6 @@ def compared(text: str, spec: Write, limits: Limits | None = None) -> Comparison
     return selfcheck(job, limits or Limits(), ways=FEW)
 
 
-@pytest.mark.slow
 def test_every_way(spec: Write) -> None:
     """Each engine, each manner and each reduction is there, and finds the same."""
     (job,) = load(spec(TEXT.replace("settles: true leads to Server.1.last == 0\n", "")))
@@ -155,6 +154,7 @@ WRONG = [
 ]  # fmt: skip
 
 
+@pytest.mark.not_in_ci(but=["symmetry-no_run", "symmetry-other_verdict"])
 @pytest.mark.parametrize(("name", "wrong", "seen"), WRONG)
 def test_what_is_seen(
     name: str, wrong: Callable[[Report], Report], seen: list[str], spec: Write,
@@ -177,7 +177,6 @@ def test_what_is_seen(
 # ---------------------------------------------------------------- the command
 
 
-@pytest.mark.slow
 def test_command(spec: Write, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(under_test, "WAYS", FEW)
     args = ["selfcheck", str(spec(TEXT))]
@@ -225,7 +224,6 @@ def test_differences_are_marked(spec: Write, monkeypatch: pytest.MonkeyPatch) ->
     assert "this is a bug in dsmc" in told.output
 
 
-@pytest.mark.slow
 def test_formulas_are_compared(spec: Write, monkeypatch: pytest.MonkeyPatch) -> None:
     """They find what the others do; if they overlook something within their depth, that is told."""
     (job,) = load(spec(TEXT.replace("settles: true leads to Server.1.last == 0\n", "")))

@@ -63,7 +63,6 @@ def test_quorums_meet(spec: Write) -> None:
     assert not table.is_open
 
 
-@pytest.mark.slow
 def test_ranges_that_depend_on_others(spec: Write) -> None:
     """What others need comes first, whatever the order in which they are named."""
     table = solved(spec(QUORUMS), "R W N")
@@ -348,7 +347,6 @@ def test_the_weakest_of_the_simplest() -> None:
     )
 
 
-@pytest.mark.slow
 @given(st.sets(st.sampled_from(range(16))))
 def test_random_sets(chosen: set[int]) -> None:
     """Whatever is found is true of the good points, and false of the others."""

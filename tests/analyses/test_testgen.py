@@ -91,7 +91,6 @@ def test_only_the_runs_of_an_earlier_command_are_removed(run_dsmc, spec, tmp_pat
     ]
 
 
-@pytest.mark.slow
 def test_the_example_in_the_manual_catches_its_planted_bug(run_dsmc, tmp_path, monkeypatch):
     def run_pytest(implementation):
         Path("commit.py").write_text(implementation)

@@ -18,6 +18,7 @@ guarantee no_duplication(log)
 """
 
 
+@pytest.mark.not_in_ci("at rest", "events", "invariant", "quiescent", "wide")
 @pytest.mark.parametrize(
     ("text", "is_whole"),
     [

@@ -11,7 +11,7 @@ from dsmc.analyses.views.roles import find_architecture
 from dsmc.analyses.views.state_machine import find_state_machine
 from dsmc.checker.api import Options, load
 from dsmc.reduce.plan import Reductions
-from tests.support.common import ROOT, thin_out
+from tests.support.common import ROOT
 from tests.support.generator import generate, load_text
 from tests.support.laws.law import AGREES
 from tests.support.laws.subject import Spec
@@ -173,6 +173,7 @@ var b: 0..63 in 0..63""")
     assert list_edges(path, "hit") == {"false -> true: guess", "true -> false: guess"}
 
 
+@pytest.mark.not_in_ci(but=["tcommit"])
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "names"),
@@ -252,8 +253,9 @@ role Graph {
     assert not drawn.stderr
 
 
+@pytest.mark.not_in_ci(but=["2", "3", "10"])
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", thin_out(range(1, 13), 2))
+@pytest.mark.parametrize("seed", range(1, 13))
 def test_generated_specs_agree_with_an_unreduced_search(seed):
     trial = run_trial(
         Spec("generated", generate(seed).text), [LAWS["state-machine"], LAWS["probes"]]
@@ -307,6 +309,7 @@ role Server { on Ask { reply Answer } }
 """
 
 
+@pytest.mark.not_in_ci(but=["faults { duplicate }"])
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "line", ["", "network fifo", "faults { lose at most 1; crash Server }", "faults { duplicate }"]

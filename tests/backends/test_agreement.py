@@ -10,13 +10,21 @@ from hypothesis import strategies as st
 
 from dsmc.frontend.project import Job
 from tests.support import agreement, oracle, random_specs
-from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of, unless_too_large
+from tests.support.common import (
+    ROOT,
+    VARIED_SPECS,
+    compile_once,
+    enumerable_jobs,
+    system_of,
+    unless_too_large,
+)
 
 #: The oracle is some hundred times slower than the reference.
 SMALL = 300
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("oracle", SMALL))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(SMALL))
 def test_models(job: Job) -> None:
     """States, transitions, depth, and what is decided at which depth."""
     agreement.assert_agree(compile_once(job))

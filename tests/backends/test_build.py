@@ -163,7 +163,6 @@ def _python(text: str, **variables: str) -> subprocess.Popen[str]:
     )  # fmt: skip
 
 
-@pytest.mark.slow
 def test_many_at_once(kept: Path) -> None:
     """Each gets a working library, and one whole object is left."""
     for each in [_python(MANY) for _ in range(8)]:

@@ -6,11 +6,12 @@ import pytest
 
 from dsmc.frontend.project import Job
 from tests.support import agreement, random_systems
-from tests.support.common import compile_once, small_jobs, system_of, thin_out
+from tests.support.common import VARIED_SPECS, compile_once, small_jobs, system_of
 from tests.support.specs import HARD, LARGE
 
 
-@pytest.mark.parametrize("job", thin_out(small_jobs(LARGE), 4))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", small_jobs(LARGE))
 def test_models(job: Job) -> None:
     """Counts, verdicts and runs, to the end and only until all is decided."""
     agreement.assert_c_agrees(compile_once(job), to_the_end=(True, False))

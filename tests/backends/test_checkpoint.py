@@ -89,6 +89,7 @@ def model(file: str, name: str) -> System:
 # ---------------------------------------------------------------- stopped
 
 
+@pytest.mark.not_in_ci("causal_broadcast.dsm", "wal.dsm")
 @pytest.mark.parametrize(
     ("file", "name"),
     [
@@ -106,13 +107,11 @@ def test_models(file: str, name: str, tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_random_systems(data: st.DataObject) -> None:
     _agrees(system_of(data.draw(random_specs.specs())), data.draw(st.integers(1, 200)))
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     text = data.draw(random_systems.PLAIN).text()
@@ -220,7 +219,6 @@ def wait_for_checkpoint(process: subprocess.Popen[str], path: Path) -> None:
         time.sleep(0.001)
 
 
-@pytest.mark.slow
 def test_killed_at_any_time(tmp_path: Path) -> None:
     """Again and again, until it has come to its end."""
     args = (str(ROOT / "specs" / "two_phase.dsm"), "-D", "N=7", "--all")
@@ -235,7 +233,6 @@ def test_killed_at_any_time(tmp_path: Path) -> None:
     assert report(child(tmp_path / "killed", *args)) == whole
 
 
-@pytest.mark.slow
 def test_killed_at_each_step_of_writing(tmp_path: Path) -> None:
     """Steps of a counterexample, too, are what they would have been."""
     args = (str(ROOT / "models" / "causal_broadcast.dsm"), "-m", "keeps_copies")
@@ -263,7 +260,7 @@ def refused(system: System, folder: Path, **rest: Any) -> str:
     return caught.value.diagnostics[0].code
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("levels", "nodes", "states")
 @pytest.mark.parametrize("name", ["states", "levels", "nodes", "checkpoint.json"])
 def test_damage(kept: Path, name: str) -> None:
     """A file that is cut off, changed or missing is noticed."""

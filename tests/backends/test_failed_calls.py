@@ -46,7 +46,6 @@ CASES = {
 }
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("name", CASES, ids=lambda name: name.replace(" ", "_"))
 def test_a_later_call_succeeds(name, spec):
     text, verdict = CASES[name]

@@ -36,6 +36,7 @@ def countdown(monkeypatch):
     return ctypes.c_int.from_address(tier._in_memory(text).address("countdown"))
 
 
+@pytest.mark.not_in_ci("breadth")
 @pytest.mark.parametrize(
     ("store", "order"), [("exact", "breadth"), ("fingerprint", "breadth"), ("exact", "depth")]
 )

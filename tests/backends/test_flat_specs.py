@@ -24,7 +24,7 @@ SPECS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["initial values-c", "match value-python", "parameters", "picks-python"])
 @pytest.mark.parametrize("way", ["python", "c", "symbolic"])
 @pytest.mark.parametrize("form", SPECS)
 def test_it_is_decided(spec, form, way):

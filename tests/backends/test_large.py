@@ -18,7 +18,7 @@ from dsmc.released.native_search import explore
 from tests.support.common import system_of
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("2")
 @pytest.mark.parametrize("threads", [1, 2])
 def test_states_of_one_word(threads: int, request) -> None:
     if not build.compiler()[0]:
@@ -39,7 +39,6 @@ def test_states_of_one_word(threads: int, request) -> None:
     assert found.statistics.states == 240**3
 
 
-@pytest.mark.required
 def test_a_word_of_ones_differs_from_zero_after_the_tables_grow() -> None:
     system = system_of(
         "spec ones\nvar full: set<0..63> = 0..63\nvar empty: set<0..63> = {}\nvar wide: set<0..59>\n"
@@ -59,9 +58,10 @@ DOUBLING = (
 )
 
 
+@pytest.mark.not_in_ci("way1")
 @pytest.mark.parametrize(
     "way",
-    [("--store", "fingerprint", "--search", "depth"), pytest.param((), marks=pytest.mark.slow)],
+    [("--store", "fingerprint", "--search", "depth"), ()],
 )
 def test_a_state_without_room(spec: Callable[[str], Path], way: tuple[str, ...]) -> None:
     """The search ends, and says why."""

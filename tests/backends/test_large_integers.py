@@ -17,19 +17,13 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from tests.support import agreement, encoding
-from tests.support.common import is_many_profile, system_of, thin_out, words
+from tests.support.common import is_many_profile, system_of, words
 from tests.support.engines import FINDERS, PROVERS, get_engine, list_found, run_engine
 from tests.support.generator.shapes.amounts import write_words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
-
-def mark_slow(powers):
-    """Only the powers at the limits of C's types are quick tests."""
-    return [n if n in (32, 62, 63) else pytest.param(n, marks=pytest.mark.slow) for n in powers]
-
-
-POWERS = mark_slow(range(31, 65))
+POWERS = range(31, 65)
 #: The bounds of a range, given a power of two.
 RANGES = {
     "unsigned": lambda top: (0, top - 1),
@@ -80,8 +74,9 @@ def write_bounds(low, high):
     return f"const LOW = {low}\nconst HIGH = {high}\n"
 
 
+@pytest.mark.not_in_ci(but=["31", "32", "63", "64"])
 @pytest.mark.parametrize("shape", RANGES)
-@pytest.mark.parametrize("power", thin_out(POWERS, 2))
+@pytest.mark.parametrize("power", POWERS)
 def test_a_value_keeps_its_meaning_in_every_place(power, shape):
     low, high = RANGES[shape](1 << power)
     system = system_of(write_bounds(low, high) + PLACES)
@@ -91,7 +86,7 @@ def test_a_value_keeps_its_meaning_in_every_place(power, shape):
         agreement.assert_c_agrees(system)
 
 
-@pytest.mark.parametrize("power", mark_slow(range(31, 63)))
+@pytest.mark.parametrize("power", range(31, 63))
 def test_arithmetic_reaches_each_power(power):
     """The conditions give operands that C would take as 32-bit integers."""
     half, a, b = 1 << power - 1, 1 << power // 2, 1 << power - power // 2
@@ -141,7 +136,6 @@ invariant ends { mark == LOW or mark == HIGH }
 """
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("way", PROVERS + FINDERS)
 @pytest.mark.parametrize(
     "bounds", [(0, 2 * BEYOND - 1), (-BEYOND, BEYOND - 1), (-(1 << 62), 1 << 62)]
@@ -157,8 +151,9 @@ def test_every_way_to_check_finds_the_violation(spec, way, bounds):
         assert ("the C engine cannot run" in get_engine(report).note) == (bounds[1] > 1 << 62)
 
 
+@pytest.mark.not_in_ci(but=["32", "63", "64"])
 @pytest.mark.parametrize("shape", ["unsigned", "signed"])
-@pytest.mark.parametrize("power", thin_out(POWERS, 2, start=1))
+@pytest.mark.parametrize("power", POWERS)
 def test_the_symbolic_engine_finds_a_single_value(spec, power, shape):
     low, high = RANGES[shape](1 << power)
     (job,) = load(
@@ -242,6 +237,7 @@ INTERMEDIATE = {
 }
 
 
+@pytest.mark.not_in_ci(but=["simulate python", "term of a sum-simulate python"])
 @pytest.mark.parametrize("way", PROVERS + FINDERS)
 @pytest.mark.parametrize("place", INTERMEDIATE)
 def test_an_intermediate_result_is_exact(spec, place, way):
@@ -303,7 +299,7 @@ def test_a_result_has_a_limit(lowered):
         lowered(head + "invariant ok { x * x + 1 >= 0 }")
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["2", "8"])
 @pytest.mark.parametrize("seed", range(300 if is_many_profile() else 12))
 def test_generated_arithmetic_on_machine_words(seed):
     text = write_words(Random(seed))

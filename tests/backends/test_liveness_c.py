@@ -22,6 +22,7 @@ from tests.support.protocols import Protocol
 TINY = 200
 
 
+@pytest.mark.not_in_ci(but=["bound-at_the_edge", "it-False", "no_faults-False"])
 @pytest.mark.parametrize("fair", [True, False])
 @pytest.mark.parametrize("job", JOBS)
 def test_corpus(job: Job, fair: bool) -> None:
@@ -30,6 +31,7 @@ def test_corpus(job: Job, fair: bool) -> None:
     assert assert_c_agrees(system, fair=fair) == supports_liveness(system)
 
 
+@pytest.mark.not_in_ci(but=["bound", "each_is_served", "no_faults", "sent_again", "whole"])
 @pytest.mark.parametrize("job", JOBS)
 def test_is_as_expected(job: Job) -> None:
     report = check(job, Options(engine="c"))
@@ -38,7 +40,6 @@ def test_is_as_expected(job: Job) -> None:
     assert any(engine in note for note in report.notes)
 
 
-@pytest.mark.slow
 @given(live_specs())
 def test_random_systems(text: str) -> None:
     assert assert_c_agrees(system_of(text))
@@ -53,7 +54,6 @@ ltl l { always (A.1.a == 0 implies next (B.1.b == 1 until A.1.a == 1)) }
 """
 
 
-@pytest.mark.slow
 @given(random_systems.PLAIN)
 def test_random_protocols(protocol: Protocol) -> None:
     with unless_too_large():
@@ -76,7 +76,6 @@ eventually moves { forall s in S: at[s] > 0 }
 """
 
 
-@pytest.mark.slow
 def test_threads(second_worker) -> None:
     """However states are numbered, the lassos are the same."""
     second_worker.is_miniature = True

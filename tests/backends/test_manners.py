@@ -28,11 +28,11 @@ from dsmc.search.native.compiled import describe_risk
 from tests.support import agreement, random_systems
 from tests.support.common import (
     MODELS,
+    VARIED_SPECS,
     TooLarge,
     compile_once,
-    one_of_some_specs,
+    enumerable_jobs,
     system_of,
-    thin_out,
 )
 from tests.support.specs import GROWING, HARD, LARGE
 
@@ -82,7 +82,8 @@ def _assert_possible(machine: PythonMachine, run: Run) -> None:
         machine.expand(state, before, [])
 
 
-@pytest.mark.parametrize("job", thin_out(one_of_some_specs("manners", LARGE), 2))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(LARGE))
 def test_models(job: Job) -> None:
     assert_alike(compile_once(job))
 
@@ -107,12 +108,13 @@ reachable far { n == 290 and ones.len == 19 and wide.len == 16 }
 """
 
 
+@pytest.mark.not_in_ci(but=["manner1"])
 @pytest.mark.parametrize(
     "manner",
     [
         PRINTS,
         BOTH,
-        pytest.param(SearchConfig(2, compiler="cc", fingerprints=True), marks=pytest.mark.slow),
+        SearchConfig(2, compiler="cc", fingerprints=True),
     ],
 )
 def test_records_wait_in_a_file(
@@ -170,7 +172,6 @@ def test_until_all_is_decided() -> None:
     assert deep.statistics.states < 20_000
 
 
-@pytest.mark.slow
 def test_messages_that_grow_after_many_steps() -> None:
     """Depth first, each state leads to a new one: it is found what is repeated, and from where on."""
     text = GROWING.format(network="network fifo").replace("action ask", "action ask when n == 2999")
@@ -213,7 +214,6 @@ role A {
 """
 
 
-@pytest.mark.slow
 def test_one_pass_rebuilds_the_runs_that_the_reference_examines_for_growth(monkeypatch) -> None:
     runs, machine = [], PythonMachine(system_of(BOUNDED))
     monkeypatch.setattr(pumps, "find_pump", lambda _, run: runs.append(run))
@@ -248,7 +248,6 @@ def test_refused(asked: list[str], says: str) -> None:
     assert says in result.output.replace("\n", " ")
 
 
-@pytest.mark.slow
 def test_the_report_says_so(tmp_path: Path) -> None:
     """A model with messages, from the command line: the same verdicts, and how sure they are."""
     file = next(path for path in MODELS if path.stem == "causal_broadcast")

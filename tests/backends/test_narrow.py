@@ -83,7 +83,7 @@ def texts(draw: st.DrawFn) -> str:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0")
 @pytest.mark.parametrize("few", [0, gathered.FEW])
 def test_random_guards(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(gathered, "FEW", few)
@@ -112,7 +112,6 @@ action back(r in Pair) when q == some(r) and r.a < 5 { p := r }
 """
 
 
-@pytest.mark.slow
 def test_other_types() -> None:
     """A symbol or a record that is equal to something is that."""
     system = system_of(OTHER_TYPES)
@@ -188,6 +187,7 @@ action all(p in FIRST, q in 1..60) when (p, q) in s and x < 50 {
 """
 
 
+@pytest.mark.not_in_ci("0")
 @pytest.mark.parametrize(("first", "more"), [("{1, 4}", 5), ("0..39", 0), ("0..50", 0)])
 def test_members_that_no_parameter_can_be(first: str, more: int) -> None:
     """To go through a set whose members may be larger, or smaller, is no error."""

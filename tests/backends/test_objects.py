@@ -303,7 +303,7 @@ def test_two_have_the_same(tmp_path: Any, text: str) -> None:
         assert two.result(name).verdict is Verdict.VIOLATED
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["fresh"])
 @pytest.mark.parametrize("model", ["stale", "fresh", "new_then_old", "write_all"])
 def test_a_register_as_of_the_language(tmp_path: Any, model: str) -> None:
     """The same states, the same verdicts, in as many steps."""

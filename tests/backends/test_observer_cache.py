@@ -38,7 +38,6 @@ guarantee linearizable(h)
 """
 
 
-@pytest.mark.slow
 def test_long_queries_with_different_events(spec):
     (job,) = load(spec(WIDE_EVENTS))
     system = compile_job(job)

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import pytest
-
 from dsmc.backends.observing import Numbered
 from dsmc.checker.api import Options, check
 from dsmc.reduce.plan import NO_REDUCTIONS
 from tests.support.common import ROOT, jobs_of, words
 
 
-@pytest.mark.required
 def test_an_observer_without_memory_gives_unknown(monkeypatch):
     def fail(*_):
         raise MemoryError

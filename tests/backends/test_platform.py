@@ -69,6 +69,7 @@ def test_no_other_file_depends_on_the_system():
         assert not re.findall(pattern, CODE[name].replace("long long", "")), name
 
 
+@pytest.mark.not_in_ci("LINUX")
 @pytest.mark.skipif(sys.platform != "linux" or not shutil.which("cc"), reason="needs Linux and cc")
 @pytest.mark.parametrize("system", ["LINUX", "MACOS"])
 def test_spilled_pages_leave_memory_and_stay_intact(tmp_path, system):
@@ -95,8 +96,9 @@ def test_the_stack_bound_counts_every_level_of_a_recursion():
     assert 16_000 < bound_stack_use(flat) < 200_000
 
 
+@pytest.mark.not_in_ci("cc")
 @pytest.mark.skipif(sys.platform != "linux", reason="sets the default stack through glibc")
-@pytest.mark.parametrize("compiler", ["tcc", pytest.param("cc", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("compiler", ["tcc", "cc"])
 def test_deep_recursion_does_not_depend_on_default_stacks(compiler):
     program = SMALL_STACKS.format(path=str(DEEP), compiler=compiler)
     done = subprocess.run(

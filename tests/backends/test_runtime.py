@@ -6,6 +6,7 @@ import functools
 import shutil
 import subprocess
 import tempfile
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -21,7 +22,7 @@ from dsmc.engine.simulate import SCHEDULERS, Plan, simulate
 from dsmc.ir.system import APART, NoError, System
 from dsmc.released.search import explore
 from dsmc.search.native.binding import HitKind
-from tests.support.common import ROOT, if_many, is_many_profile, system_of, thin_out
+from tests.support.common import ROOT, system_of
 from tests.support.miniature import THRESHOLDS
 
 FOLDER = Path(str(RUNTIME))
@@ -132,10 +133,11 @@ reachable all_ones { b and a[0] }
 """
 
 
+@pytest.mark.not_in_ci(but=["liveness/prefix.c--O2-gcc", "simulation/memory.c"])
 @pytest.mark.parametrize("compiler", COMPILERS)
 @pytest.mark.parametrize(
     "flags",
-    [("-O2", "-march=native"), *if_many(("-O0",), ("-O2",))],
+    [("-O2", "-march=native"), ("-O0",), ("-O2",)],
     ids=" ".join,
 )
 @pytest.mark.parametrize("part", sorted({*PARTS, *SIMULATION}))
@@ -166,18 +168,18 @@ SYSTEMS = {
 
 
 #: These are enough for threads to meet.
-THREADED = {"one word", "bags and sequences", "many successors"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(
+    but=[
+        "address,undefined-all bits",
+        "address,undefined-many in a narrow table",
+        "address,undefined-many initial states",
+        "thread-many successors",
+    ]
+)
 @pytest.mark.skipif("gcc" not in COMPILERS, reason="there is no compiler with sanitizers")
-@pytest.mark.parametrize(
-    ("sanitizer", "name"),
-    [
-        (sanitizer, name) for sanitizer in SANITIZERS for name in SYSTEMS
-        if sanitizer != "thread" or name in THREADED or is_many_profile()
-    ],
-)  # fmt: skip
+@pytest.mark.parametrize(("sanitizer", "name"), list(product(SANITIZERS, SYSTEMS)))
 def test_sanitizers(name: str, sanitizer: str, tmp_path: Path, build_objects) -> None:
     """They have nothing to say, and the search finds what the reference finds, in each manner."""
     system = SYSTEMS[name]()
@@ -200,9 +202,9 @@ def test_sanitizers(name: str, sanitizer: str, tmp_path: Path, build_objects) ->
             assert (counts, decided) == (expected, shortest), manner
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["queues", "wide values"])
 @pytest.mark.skipif("gcc" not in COMPILERS, reason="there is no compiler with sanitizers")
-@pytest.mark.parametrize("name", thin_out(SYSTEMS, 2))
+@pytest.mark.parametrize("name", SYSTEMS)
 def test_sanitizers_of_random_runs(name: str, tmp_path: Path, build_objects) -> None:
     """They have nothing to say, and the runs are those of the reference."""
     system = SYSTEMS[name]()

@@ -313,6 +313,7 @@ def test_an_error_shows_its_message_and_is_not_remembered(mock_cc, tmp_path):
 # ---------------------------------------------------------------- TinyCC
 
 
+@pytest.mark.not_in_ci("for (;;);", "return NO_MEMORY;", "s->transitions++;")
 @pytest.mark.parametrize(
     ("fault", "reason"),
     [

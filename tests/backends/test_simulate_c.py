@@ -32,7 +32,7 @@ from dsmc.search import api
 from dsmc.search.native import simulation as in_c
 from dsmc.traces.runs.validate import validate
 from tests.support import random_specs, random_systems
-from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of, thin_out
+from tests.support.common import ROOT, VARIED_SPECS, compile_once, enumerable_jobs, system_of
 from tests.support.processes import heed_interrupts, until, worked
 from tests.support.specs import HARD
 
@@ -119,12 +119,13 @@ def plans(runs: int, depth: int, seed: int) -> list[Plan]:
     return [*(Plan(runs, depth, seed, scheduler) for scheduler in SCHEDULERS), postponing]
 
 
-@pytest.mark.parametrize("job", thin_out(one_of_some_specs("random runs"), 2, start=1))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs())
 def test_models(job: Job) -> None:
     assert sum(found.steps for found in assert_same(compile_once(job), *plans(2, 20, 1)))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("long detours in queues", "nodes, faults, and actions of nobody")
 @pytest.mark.parametrize("name", RUNS)
 def test_runs(name: str) -> None:
     system = system_of(f"spec runs\n{RUNS[name]}")
@@ -132,19 +133,18 @@ def test_runs(name: str) -> None:
     assert all(f.decided and f.steps for f in found[:2])
 
 
+@pytest.mark.not_in_ci(but=["a word whose bits are all 1", "the content of `none`"])
 @pytest.mark.parametrize("name", HARD)
 def test_hard(name: str) -> None:
     assert_same(system_of(f"spec hard\n{HARD[name]}"), *plans(20, 40, 7))
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_random_systems(data: st.DataObject) -> None:
     """Every type, every expression and statement."""
     assert_same(system_of(data.draw(random_specs.specs())), *_drawn(data))
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     """Messages and faults: bags, queues, crashes."""
@@ -225,7 +225,6 @@ def _refused(*_: object, **__: object) -> None:
     raise CompileError("none")
 
 
-@pytest.mark.slow
 def test_faster_code_takes_over(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """In the middle of runs; nobody can tell from the answer."""
     monkeypatch.setenv("DSMC_CODE_CACHE", str(tmp_path))
@@ -248,7 +247,6 @@ def test_faster_code_takes_over(monkeypatch: pytest.MonkeyPatch, tmp_path: Path)
     assert ("tcc", "cc") in made
 
 
-@pytest.mark.slow
 def test_time_ends_runs() -> None:
     """What is known is told."""
     machine, wanted = machine_of(compile_job(load(PAXOS)[0]))
@@ -287,7 +285,6 @@ def interrupted() -> str:
         process.kill()
 
 
-@pytest.mark.slow
 def test_ctrl_c_in_a_terminal() -> None:
     """The process tells what it knows, and ends."""
     (data,) = json.loads(interrupted())

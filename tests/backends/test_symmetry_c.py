@@ -26,7 +26,7 @@ from dsmc.reduce.symmetry.permute import Named, permuted_state
 from dsmc.released.native_search import explore as explore_in_c
 from dsmc.released.search import Explored, explore, search
 from tests.support import random_systems
-from tests.support.common import MODELS, compile_once, one_of_some_specs
+from tests.support.common import MODELS, VARIED_SPECS, compile_once, enumerable_jobs
 from tests.support.skips import NotCompared, make_counted_test
 from tests.support.symmetric_states import STATES, values
 
@@ -95,6 +95,7 @@ def test_two_phase(name: str, states: int, all_states: int) -> None:
     assert (found.states, found.unreduced, found.complete) == (states, all_states, True)
 
 
+@pytest.mark.not_in_ci(but=["kinds13-types13"])
 @pytest.mark.parametrize(("kinds", "types"), STATES + LARGE + RELATIONS + RANKED)
 @given(data=st.data())
 def test_one_form_for_each_orbit(
@@ -193,7 +194,8 @@ def assert_is_run(machine: PythonMachine, number: int, run: Run) -> None:
         assert number in violated
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("symmetry in C", MOST))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(MOST))
 def test_models(job: Job) -> None:
     system = compile_once(job)
     if not symmetry(system).types:
@@ -215,7 +217,6 @@ test_random = make_counted_test(
 # ---------------------------------------------------------------- threads, reports
 
 
-@pytest.mark.slow
 def test_threads(second_worker) -> None:
     """Counts and runs are the same, whoever finds a state first."""
     second_worker.is_miniature = True

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.common import MODELS, ROOT, is_many_profile
+from tests.support.common import MODELS, ROOT, VARIED_SPECS
 
 #: Every parameter has bounds from each of those chosen after it.
 MANY = """spec many
@@ -41,15 +41,16 @@ def printed(seed: str, files: list[str]) -> str:
     return done.stdout
 
 
-@pytest.mark.slow
-def test_same_text_whatever_the_order_of_sets(tmp_path: Path) -> None:
+@pytest.mark.not_in_ci("all")
+@pytest.mark.parametrize("models", ["varied", "all"])
+def test_same_text_whatever_the_order_of_sets(models: str, tmp_path: Path) -> None:
     spec = tmp_path / "many.dsm"
     spec.write_text(MANY)
-    files = [str(spec), *map(str, MODELS[:: 4 if is_many_profile() else 16])]
+    paths = [path for path in MODELS if models == "all" or path.stem in VARIED_SPECS]
+    files = [str(spec), *map(str, paths)]
     assert printed("1", files) == printed("2", files)
 
 
-@pytest.mark.slow
 def test_same_reduced_system_whatever_the_order_of_sets(tmp_path: Path) -> None:
     spec = tmp_path / "roles.dsm"
     spec.write_text(ROLES)

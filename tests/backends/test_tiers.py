@@ -165,7 +165,6 @@ def _timeless(report: Report) -> tuple[str, str]:
     return json.dumps(data), re.sub(r" in \d+\.\d\d s.*", "", report_text(report))
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_threads(ties: Callable[..., Any]) -> None:
     """Of runs that are equally short all find the same."""
@@ -198,7 +197,6 @@ def test_time_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
     )
 
 
-@pytest.mark.slow
 def test_time_is_that_of_both_engines(ties: Callable[..., Any]) -> None:
     """What the reference took before is a part of it."""
     report = check(ties(16), Options(limits=Limits(seconds=0.5), **ENDLESS))
@@ -216,7 +214,6 @@ def test_states_are_limited(compiled: None, ties: Callable[..., Any]) -> None:
     assert 20_000 <= report.statistics.states < 40_000
 
 
-@pytest.mark.slow
 def test_memory_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
     limit = resident_bytes() + (20 << 20)
     report = in_c(ties(16), limits=Limits(memory=limit), **ENDLESS)
@@ -334,7 +331,7 @@ def test_a_compiler_that_fails_is_not_asked_again(
 # ---------------------------------------------------------------- Ctrl-C
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("2")
 @pytest.mark.parametrize("by", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted(spec: Callable[[str], Path], tmp_path: Path, by: signal.Signals) -> None:
     """What is known is told; no process and no file is left."""
@@ -413,7 +410,6 @@ def _lines(path: Path) -> int:
     return len(path.read_text().splitlines()) if path.exists() else 0
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_threads_share_the_answers_of_observers(monkeypatch):
     spec = ROOT / "bench/ladder/production/protocols/percolator.dsm"

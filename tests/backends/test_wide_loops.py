@@ -32,7 +32,7 @@ def make_range(last):
     return x.Apply(Op.RANGE, (x.Lit(0, of), x.Lit(last, of)), t.Set(of))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["for with a choice"])
 @pytest.mark.parametrize("loop", LOOPS)
 def test_a_wide_loop_ends_at_a_limit(loop, spec):
     (job,) = dsmc.load(spec(HEAD + LOOPS[loop]))

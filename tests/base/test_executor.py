@@ -49,6 +49,7 @@ def transfer(value):
     return pickle.loads(pickle.dumps(value))
 
 
+@pytest.mark.not_in_ci("linearizable_register")
 @pytest.mark.parametrize(("name", "index"), [("peterson", 2), ("linearizable_register", 0)])
 def test_jobs_and_reports_survive_pickling(name, index):
     def draw(report):

@@ -33,6 +33,7 @@ def checked(system: System, value: int, engine: str) -> Report:
     return check(instance(system, value), Options(properties=properties, engine=engine))
 
 
+@pytest.mark.not_in_ci(but=["changroberts-c", "ewd840-c", "phils-c", "queue-c", "twophase-python"])
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
 def test_smallest_size(system: System, engine: str) -> None:

@@ -41,7 +41,6 @@ def test_a_file_without_costs_is_compared_by_work(tmp_path):
     assert not find_regression(recorded, RECORD)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("name", small.CHECKS)
 def test_a_small_check_imports_and_translates_no_more_than_recorded(name):
     """If the growth is intended, run `python -m bench.baseline.small`."""
@@ -50,12 +49,11 @@ def test_a_small_check_imports_and_translates_no_more_than_recorded(name):
     assert not find_growth(small.read_costs()[name], costs, small.TOLERANCE)
 
 
-@pytest.mark.slow
 def test_every_row_is_recorded():
     assert sorted(case.name for case in list_rows()) == list(read_records(FILE))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("protocol raft", "prove two_phase")
 @pytest.mark.parametrize(
     "name", ["protocol raft", "wide approval_threshold bug", "prove two_phase"]
 )
@@ -67,7 +65,6 @@ def test_work_is_repeatable_and_within_the_baseline(name):
     assert not find_regression(read_records(FILE)[name], first)
 
 
-@pytest.mark.slow
 def test_the_deciding_search_is_a_part_of_the_check():
     (case,) = (case for case in list_rows() if case.name == "wide approval_threshold bug")
     record, share = measure_row(case, 120)

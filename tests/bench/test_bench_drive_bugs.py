@@ -8,7 +8,7 @@ import pytest
 from bench.drive_bugs.__main__ import _DEFAULTS, FOLDER, find_bugs
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("orders", "quorum")
 @pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")
 @pytest.mark.parametrize("program", ["orders", "fees", "quorum"])
 def test_a_program_without_a_bug_conforms(program, monkeypatch):

@@ -41,7 +41,6 @@ def test_wrong_verdicts(result, is_wrong):
     assert result.is_wrong == is_wrong
 
 
-@pytest.mark.slow
 def test_a_draft_is_checked(tmp_path):
     draft = tmp_path / "lamp_bug.dsm"
     draft.write_text("spec lamp\nvar lit: bool = true\ninvariant dark { not lit }\n")

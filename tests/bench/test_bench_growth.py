@@ -50,7 +50,7 @@ def test_sizes_are_the_first_and_then_multiples_of_the_step():
     assert Dimension("saga", "N", "orders", first=1, step=5).list_sizes(3) == [1, 5, 10]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("Ending.DECIDED", "Ending.UNEXPECTED")
 @pytest.mark.parametrize(
     ("text", "limit", "ending"),
     [
@@ -64,7 +64,6 @@ def test_a_check_is_classified_by_its_ending(spec, text, limit, ending):
     assert time_check(spec(text), ["--all", "--no-reductions"], limit).ending is ending
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("design", DESIGNS, ids=lambda design: design.stem)
 def test_a_design_is_valid_and_has_the_constants_that_grow(design):
     assert all(program_of(job).promises for job in load(design))

@@ -15,6 +15,7 @@ from dsmc.histories.model import Status
 from dsmc.histories.verdict import Holds, Undecided, Violated
 
 
+@pytest.mark.not_in_ci("50 clients, one key, bad")
 @pytest.mark.parametrize("name", OPERATIONS)
 def test_operations(name: str) -> None:
     (row,) = of_operations(name)

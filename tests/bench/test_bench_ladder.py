@@ -14,7 +14,6 @@ from bench.peers import spin
 from bench.peers.tools import Measured, Verdict, built
 from dsmc import Options, check, load
 from dsmc.reduce.plan import NO_REDUCTIONS
-from tests.support.common import if_many
 
 CASES = {c.name: c for c in (*list_verdict_cases(quick=False), *list_spin_cases(quick=False))}
 SMALL = {case.name.split()[1]: case for case in list_spin_cases(quick=True)}
@@ -36,6 +35,7 @@ def verify(case, folder, old="", new=""):
     return built(commands, folder, 600, spin.read_result)
 
 
+@pytest.mark.not_in_ci(but=["liveness cap, safety alone", "spin paxos PROPOSERS=2 ACCEPTORS=3"])
 @pytest.mark.parametrize("name", CASES)
 def test_every_case_has_expectations(name, tmp_path):
     assert CASES[name].removed in CASES[name].spec.read_text()
@@ -112,8 +112,8 @@ def test_largest_size_that_spin_finishes_is_bold():
     assert "| > 6× |" in page
 
 
+@pytest.mark.not_in_ci("raft")
 @needs_spin
-@pytest.mark.slow
 @pytest.mark.parametrize(("protocol", "setup_states"), [("raft", 0), ("paxos", 1)])
 def test_promela_has_the_same_state_count(protocol, setup_states, tmp_path):
     ours = check(load_case(SMALL[protocol], tmp_path), Options(reductions=NO_REDUCTIONS))
@@ -121,14 +121,14 @@ def test_promela_has_the_same_state_count(protocol, setup_states, tmp_path):
     assert (found.verdict, found.states) == (Verdict.HOLDS, ours.statistics.states + setup_states)
 
 
+@pytest.mark.not_in_ci("abd")
 @needs_spin
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "old", "new"),
     [
         ("raft", "voted == NOBODY", "true"),
         ("paxos", "msg.ballot >= promised", "true"),
-        *if_many(("abd", "N / 2 + 1", "N / 2")),
+        ("abd", "N / 2 + 1", "N / 2"),
     ],
 )
 def test_promela_assertions_catch_a_bug(protocol, old, new, tmp_path):

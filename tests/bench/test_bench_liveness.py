@@ -91,6 +91,7 @@ def test_contradictions(found: Row, why: str) -> None:
 # ---------------------------------------------------------------- what is measured
 
 
+@pytest.mark.not_in_ci(but=["ewd840_live N=3 liveness", "ewd840_live N=3 termination"])
 @pytest.mark.parametrize("question", SMALLEST, ids=lambda question: question.name)
 def test_smallest_size(question: Question) -> None:
     """The invariants hold, as many states as the peers count; and what holds of whole runs does not

@@ -36,7 +36,6 @@ def test_without_a_server_it_says_so(
     assert "initdb, postgres, psql not found" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not INSTALLED, reason="PostgreSQL is not installed")
 def test_a_real_server() -> None:
     """All schedules at all levels: `make bench-postgres`."""

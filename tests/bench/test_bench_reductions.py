@@ -37,7 +37,6 @@ def test_each_reduction_of_retries_can_be_turned_off(row: retries.Row) -> None:
     assert callable(pkgutil.resolve_name(row.function))
 
 
-@pytest.mark.slow
 def test_a_reduction_of_retries_saves_states() -> None:
     reduced, unreduced = retries.measure(retries.ROWS[0])
     assert 100 * reduced < unreduced

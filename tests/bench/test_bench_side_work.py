@@ -40,7 +40,6 @@ def check_digits(spec):
     return run
 
 
-@pytest.mark.slow
 def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
     both = ["easy holds", "full holds with `-D DIGITS=2`"]
     assert list_verdicts(check_digits(2_000)) == both
@@ -50,7 +49,6 @@ def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
             assert list_verdicts(check_digits(2_000)) == []
 
 
-@pytest.mark.slow
 def test_hunts_can_be_disabled(check_digits, monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.HUNTS, first=0.001, factor=1)
     monkeypatch.setattr("bench.side_work.list_shares", schedule.list_shares)
@@ -63,7 +61,6 @@ def test_hunts_can_be_disabled(check_digits, monkeypatch):
         assert "random" not in list_reasons()
 
 
-@pytest.mark.slow
 def test_the_lookahead_can_be_disabled(check_digits, monkeypatch):
     monkeypatch.setattr(space, "_YOUNG", -1)
 
@@ -77,7 +74,6 @@ def test_the_lookahead_can_be_disabled(check_digits, monkeypatch):
         assert count_starts() == 0
 
 
-@pytest.mark.slow
 def test_a_check_works_without_each_mechanism(spec):
     """The replacements name private parts of dsmc, which change more often than the benchmark runs."""
     path = spec(DIGITS.replace("= 6", "= 1") + "reachable half { digits[1] == 5 }")
@@ -94,6 +90,9 @@ def test_a_row_names_the_faults_but_not_the_constants_of_components():
     assert model == "group_commit: crash Client, Reader at most 1; lose at most 1"
 
 
+@pytest.mark.not_in_ci(
+    but=["a part of the graph after a failed proof", "looking for growth without a second search"]
+)
 @pytest.mark.parametrize("name", BY_NAME)
 def test_a_row_compares_the_two_runs(name):
     mechanism = BY_NAME[name]

@@ -26,7 +26,6 @@ def test_only_the_second_run_finds_a_used_cache(tmp_path):
     assert log.read_text().split() == ["False", "True"] * 3
 
 
-@pytest.mark.slow
 def test_an_unexpected_verdict_ends_the_benchmark():
     command = [*list_commands()["redo_log, fixed"], "--max-states", "1"]
     with pytest.raises(SystemExit, match="unknown"):

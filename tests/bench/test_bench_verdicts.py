@@ -26,7 +26,6 @@ def test_each_version_runs_only_when_needed(ours, other, outcome):
     assert (found, [*ours, *other]) == (outcome, [])
 
 
-@pytest.mark.slow
 def test_a_worker_checks_one_model_after_another(spec):
     path = spec("spec s\nconst N = 1\nvar x: 0..3 = N\ninvariant small { x < 2 }\n")
     with start_worker(ROOT) as decide:

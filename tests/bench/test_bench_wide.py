@@ -20,7 +20,6 @@ def test_every_design_expects_verdicts_of_its_bug_and_its_fix():
         assert {model.name for model in list_models(path) if model.expectations} >= {*wide.MODELS}
 
 
-@pytest.mark.slow
 def test_a_wrong_verdict_fails(tmp_path, monkeypatch):
     spec = tmp_path / "wrong.dsm"
     spec.write_text(

@@ -159,6 +159,9 @@ def test_every_benchmark_has_a_tiny_run():
     assert programs - HELPERS == {*RUNS, *TESTED_ELSEWHERE}
 
 
+@pytest.mark.not_in_ci(
+    but=["baseline.small", "cluster", "ladder.__main__", "lineage", "reductions.retries"]
+)
 @pytest.mark.parametrize("name", RUNS)
 def test_a_benchmark_measures_something(name, tmp_path, monkeypatch, capsys):
     run = RUNS[name]

@@ -139,7 +139,6 @@ guarantee durability(tx)
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "c"])
 def test_endless_transactions_are_decided_with_and_without_symmetry(spec, engine):
     (job,) = load(spec(PUTS.format(top=2, keeps="true", step=0)))
@@ -149,7 +148,6 @@ def test_endless_transactions_are_decided_with_and_without_symmetry(spec, engine
     assert reduced.statistics.states < plain.statistics.states
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("keeps", "anomalies"), [("true", {}), ("v != 123456", LOST)])
 def test_wide_values(spec, keeps, anomalies):
     text = PUTS.format(top=10**9, keeps=keeps, step=1)
@@ -179,7 +177,7 @@ guarantee acid(tx)
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("violated")
 @pytest.mark.parametrize(
     ("second_answer", "durability"), [("receive { Stored { skip } }", "holds"), ("", "violated")]
 )

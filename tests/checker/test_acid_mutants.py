@@ -20,20 +20,19 @@ import pytest
 from dsmc import Options, Verdict, check, load
 from dsmc.base.frozen import replace
 from tests import reference
-from tests.support.common import ROOT, thin_out, words
+from tests.support.common import ROOT, words
 from tests.support.store_mutants import make_mutants
 from tests.support.verdicts import find_verdicts
 
 STORES = ROOT / "tests" / "data" / "stores"
-#: Of the mutants of each design, one in so many is tried. `make test-many` tries them all.
-DESIGNS = {
-    "redo_log": 2,
-    "undo_log": 1,
-    "shadow_paging": 10,
-    "remote_clients": 3,
-    "request_log": 1,
-    "two_phase_commit": 7,
-}
+DESIGNS = [
+    "redo_log",
+    "undo_log",
+    "shadow_paging",
+    "remote_clients",
+    "request_log",
+    "two_phase_commit",
+]
 ACID = ("atomicity", "serializable", "durability")
 
 
@@ -118,7 +117,7 @@ def has_excuse(folder: Path) -> bool:
     return bool(check(job, Options(threads=1)).result("serializable").excuses)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["request_log"])
 @pytest.mark.parametrize("name", DESIGNS)
 def test_both_accept_a_correct_design(name: str, tmp_path: Path) -> None:
     design = (STORES / f"{name}.dsm").read_text()
@@ -129,10 +128,10 @@ def test_both_accept_a_correct_design(name: str, tmp_path: Path) -> None:
     assert not has_excuse(tmp_path)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["undo_log", "request_log"])
 @pytest.mark.parametrize("name", DESIGNS)
 def test_acid_is_never_silent_on_an_inexplicable_run(name: str, tmp_path: Path) -> None:
-    mutants = thin_out(make_mutants((STORES / f"{name}.dsm").read_text()), DESIGNS[name])
+    mutants = make_mutants((STORES / f"{name}.dsm").read_text())
     verdicts: Counter[Verdict] = Counter()
     misses = []
     for mutant in mutants:

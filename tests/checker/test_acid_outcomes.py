@@ -40,7 +40,6 @@ def name_anomalies(spec, text, **options):
     return {result.name: result.trace.diagnosis.name for result in violated}
 
 
-@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("own", "other", "anomalies"),

@@ -49,6 +49,7 @@ SERVERS = {
 }
 
 
+@pytest.mark.not_in_ci(but=["in a procedure"])
 @pytest.mark.parametrize("name", SERVERS)
 def test_the_proposed_final_allows_idle_servers_and_no_stuck_client(checked, name):
     text = CLIENT + SERVERS[name]
@@ -151,7 +152,6 @@ def test_a_sleep_gets_the_advice_on_durations(spec):
     assert list(advise_on_durations(*load(spec("spec s\nrole A { process { sleep 30 } }"))))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_database", [True, False])
 def test_symmetry_is_advised_where_the_spec_can_restore_it(spec, has_database):
     text = SERVICE.replace("Server {", "Server[2] {").replace("(Server,", "(Server.1,")
@@ -164,7 +164,6 @@ def test_symmetry_is_advised_where_the_spec_can_restore_it(spec, has_database):
     assert advised == ["Server"]
 
 
-@pytest.mark.slow
 def test_symmetry_is_not_advised_where_the_library_needs_an_order(spec):
     text = """spec claims
 import "std/database.dsm"

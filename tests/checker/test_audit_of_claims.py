@@ -92,7 +92,7 @@ def list_static_claims(system):
     return collect(lambda: reduce_system(system, goal))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("byzantine_kept_sequence", "loop_bound_blanked", "loop_bound_forgotten")
 @pytest.mark.parametrize("case", sorted(path.stem for path in CASES.glob("*.dsm")))
 def test_claims_about_unencoded_code_are_refuted_only_if_a_fault_is_planted(case, request):
     system = compile_job(load(CASES / f"{case}.dsm")[0])

@@ -70,6 +70,7 @@ def list_corruptions(switch, part):
             yield replace(part, system=replace(system, actions=actions))
 
 
+@pytest.mark.not_in_ci(but=["nonblocking", "quiescence", "slices", "tallies"])
 @pytest.mark.parametrize("switch", SWITCHES)
 def test_every_reduction_is_tested(switch):
     tested = audit_reductions([apply_alone(switch)], STEPS)
@@ -85,6 +86,7 @@ def test_a_corrupted_reduction_fails_its_test(switch, monkeypatch):
     assert any(switch in audit_reductions([one], STEPS).suspects for one in corrupted)
 
 
+@pytest.mark.not_in_ci(but=["leases", "letters", "locks"])
 @pytest.mark.parametrize("name", SPECS)
 def test_reductions_pass_in_combination(name):
     allowed = at_once(Reductions()).without(["nonblocking"])
@@ -183,7 +185,6 @@ invariant small { forall p in Peer: 7 not in p.buffer or p.n == 0 }
 """
 
 
-@pytest.mark.slow
 def test_a_loop_through_an_invented_buffer_ends_only_its_own_test():
     parts = reduce(DRAINING, allow("symmetry"))
     tested = audit_reductions(parts, 4 * STEPS)

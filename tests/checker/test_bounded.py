@@ -24,7 +24,7 @@ from dsmc.smt.bounded import Bounded
 from dsmc.smt.interrupts import heeded
 from dsmc.smt.solving import Clock, GaveUp, Solver, give_up
 from tests.support import agreement, oracle, random_systems
-from tests.support.common import ROOT, small_jobs, thin_out
+from tests.support.common import ROOT, VARIED_SPECS, small_jobs
 from tests.support.encoding import CountedClock, compile_without_observers, limit_solver
 from tests.support.interrupts import interrupted
 from tests.support.skips import NotCompared, make_counted_test, skip_only
@@ -69,7 +69,8 @@ SKIPPED = (
 )
 
 
-@pytest.mark.parametrize("job", thin_out(small_jobs(25), 4, start=1))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     system = compile_without_observers(job)
     with skip_only(job, SKIPPED):
@@ -106,6 +107,7 @@ NETWORKS = {
 }  # fmt: skip
 
 
+@pytest.mark.not_in_ci(but=["forgetful_commit", "saga"])
 @pytest.mark.usefixtures("bags_as_sequences")
 @pytest.mark.parametrize("model", NETWORKS)
 def test_bags_of_many_possible_elements(model: str) -> None:
@@ -268,7 +270,6 @@ def run(*args: str) -> Result:
     return CliRunner().invoke(main, ["check", *args])
 
 
-@pytest.mark.slow
 def test_from_the_command_line() -> None:
     """The same counterexample as that of the search; nothing holds, so a limit was reached."""
     told = run(str(FORGETFUL), "--model", "restart", "--engine", "z3", "--depth", "8", "--json")

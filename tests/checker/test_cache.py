@@ -87,7 +87,7 @@ def timeless(text: str) -> str:
 # ---------------------------------------------------------------- the same answer
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("forgetful_commit", "trip_saga")
 @pytest.mark.parametrize(
     "path", [p for p in MODELS if p.stem in ("forgetful_commit", "trip_saga", "coffee_can")],
     ids=lambda path: path.stem,
@@ -142,6 +142,7 @@ def test_comments_are_not_asked_about(spec: Callable[[str], Path]) -> None:
     assert "It does not grow" in report_text(renamed)
 
 
+@pytest.mark.not_in_ci(but=["n < 3", "up-rise"])
 @pytest.mark.parametrize(
     ("old", "new"),
     [("= 3", "= 4"), ("n < 3", "n <= 3"), ("n == 2", "n == 1"), ("n := 0", "n := 1"), ("k < 9", "k < 8"),

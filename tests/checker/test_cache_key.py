@@ -153,7 +153,7 @@ def test_a_note_that_names_a_line_is_not_reused_after_a_comment(run, monkeypatch
     assert not run("# A comment.\n" + THREADS).cached
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["first", "traces_witnesses"])
 @pytest.mark.parametrize("name", [*UNKEYED_OPTIONS, "limits"])
 def test_no_result_depends_on_an_omitted_option(run, name):
     text = SPEC
@@ -173,7 +173,6 @@ def test_a_label_that_moves_changes_the_verdict(run):
     assert run(swapped).result("s").verdict.value == "violated"
 
 
-@pytest.mark.required
 def test_needed_faults_follow_the_fault_lines(run):
     text = """
     message M

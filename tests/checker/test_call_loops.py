@@ -16,7 +16,6 @@ from dsmc.engine.sampling import list_nearest, sample_successors
 from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Overrides
 from dsmc.reports.commands.check import report_text
-from tests.support.common import if_many
 
 DESIGNS = Path(__file__).parents[1] / "data" / "calls"
 OPTIONS = Options(limits=Limits(states=1_000_000), hunt=False, threads=1, handler_coverage=False)
@@ -84,7 +83,6 @@ def test_the_check_starts_again_if_only_the_search_exceeds_the_default(spec, mon
     assert {result.word for result in (*report.results, *announced)} == {"holds"}
 
 
-@pytest.mark.slow
 def test_the_check_starts_again_before_the_search_ends_without_a_listener(spec, monkeypatch):
     """With fresh numbers, the abandoned requests of this loop give more states than the limit."""
     monkeypatch.setattr(api, "infer_endless_calls", lambda job, _: job)
@@ -98,7 +96,6 @@ def test_the_check_starts_again_before_the_search_ends_without_a_listener(spec, 
     assert max(counts) < options.limits.states / 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("was_inferred", [False, True])
 def test_a_checkpoint_keeps_its_numbering(spec, tmp_path, monkeypatch, was_inferred):
     (job,) = load(spec(write(LOOP)))
@@ -160,7 +157,7 @@ role Server {
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("invariant")
 @pytest.mark.parametrize(
     "claim",
     ["invariant p { Server.late < 2 }", "quiescent p { Server.late != 1 }"],
@@ -170,21 +167,21 @@ def test_resending_at_any_time_hides_no_violation(spec, claim):
     assert list_failing(check(*load(spec(LATE + claim)), OPTIONS)) == {"p": "violated"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("checkout", "job_poll", "status_poll")
 @pytest.mark.parametrize(
     "name",
-    ["poller", "busy_server", *if_many("checkout"), "status_poll", "job_poll"],
+    ["poller", "busy_server", "checkout", "status_poll", "job_poll"],
 )
 def test_a_correct_design_holds(name):
     assert list_failing(check(*load(DESIGNS / f"{name}.dsm"), OPTIONS)) == {}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("job_poll")
 @pytest.mark.parametrize(
     ("name", "bug", "violated"),
     [
         ("status_poll", "FENCES=false", "agreed"),
-        *if_many(("job_poll", "DURABLE=false", "all_done")),
+        ("job_poll", "DURABLE=false", "all_done"),
     ],
 )
 def test_a_broken_design_is_violated(name, bug, violated):
@@ -192,7 +189,6 @@ def test_a_broken_design_is_violated(name, bug, violated):
     assert list_failing(check(job, OPTIONS)) == {violated: "violated"}
 
 
-@pytest.mark.slow
 def test_an_abandoned_request_arrives_before_the_run_is_at_rest(spec):
     text = """import "std/rpc.dsm"
 use rpc: RemoteCall<Client, Server, bool, bool>

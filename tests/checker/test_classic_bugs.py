@@ -15,7 +15,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.frontend.guarantees import find_subject, list_properties, state_guarantee
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import DECLARATIONS
-from tests.support.common import ROOT, thin_out
+from tests.support.common import ROOT
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -142,8 +142,6 @@ SEPARATED = {
     "wfr_overtaken": ["writes_follow_reads", "monotonic_writes"],
 }
 
-pytestmark = pytest.mark.required
-
 
 def load_design(name, *, is_fixed=False):
     (job,) = load(DESIGNS[name], Overrides(("FIXED=true",) if is_fixed else ()))
@@ -196,16 +194,10 @@ def test_a_fix_passes_without_a_remark(name):
     assert list_remarks(report) == REMARKS_ON_FIXES.get(name, set())
 
 
+@pytest.mark.not_in_ci(but=["avail_heals", "saga_lost_step", "total_gap", "tx_crashed_writer"])
 @pytest.mark.parametrize(
     "name",
-    thin_out(
-        [
-            name
-            for name, remark in REMARKS.items()
-            if re.match("guarantee|no |faults|history", remark)
-        ],
-        2,
-    ),
+    [name for name, remark in REMARKS.items() if re.match("guarantee|no |faults|history", remark)],
 )
 def test_writing_the_named_line_gives_a_violation(name):
     trial = run_trial(Spec(name, DESIGNS[name].read_text()), [LAWS["excuses"]], 0)

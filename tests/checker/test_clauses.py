@@ -33,7 +33,6 @@ def write_process(history, body, guarantee):
     return f"spec s\nhistory h: {history}\nrole P {{ process {{ {body} }} }}\nguarantee {guarantee}"
 
 
-@pytest.mark.slow
 def test_a_needless_abort_does_not_hide_a_split_decision(check):
     result = check(SPLIT)
     assert list_verdicts(result) == BOTH_VIOLATED
@@ -132,7 +131,6 @@ def test_the_clauses_of_read_committed(check):
     }
 
 
-@pytest.mark.slow
 def test_every_report_has_the_clauses_also_from_the_cache(run_dsmc, tmp_path, monkeypatch):
     def run(command, exit_code):
         result = run_dsmc(*command.split(), "--threads", "1")

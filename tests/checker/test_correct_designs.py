@@ -7,7 +7,6 @@ import pytest
 from dsmc import Options, check_strictly, load
 from tests.support.common import ROOT, words
 
-pytestmark = [pytest.mark.required, pytest.mark.slow]
 FOLDER = ROOT / "tests/data/correct_designs"
 
 

@@ -13,7 +13,7 @@ from dsmc.checker.run import runner
 from dsmc.checker.run.context import RunState
 from dsmc.checker.run.turns import SymbolicTurns
 from dsmc.reduce.plan import at_once
-from tests.support.common import ROOT, system_of, thin_out
+from tests.support.common import ROOT, system_of
 
 #: 4 ** 8 states, or 4 with reductions.
 COUNTERS = """role Worker[8] {
@@ -72,7 +72,6 @@ def test_the_first_search_ends_once_its_forecast_exceeds_the_price():
     assert abandons(break_even, work=13)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("price", "options", "states"),
     [
@@ -90,7 +89,6 @@ def test_reductions_begin_when_they_pay_or_are_needed(spec, monkeypatch, price, 
     assert report.statistics.states == states
 
 
-@pytest.mark.slow
 def test_a_search_beyond_the_price_is_followed_by_a_reduced_one(spec, monkeypatch):
     monkeypatch.setattr(runner, "estimate_reducing", lambda system: 0.001)
     report = check(*load(spec(COUNTERS.replace("[8]", "[12]"))), Options(threads=1))
@@ -111,7 +109,6 @@ def test_explanations_share_half_the_work_of_the_verdicts(deciding, allowed):
     assert budget.allow(most=100) == allowed - 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("first", [False, True])
 def test_the_first_counterexample_is_not_shortened(spec, first):
     options = Options(threads=1, first=first, reductions=at_once(Reductions()))
@@ -120,7 +117,7 @@ def test_the_first_counterexample_is_not_shortened(spec, first):
     assert any(entry.reason == "shortest_trace" for entry in report.attempts) is not first
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("True")
 @pytest.mark.parametrize(("fully", "first"), [(False, False), (True, False), (True, True)])
 def test_only_a_full_explanation_goes_beyond_the_budget(spec, monkeypatch, fully, first):
     monkeypatch.setattr(schedule, "LEAST_EXPLAINING_WORK", 0)
@@ -139,7 +136,6 @@ def test_a_symbolic_proof_does_not_wait_for_another_turn_to_be_audited():
     assert turns.proceed(work=0).has_ended
 
 
-@pytest.mark.slow
 def test_python_does_not_pass_an_hour_in_milliseconds(spec):
     report = check(*load(spec(WIDE_TOKEN)), Options(threads=1))
     assert report.result("first_term").verdict is Verdict.VIOLATED
@@ -154,7 +150,6 @@ def test_a_costly_first_search_goes_on_only_if_its_levels_shrink():
     assert abandons(limit, work=2, growth=1.1)
 
 
-@pytest.mark.slow
 def test_observers_end_the_first_search_at_the_same_point_in_each_check(monkeypatch, second_worker):
     second_worker.is_miniature = True
     monkeypatch.setattr(schedule, "MOST_UNREDUCED_WORK", 0.2)
@@ -184,8 +179,8 @@ def test_only_wide_values_that_reach_a_history_are_charged(top, value, calls):
     assert estimate_observer_calls(system) == calls
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("digits", thin_out(range(1, 10), 4))
+@pytest.mark.not_in_ci("2", "3", "4", "6", "7", "8")
+@pytest.mark.parametrize("digits", range(1, 10))
 def test_amounts_of_any_size_in_a_history_need_few_states(digits):
     (job,) = load(ROOT / "bench/side_work/wide_transfer.dsm", Overrides((f"TOP={10**digits}",)))
     report = check(job, Options(threads=1))

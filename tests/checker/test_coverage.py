@@ -23,7 +23,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, System
-from tests.support.common import ROOT, compile_once, one_of_some_specs
+from tests.support.common import ROOT, VARIED_SPECS, compile_once, enumerable_jobs
 
 SPEC = """spec counted
 const DEEP: bool = false
@@ -122,7 +122,8 @@ def _within(machine: PythonMachine, state: object) -> bool:
     return machine.is_within is None or machine.is_within(state)
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("coverage", 500))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(500))
 def test_counts_are_those_of_the_steps(job: Job) -> None:
     """Steps of processes and faults by name and place, and in all every step that is counted."""
     found = coverage(_program(job), Limits())
@@ -146,7 +147,6 @@ def _throws(job: Job) -> bool:
     return any(fault.label for fault in _program(job).faults)
 
 
-@pytest.mark.slow
 def test_the_same_never_happens_in_each_engine() -> None:
     for job in load(ROOT / "models/two_phase_commit.dsm")[:5]:
         ways = [_uncovered(job, engine) for engine in ("python", "c")]

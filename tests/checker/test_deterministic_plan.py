@@ -43,7 +43,6 @@ def summarise(report):
     return attempts, [(r.word, r.trace.steps) for r in report.results]
 
 
-@pytest.mark.slow
 def test_a_scaled_clock_changes_nothing(spec, monkeypatch):
     hasten_hunts(monkeypatch, shorten=0.005)
     (job,) = load(spec(DEEP))
@@ -58,7 +57,6 @@ def test_a_scaled_clock_changes_nothing(spec, monkeypatch):
     assert "random" in [reason for reason, _ in found[0][0]]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_milestones_do_not_depend_on_threads(monkeypatch):
     machine = PythonMachine(system_of(INDEPENDENT))
@@ -83,7 +81,6 @@ def test_a_law_has_a_resource_limit(monkeypatch):
         laws.refuted(system, next(p for p in system.properties if p.name == "cubes"), None)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatch):
     monkeypatch.setattr(pauses, "MOST_ON_ONE_THREAD", 10)

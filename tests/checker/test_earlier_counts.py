@@ -25,6 +25,7 @@ def load_expecting(spec):
     return lambda *lines: load(spec(SPEC.replace("LINES", "; ".join(lines))))[0]
 
 
+@pytest.mark.not_in_ci(but=["expect two reachable in {} steps"])
 @pytest.mark.parametrize(
     ("line", "present", "earlier"),
     [
@@ -58,7 +59,6 @@ def test_an_update_writes_the_present_counts(load_expecting):
     assert [update.number for update in find_updates(report)] == [6, 4]
 
 
-@pytest.mark.slow
 def test_a_proof_accepts_the_earlier_length(load_expecting):
     for steps, is_met in ((5, True), (6, False)):
         job = load_expecting(f"expect small violated in {steps} steps")

@@ -8,7 +8,6 @@ from dsmc.checker.api import Options, check, load
 from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
-from tests.support.common import if_many
 
 DATA = Path(__file__).parents[1] / "data" / "retries"
 
@@ -27,7 +26,7 @@ def list_words(report):
     return {result.name: result.word for result in report.results}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("saga", "saga_one_service", "saga_stock", "upload CHUNKS=6 CLIENTS=4")
 @pytest.mark.parametrize(
     "case",
     [
@@ -38,7 +37,8 @@ def list_words(report):
         "commit_resend",
         "pool",
         "saga",
-        *if_many("saga TRIES=4 LOSSES=3", "saga ORDERS=5"),
+        "saga TRIES=4 LOSSES=3",
+        "saga ORDERS=5",
         "saga_one_service",
         "saga_stock",
     ],
@@ -119,7 +119,6 @@ def test_the_observer_of_a_decided_guarantee_can_still_fail(spec):
     assert list_words(check_file(spec(text))).get("no_range_error") == "violated"
 
 
-@pytest.mark.slow
 def test_a_growing_queue_is_tried_as_unordered(spec):
     text = read("retry_and_heartbeat") + (
         "message Number(n: 1..2)\n"

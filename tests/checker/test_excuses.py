@@ -37,14 +37,12 @@ def test_the_line_stands_below_the_verdict(run_dsmc, spec):
     assert f"  atomicity  holds\n    {LINE}\n" in done.output
 
 
-@pytest.mark.slow
 def test_only_an_unqualified_verdict_is_plain_green(run):
     cell = find_page_cell(run(UNDECIDED_VOTER))
     assert (cell.status, cell.is_qualified, cell.notes) == ("holds", True, (LINE,))
     assert not find_page_cell(run(UNDECIDED_VOTER.replace("lose at most 1", ""))).is_qualified
 
 
-@pytest.mark.slow
 def test_the_reports_of_a_suite_have_the_excuse(run_dsmc, spec, tmp_path):
     command = ["test", str(spec(UNDECIDED_VOTER + "model m { expect all hold }"))]
     files = {name: tmp_path / name for name in ("junit", "sarif", "markdown")}
@@ -60,7 +58,6 @@ def test_the_reports_of_a_suite_have_the_excuse(run_dsmc, spec, tmp_path):
     ]
 
 
-@pytest.mark.slow
 def test_a_cached_check_has_the_excuse_without_a_search(run, tmp_path, monkeypatch):
     cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
     run(UNDECIDED_VOTER, cache=cache)
@@ -68,7 +65,6 @@ def test_a_cached_check_has_the_excuse_without_a_search(run, tmp_path, monkeypat
     assert LINE in report_text(run(UNDECIDED_VOTER, cache=cache))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "earlier", [Options(fail_on_caveats=True), Options(limits=Limits(states=10**6))]
 )
@@ -79,7 +75,6 @@ def test_a_search_with_other_limits_leaves_no_answer(run, tmp_path, monkeypatch,
     assert LINE not in report_text(run(UNDECIDED_VOTER, cache=cache))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("code", ["D807", "D830", "D861", "D883"])
 def test_a_warning_is_an_excuse_and_gets_no_second_line(run, code):
     report = run(CODES[code].wrong)
@@ -89,7 +84,6 @@ def test_a_warning_is_an_excuse_and_gets_no_second_line(run, code):
     assert find_page_cell(report).is_qualified
 
 
-@pytest.mark.slow
 def test_only_a_finished_search_refutes_a_warning(run, monkeypatch):
     catches_up = CODES["D807"].wrong.replace("role P {", "role P { on restart { k.decide(false) };")
     assert not run(catches_up).warnings
@@ -133,7 +127,6 @@ def test_the_readings_leave_out_what_the_spec_states(spec, stated, expected):
     assert found == [f"guarantee {line}" for line in expected]
 
 
-@pytest.mark.slow
 def test_github_gets_an_annotation_and_a_summary(run_dsmc, spec, tmp_path):
     summary = tmp_path / "summary.md"
     arguments = ["test", str(spec(UNDECIDED_VOTER)), "--github"]

@@ -159,7 +159,6 @@ def test_a_fault_may_be_needed(exhaust, job):
     assert need.text.startswith("may need")
 
 
-@pytest.mark.required
 @exhausts(CheckPurpose.VACUITY)
 def test_a_guarantee_is_perhaps_vacuous(exhaust, job):
     assert check(job(STORE)).result("read_your_writes").vacuous is Vacuous.YES
@@ -171,7 +170,6 @@ def test_a_guarantee_is_perhaps_vacuous(exhaust, job):
     assert "perhaps vacuously" in report_text(report)
 
 
-@pytest.mark.slow
 @exhausts(CheckPurpose.VACUITY)
 def test_cap_keeps_no_guarantee_that_may_be_vacuous(exhaust, job):
     exhaust()

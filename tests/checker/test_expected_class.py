@@ -29,6 +29,7 @@ def write_model(design, expected):
     return f"{STORE}model m {{\n  {DESIGNS[design]}\n  expect cap {expected}\n}}\n"
 
 
+@pytest.mark.not_in_ci("AP", "neither")
 @pytest.mark.parametrize("design", DESIGNS)
 def test_the_right_class_is_met(spec, design):
     report = check(*load(spec(write_model(design, design))))
@@ -50,6 +51,7 @@ def test_a_guarantee_that_only_a_partition_exercises_is_vacuous_without_one(spec
     assert row.during.vacuity is None
 
 
+@pytest.mark.not_in_ci(but=["CP-AP"])
 @pytest.mark.parametrize(
     ("design", "expected", "violated", "not_violated"),
     [
@@ -69,7 +71,7 @@ def test_a_wrong_class_is_explained(spec, design, expected, violated, not_violat
         assert (f"no run violates {name}" in unmet.found) == (name in not_violated)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("cap", "test")
 @pytest.mark.parametrize("command", ["check", "test", "cap"])
 def test_a_command_fails_and_shows_the_run(run_dsmc, spec, tmp_path, command):
     path = str(spec(write_model("CP", "AP")))
@@ -113,6 +115,7 @@ def test_a_property_may_be_called_cap(spec):
     assert not check(*load(spec(text))).surprises
 
 
+@pytest.mark.not_in_ci("1-partition at most 1", "2-None", "partition servers at most 1")
 @pytest.mark.parametrize(
     ("acks", "faults", "word", "codes"),
     [
@@ -146,7 +149,7 @@ guarantee available(h)"""
     assert "only one server" in warning.help
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("test")
 @pytest.mark.parametrize("command", ["check", "test"])
 def test_the_run_is_removed_once_the_class_is_met(run_dsmc, spec, tmp_path, command):
     def list_files_after(design, *options):
@@ -160,7 +163,6 @@ def test_the_run_is_removed_once_the_class_is_met(run_dsmc, spec, tmp_path, comm
     assert list_files_after("AP") == {"notes.txt"}
 
 
-@pytest.mark.slow
 def test_a_mutant_of_another_class_is_killed(spec):
     text = """history reg: register<bool>
         message Get

@@ -72,6 +72,7 @@ def test_each_example_excludes_its_side_by_enumeration(run):
         assert {outcome for applies, outcome in rows if applies} == {not side.outcome}
 
 
+@pytest.mark.not_in_ci(but=["a in 0..2", "not (a > 7)"])
 @pytest.mark.parametrize(
     ("condition", "count"),
     [
@@ -104,7 +105,6 @@ invariant p { low == 0 }
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "possible"),
     [
@@ -126,7 +126,6 @@ def test_a_copy_that_lowering_folds_counts_where_it_runs(run, code, possible):
     assert [side.span.text for side in sides if not side.every_time] == possible
 
 
-@pytest.mark.slow
 def test_a_folded_range_check_counts(run):
     report = run("""var low: 0..9 = 0
     proc store(n: 0..9999) { low := n }

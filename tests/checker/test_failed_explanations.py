@@ -73,7 +73,6 @@ def test_a_command_reports_a_violation_that_it_cannot_show(
     assert "D847" in result.output
 
 
-@pytest.mark.slow
 def test_a_lasso_that_satisfies_the_formula_in_a_replay_is_no_error():
     path = ROOT / "tests/data/repairs/advised_liveness.dsm"
     (job,) = dsmc.load(path, Overrides(("FIXED=true",)))

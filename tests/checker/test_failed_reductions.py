@@ -252,7 +252,6 @@ invariant acknowledged { Client.1.n >= 1 implies 0 in Server.1.seen }
 """
 
 
-@pytest.mark.slow
 def test_no_reduction_is_blamed_for_real_growth(run):
     report = run(RETRANSMITTING, at_once(only("dead_messages")))
     assert (words(report), list_codes(report)) == ({"acknowledged": "holds"}, [])

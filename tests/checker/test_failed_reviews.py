@@ -10,8 +10,6 @@ from dsmc.base.limits import LimitReached
 from dsmc.checker import api
 from dsmc.checker.review import table
 
-pytestmark = pytest.mark.required
-
 TILL = """
 message Pay
 role Customer { on start { send Pay to Till } }

@@ -66,12 +66,12 @@ CASES = {
     "mapping": (UNDEFINED_MAPPING, {"r": "unknown", "positive": "violated", "small": "holds"}),
     "the protocol's own error": (OVERFLOW, {"linearizable": "unknown", "small": "unknown"}),
 }
-SLOW = pytest.param("ill-formed", marks=pytest.mark.slow)
-REDUCED = pytest.param(at_once(Reductions()), marks=pytest.mark.slow)
+REDUCED = at_once(Reductions())
 
 
+@pytest.mark.not_in_ci(but=["mapping-reduced", "the protocol's own error-plain"])
 @pytest.mark.parametrize("reductions", [Reductions(), REDUCED], ids=["plain", "reduced"])
-@pytest.mark.parametrize("case", [SLOW, *list(CASES)[1:]])
+@pytest.mark.parametrize("case", CASES)
 def test_a_selection_changes_no_verdict(spec, case, reductions):
     text, expected = CASES[case]
     path = spec(text)
@@ -89,7 +89,6 @@ def test_a_selection_changes_no_verdict(spec, case, reductions):
     assert {name: list_verdicts(name)[name] for name in verdicts} == verdicts
 
 
-@pytest.mark.slow
 def test_a_large_system_beyond_the_error_is_left_unknown(spec, monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.schedule.CUT_OFF_WORK", 0.0)
     text = """history h: transactions<bool, 0..2> = 0

@@ -32,7 +32,6 @@ role C { var won: bool; var done: set<S>
 SAFE = "invariant safe { C.1.won implies forall p in S: p.voted }\n"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("properties", "expected", "is_unordered"),
     [
@@ -77,7 +76,6 @@ guarantee reliable(b)
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("depth", [1, 40], ids=["shallow", "deep"])
 def test_an_observer_that_the_unordered_network_lacks_can_fail(monkeypatch, depth):
     """The audit's random runs meet only the shallow error, which is no fault of the unordered network."""
@@ -100,7 +98,7 @@ guarantee serializable(h)
 AT_REST = "quiescent counted { R.n <= 9 }\n"
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("flag", "model")
 @pytest.mark.parametrize("asked_by", ["model", "flag", "a proof"])
 def test_the_observer_of_a_violated_guarantee_can_fail(monkeypatch, asked_by):
     monkeypatch.setattr("dsmc.checker.plan.variants.STATES_IN_QUEUES", 10)
@@ -116,7 +114,6 @@ def test_the_observer_of_a_violated_guarantee_can_fail(monkeypatch, asked_by):
     assert words(report)["no_range_error"] == "violated"
 
 
-@pytest.mark.slow
 def test_an_observer_can_fail_after_a_violation_that_only_the_last_search_finds(monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.variants.STATES_IN_QUEUES", 2)
     late = VIOLATED_EARLY.replace("misread when n == 0", "misread when n == 2")

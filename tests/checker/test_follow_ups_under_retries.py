@@ -44,6 +44,7 @@ def run(spec):
     return check_upload
 
 
+@pytest.mark.not_in_ci(but=["faults { lose Bye }"])
 @pytest.mark.parametrize("faults", ["", "faults { lose Bye }", "faults { lose Bye at most 1 }"])
 def test_a_late_antecedent_and_late_code_are_confirmed(run, faults):
     assert run(COMPLETE + faults, strict=True).surprises == ()
@@ -87,6 +88,7 @@ def test_further_counterexamples_are_found_and_complete(run):
     assert result.has_more_kinds is False
 
 
+@pytest.mark.not_in_ci("check_probes")
 @pytest.mark.parametrize("law", [check_probes, check_probe_against_reachable])
 def test_probes_of_generated_retries(law):
     outcomes = []

@@ -177,7 +177,6 @@ def test_a_condition_that_keeps_turning_false_still_gets_its_warning(job):
     assert "keeps turning false" in warning.label
 
 
-@pytest.mark.slow
 def test_a_reading_that_its_budget_cut_short_is_cached(job, tmp_path, monkeypatch):
     """A larger budget searches again."""
     text = """var count: 0..5000 = 0
@@ -200,7 +199,6 @@ quiescent done { count == 5000 }
     assert check_with_budget(9.0) == (True, False)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("premise", ["", "writes == 2 implies "])
 def test_the_test_of_vacuity_makes_way_for_the_stuck_states(job, monkeypatch, premise):
     """It is repeated afterwards only if its answer still matters."""
@@ -219,7 +217,6 @@ def test_the_test_of_vacuity_makes_way_for_the_stuck_states(job, monkeypatch, pr
     assert (result.word, result.vacuity_doubt, result.excuse_doubt) == ("holds", "", "")
 
 
-@pytest.mark.slow
 def test_after_a_failed_proof_a_part_of_the_graph_shows_the_stuck_state():
     (job,) = load(ROOT / "bench/side_work/forgetful_counter.dsm")
     options = Options(threads=1, hunt=False, minimise=False, limits=Limits(states=1_000_000))

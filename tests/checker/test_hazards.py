@@ -13,7 +13,6 @@ from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import warnings
 from dsmc.frontend.lower import lower
-from tests.support.common import is_many_profile
 from tests.support.generator import generate, load_text
 
 
@@ -65,9 +64,9 @@ COMMANDS = [
     "cap",
     "solve --for N",
     "mutate",
-    pytest.param("simulate --runs 2", marks=pytest.mark.slow),
-    pytest.param("prove", marks=pytest.mark.slow),
-    pytest.param("selfcheck", marks=pytest.mark.slow),
+    "simulate --runs 2",
+    "prove",
+    "selfcheck",
 ]
 
 
@@ -80,6 +79,7 @@ def run(run_dsmc):
     return run
 
 
+@pytest.mark.not_in_ci("cap", "mutate", "prove", "selfcheck", "test")
 @pytest.mark.parametrize("command", COMMANDS)
 def test_every_command_reports_a_timelock_and_an_impossible_fault(run, spec, command):
     text = LEASE + "faults { lose Ping at most 1 }\nmodel m { expect all hold }"
@@ -88,6 +88,7 @@ def test_every_command_reports_a_timelock_and_an_impossible_fault(run, spec, com
     assert "warning[D816]" in output
 
 
+@pytest.mark.not_in_ci("cap", "mutate", "selfcheck")
 @pytest.mark.parametrize(
     "command",
     ["check", "test", "tolerate", "cap", "solve --for N", "mutate", COMMANDS[-1]],
@@ -97,7 +98,6 @@ def test_every_command_that_checks_liveness_reports_a_zeno_lasso(run, spec, comm
     assert "warning[D815]" in run(command, spec(text), "rings")
 
 
-@pytest.mark.slow
 def test_classify_reports_a_timelock(run, spec):
     assert "warning[D813]" in run("classify", spec(LEASE + HISTORY), "")
 
@@ -240,6 +240,7 @@ def test_a_search_settles_what_the_sample_cannot(codes, last, states, expected):
     assert codes(text, limits=Limits(states)) == expected
 
 
+@pytest.mark.not_in_ci("300")
 @pytest.mark.usefixtures("small_sample")
 @pytest.mark.parametrize(("last", "expected"), [(300, []), (299, ["D816"])])
 def test_a_fault_among_unbounded_retransmissions(codes, last, expected):
@@ -266,8 +267,8 @@ def list_occurring(program):
     return names
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(20 if is_many_profile() else 15))
+@pytest.mark.not_in_ci(but=["1", "2", "3", "4", "5"])
+@pytest.mark.parametrize("seed", range(20))
 def test_impossible_faults_agree_with_an_exhaustive_search(seed):
     job = load_text(generate(seed).text)
     program = program_of(job)

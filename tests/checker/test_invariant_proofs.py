@@ -135,7 +135,6 @@ def test_ctrl_c_during_the_proof_ends_the_check(spec, monkeypatch):
     assert (report.result("exclusive").word, list_proofs(report)) == ("unknown", ["interrupted"])
 
 
-@pytest.mark.slow
 def test_a_short_check_does_not_import_the_learner():
     code = """import sys, dsmc
 (job, *_) = dsmc.load("specs/paxos.dsm", dsmc.Overrides(("PROPOSERS=3",)))
@@ -144,7 +143,6 @@ sys.exit("dsmc.search.invariants" in sys.modules)"""
     assert subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=False).returncode == 0
 
 
-@pytest.mark.slow
 def test_a_default_check_proves_a_large_instance():
     (job, *_) = load(ROOT / "specs/redlock.dsm", Overrides(("NODES=7", "TTL=4")))
     options = Options(limits=Limits(states=3_000_000), handler_coverage=False)

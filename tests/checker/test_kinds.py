@@ -143,7 +143,6 @@ def test_deadlocks_differ_in_where_threads_wait(run):
     assert result.has_more_kinds is False
 
 
-@pytest.mark.slow
 def test_one_statement_can_cause_several_anomalies():
     jobs = {job.name: job for job in load(ROOT / "models/isolation.dsm")}
     options = Options(properties="serializable", counterexamples=9, threads=1)
@@ -178,7 +177,6 @@ def test_a_further_kind_may_also_occur_without_its_fault(run):
     assert need.text.endswith("also occurs without any fault, in 12 steps")
 
 
-@pytest.mark.slow
 def test_an_incomplete_search_calls_no_fault_needed(run, monkeypatch):
     monkeypatch.setattr(faults, "_WORK", 0.001)
     monkeypatch.setattr(collect, "_WORK", 0.2)

@@ -90,14 +90,13 @@ def decide(spec, *constants, **options):
     return check(job, Options(limits=limits, threads=1, handler_coverage=False, **options))
 
 
-@pytest.mark.slow
 def test_the_failure_detector_is_decided_within_a_million_states(spec):
     report = decide(spec)
     assert words(report)["detected"] == "holds"
     assert sum(one.statistics.states for one in report.attempts if one.statistics) < 1_000_000
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("true")
 @pytest.mark.parametrize(("forgets", "verdict"), [("false", "holds"), ("true", "violated")])
 def test_the_unreduced_search_agrees(spec, forgets, verdict):
     constants = "NODES=2", f"FORGETS={forgets}"
@@ -106,7 +105,6 @@ def test_the_unreduced_search_agrees(spec, forgets, verdict):
     assert words(reduced)["detected"] == verdict
 
 
-@pytest.mark.slow
 def test_a_lasso_beyond_the_bound_is_found_if_no_approximation_decides(spec, monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.liveness.Budget", lambda *_: Budget(5))
     monkeypatch.setattr("dsmc.checker.plan.variants.unbounded.may_merge", lambda *_: False)

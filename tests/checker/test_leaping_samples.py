@@ -45,7 +45,7 @@ def machine(spec):
     return PythonMachine(compile_job(*load(spec(TAKEOVER))))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("D804-1000000")
 @pytest.mark.parametrize("second", [1, 1_000_000])
 @pytest.mark.parametrize("code", WARNINGS)
 def test_a_warning_appears_in_any_unit(spec, code, second):
@@ -92,7 +92,6 @@ def test_a_property_of_single_ticks_is_not_judged_on_leaps(run_dsmc, spec):
     assert "long waits pass tick by tick: `slowly` observes each tick" in result.output
 
 
-@pytest.mark.slow
 def test_both_engines_take_the_same_leaps(spec):
     text = f"const SECOND = 1000\nnetwork fifo delay at most SECOND\n{WARNINGS['D804']}"
     (job,) = load(spec(text))
@@ -110,7 +109,6 @@ def test_an_audit_refutes_a_claim_behind_a_long_wait(machine):
     validate(machine, 0, audit_system(machine, frozenset({0}), 2000).runs[0])
 
 
-@pytest.mark.slow
 def test_a_hunt_finds_a_violation_behind_a_long_wait(machine):
     found = run_randomly(machine, Goal(frozenset({0})), 0, Limits(), lambda _: None)
     validate(machine, 0, found.runs[0])

@@ -233,6 +233,7 @@ def assert_finds_the_same(schedule: Schedule, most: int) -> None:
             assert found.runs <= count
 
 
+@pytest.mark.not_in_ci("5-2", "retry_deliv")
 @pytest.mark.parametrize(
     ("name", "model", "rounds", "fault_rounds"),
     [
@@ -299,7 +300,6 @@ RICH = protocols(random_systems.RANDOMS.map(write_faulty_gossip))
 FEW = settings(max_examples=settings().max_examples // 3)
 
 
-@pytest.mark.slow
 @FEW
 @given(SMALL)
 def test_random_protocols_break_by_as_few_faults_as_all_sets_say(text: str) -> None:
@@ -307,7 +307,6 @@ def test_random_protocols_break_by_as_few_faults_as_all_sets_say(text: str) -> N
     assert_finds_the_same(schedule_of(system, 4, 2), 40)
 
 
-@pytest.mark.slow
 @FEW
 @given(SMALL)
 def test_supports_of_random_protocols_are_proofs(text: str) -> None:
@@ -315,14 +314,12 @@ def test_supports_of_random_protocols_are_proofs(text: str) -> None:
     assert_proofs(schedule, schedule.machine.initial()[0][0], 8)
 
 
-@pytest.mark.slow
 @FEW
 @given(RICH)
 def test_random_rounds_break_by_as_few_faults_as_all_sets_say(text: str) -> None:
     assert_finds_the_same(schedule_of(system_of(text), 3, 1), 40)
 
 
-@pytest.mark.slow
 @FEW
 @given(RICH)
 def test_supports_of_random_rounds_are_proofs(text: str) -> None:
@@ -383,7 +380,6 @@ quiescent fine { B.1.ok }
 """
 
 
-@pytest.mark.required
 def test_a_loop_visits_equal_elements_of_a_sequence(lowered: Lowered) -> None:
     assert_broken(lowered(REPEATS, "lose at most 1"), "fine", 4, 4, faults=1)
 
@@ -394,7 +390,6 @@ def is_fixed(action: Action) -> bool:
     return not any(isinstance(g, x.Global) for e in parts for g in x.walk(e))
 
 
-@pytest.mark.slow
 @given(random_specs.specs(), st.integers(1, 255))
 def test_supports_of_random_systems_are_proofs(text: str, chosen: int) -> None:
     """Some of the actions are taken to be faults: then all expressions and statements are in supports."""
@@ -426,7 +421,6 @@ def test_a_counterexample_is_told_as_any_other(tmp_path: Path) -> None:
     assert (tmp_path / "losses/reliable.svg").exists()
 
 
-@pytest.mark.slow
 def test_what_is_certified_has_a_word_of_its_own() -> None:
     file = PROGRAMS / "classic_deliv.dsm"
     done = checked(file, "-m", "a_crash", "--rounds", "6", "--fault-rounds", "6")

@@ -15,8 +15,6 @@ from dsmc.reduce.plan import at_once
 from tests.support.common import ROOT, words
 from tests.support.results import has_note
 
-pytestmark = pytest.mark.required
-
 DATA = ROOT / "tests/data/lost_self_loops"
 OPTIONS = Options(engine="c", hunt=False, handler_coverage=False)
 REDUCED = at_once(Reductions(quiescence=False))

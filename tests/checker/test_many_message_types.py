@@ -18,10 +18,10 @@ from dsmc.reduce.protocol import network
 from tests.support import agreement, random_specs
 from tests.support.common import (
     ROOT,
+    VARIED_SPECS,
     compile_once,
-    one_of_some_specs,
+    enumerable_jobs,
     system_of,
-    thin_out,
     unless_too_large,
 )
 
@@ -67,7 +67,7 @@ def count_calls(path):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("fifo")
 @pytest.mark.parametrize("kind", ["unordered", "fifo"])
 def test_twice_the_types_take_twice_the_calls(spec, kind):
     count_calls(spec(write_chain(2, kind)))  # loads the parser and the checker
@@ -75,7 +75,6 @@ def test_twice_the_types_take_twice_the_calls(spec, kind):
     assert many < 2.15 * few
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("write", [write_chain, write_choice])
 def test_twice_the_types_give_twice_the_code(write):
     few, many = system_of(write(FEW)), system_of(write(2 * FEW))
@@ -108,7 +107,8 @@ def assert_lists_change_nothing(system):
         agreement.assert_agree(system, limit=300)
 
 
-@pytest.mark.parametrize("job", thin_out(one_of_some_specs("lists", 300), 2))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(300))
 def test_code_that_keeps_collections_in_a_list_agrees_on_models(job):
     assert_lists_change_nothing(compile_once(job))
 

@@ -40,6 +40,7 @@ BY_GUARANTEE = {"atomicity": NO_RESEND, "durability": VANISHING}
 ONLY_ATOMICITY = Options(properties=("atomicity",), minimise=False, hunt=False)
 
 
+@pytest.mark.not_in_ci("busy with rows", "down")
 @pytest.mark.parametrize("name", STALE)
 def test_a_mirror_must_catch_up(spec, name):
     announced = []
@@ -63,7 +64,7 @@ def test_an_interrupt_leaves_a_lag_undecided(spec, monkeypatch):
     assert report.result("atomicity").word == "unknown"
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("correct", "stale")
 @pytest.mark.parametrize(
     "text", [CORRECT, STALE["busy with rows"], VANISHING], ids=["correct", "stale", "vanishing"]
 )
@@ -86,7 +87,7 @@ def test_a_stale_mirror_violates_the_guarantee_that_needs_its_lag(spec, violated
     assert words(report) == {"atomicity": "holds", "durability": "holds", violated: "violated"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("correct", "split")
 @pytest.mark.parametrize(
     ("text", "expected"),
     [(NO_RESEND, ["atomicity"]), (VANISHING, ["durability"]), (CORRECT, [])],

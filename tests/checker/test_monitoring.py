@@ -54,7 +54,6 @@ def compare(seed):
     return expected
 
 
-@pytest.mark.slow
 def test_random_protocols():
     results = [compare(seed) for seed in range(30_000 if is_many_profile() else 10)]
     assert {} in results
@@ -69,7 +68,7 @@ MUTANTS = (
 )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("sessions", "transactions")
 @pytest.mark.parametrize(("name", "right", "wrong", "violated"), MUTANTS)
 def test_mutants_of_the_ladder(name, right, wrong, violated, spec):
     text = SPECS[name].read_text()
@@ -123,7 +122,6 @@ def test_a_malformed_history_is_still_an_error(reduced):
     assert {r.name: r.word for r in report.results}["no_range_error"] == "violated"
 
 
-@pytest.mark.required
 def test_a_run_comes_to_rest_as_soon_as_a_violated_observer_does(spec):
     """After the violation `close` changes nothing, although it would change a monitor."""
     text = """enum Step { pay, ship }

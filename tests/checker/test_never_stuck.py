@@ -15,7 +15,6 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.runs.validate import validate
-from tests.support.common import if_many
 from tests.support.generator.shapes.retries import write_retries_with_goal
 from tests.support.laws import stuck
 from tests.support.laws.subject import Spec
@@ -36,13 +35,14 @@ def decide(spec):
     return check_text
 
 
+@pytest.mark.not_in_ci(but=["nodes in turn", "unfair way out", "unread loop at the bound"])
 @pytest.mark.parametrize("name", LIMITS)
 def test_the_definition(decide, name):
     text, verdicts = LIMITS[name]
     assert decide(text).word in verdicts.split()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["only the last node", "unfair way out", "unread loop at the bound"])
 @pytest.mark.parametrize("name", LIMITS)
 def test_with_reductions(decide, name):
     text, verdicts = LIMITS[name]
@@ -87,7 +87,7 @@ def test_a_partial_graph_proves_nothing(decide):
     assert (limited.word, limited.verified) in (("unknown", ()), ("violated", ()))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0-reductions1")
 @pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
 @pytest.mark.parametrize("seed", [0, 2])
 def test_threads_agree_with_brute_force(spec, second_worker, seed, reductions):
@@ -103,9 +103,9 @@ def test_threads_agree_with_brute_force(spec, second_worker, seed, reductions):
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("orphan_lock-stuck", "short_watchdog-stuck", "stale_setting-causes")
 @pytest.mark.parametrize("law", ["stuck", "causes"])
-@pytest.mark.parametrize("name", [*if_many("orphan_lock"), "short_watchdog", "stale_setting"])
+@pytest.mark.parametrize("name", ["orphan_lock", "short_watchdog", "stale_setting"])
 def test_verdicts_and_sentences_agree_with_the_interpreter(law, name):
     outcomes = run_trial(Spec(name, DESIGNS[name]), [LAWS[law]], 0).outcomes[law]
     assert not [outcome for outcome in outcomes if outcome.differences]
@@ -118,7 +118,6 @@ def test_the_trace_names_the_node_that_is_stuck(decide):
     assert "no work can make `p` true for Worker.3" in trace.render("text")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("law", ["stuck", "causes"])
 @pytest.mark.parametrize("name", ["nodes in turn", "any one node", "only the last node"])
 def test_each_node_agrees_with_the_interpreter(law, name):

@@ -40,7 +40,7 @@ def decide(spec):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["partition at most 1 heals-fifo", "restart Store at most 1-unordered"])
 @pytest.mark.parametrize("network", ["fifo", "unordered"])
 @pytest.mark.parametrize(
     "faults", ["partition at most 1 heals", "restart Store at most 1", "pause Store at most 1"]
@@ -51,7 +51,6 @@ def test_endless_renewals_are_decided(decide, network, faults):
     assert any("merges identical messages" in note for note in report.notes)
 
 
-@pytest.mark.slow
 def test_a_violation_far_beyond_the_growth_keeps_its_length(decide):
     properties = STAYS + "\ninvariant alive { not Store.expired }"
     report = decide(properties, ttl=60)
@@ -74,7 +73,7 @@ def test_liveness_is_decided_while_messages_pile_up(decide, heals, verdict):
     assert words(report)["reached"] == verdict
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("2000")
 @pytest.mark.parametrize("states", [100, 2_000])
 def test_growth_that_remains_names_its_sender(decide, states):
     report = decide(STAYS, sends=TWO, states=states)
@@ -120,7 +119,6 @@ def check_late(spec):
     return run
 
 
-@pytest.mark.slow
 def test_only_the_users_limits_end_the_search_for_a_run(check_late):
     rest = "invariant alive { Store.count == 0 }\n"
     report = check_late(rest, ("alive",), states=5_000, **FAR)
@@ -129,7 +127,6 @@ def test_only_the_users_limits_end_the_search_for_a_run(check_late):
     assert report.result("alive").steps == bounded.result("alive").steps
 
 
-@pytest.mark.slow
 def test_no_higher_cap_delays_the_search_for_a_run_that_needs_no_merged_message(check_late):
     parts = {**FAR, "sends": "; ".join([ONE] * 18)}
     report = check_late("invariant alive { Store.count == 0 }", states=5_000, **parts)
@@ -142,7 +139,6 @@ def test_no_higher_cap_delays_the_search_for_a_run_that_needs_no_merged_message(
     ]
 
 
-@pytest.mark.slow
 def test_coverage_is_sought_beyond_the_growth(check_late):
     rest = "reachable low { Store.ttl == 15 }\nmodel m { expect covered }"
     report = check_late(rest, states=10_000, **FAR)
@@ -150,14 +146,13 @@ def test_coverage_is_sought_beyond_the_growth(check_late):
     assert unmet == {"deadline_renew", "no_range_error"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sends", [ONE, TWO])
 def test_a_late_witness_ends_the_search_for_range_errors(check_late, sends):
     report = check_late("reachable over { Store.count == 1 }", sends=sends)
     assert words(report) == {"over": "reachable"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["send Renew to Store; send Beat to Store"])
 @pytest.mark.parametrize("sends", [ONE, TWO])
 def test_an_expected_range_error_is_sought_beyond_the_last_witness(check_late, sends):
     rest = "reachable low { Store.ttl == 1 }\nmodel m { expect no_range_error violated }"

@@ -10,7 +10,6 @@ from dsmc.checker.plan import variants
 from dsmc.checker.verdicts import Evidence
 from dsmc.engine.stop import GROWS, states_limit
 from dsmc.frontend.project import Overrides
-from tests.support.common import thin_out
 from tests.support.generator import generate, load_text
 
 RESEND = """const N: 1..9 = 9
@@ -44,13 +43,11 @@ def test_merged_messages_and_reductions_come_first():
     assert searches == [("identical messages merged", "static_reductions")]
 
 
-@pytest.mark.slow
 def test_a_violation_is_still_found():
     precedent = check_instance(RESEND, ("N=3",))[0]
     assert check_instance(RESEND, ("N=4",), precedent)[1] == {"low": "violated"}
 
 
-@pytest.mark.slow
 def test_the_unordered_network_comes_first(monkeypatch):
     monkeypatch.setattr(variants, "STATES_IN_QUEUES", 2)
     precedent, _, searches, _ = check_instance(VOTES, ("N=3",))
@@ -82,9 +79,9 @@ def test_an_instance_that_runs_out_of_work_is_tried_again():
     assert (precedent, size.needs_work) == (None, True)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0-queued voting", "1-heartbeats", "1-resends", "1-retries")
 @pytest.mark.parametrize("shape", ["resends", "queued voting", "retries", "heartbeats"])
-@pytest.mark.parametrize("seed", thin_out(range(2), 2))
+@pytest.mark.parametrize("seed", range(2))
 def test_a_wrong_precedent_changes_no_verdict(shape, seed):
     text = generate(seed, [shape]).text
     kinds = frozenset(m.kind.name for m in program_of(load_text(text)).messages)

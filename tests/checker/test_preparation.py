@@ -56,6 +56,7 @@ def test_instalments_continue_the_analysis_and_repeat_none_of_it():
         assert reduce(system, work / 10)[:2] == (complete, False)
 
 
+@pytest.mark.not_in_ci(but=["counting-0.004", "counting-0.02", "witnesses-0.001"])
 @pytest.mark.parametrize("work", [0.001, 0.004, 0.02])
 @pytest.mark.parametrize("name", ["voting", "counting", "ballots", "calls", "witnesses"])
 def test_an_analysis_may_be_cut_short_anywhere(spec, monkeypatch, name, work):
@@ -93,7 +94,6 @@ def test_a_search_restarts_only_for_another_system(system, is_abandoned):
     assert supervise(PreparedSystems((Reduced(system),)), 600) == ([4], is_abandoned)
 
 
-@pytest.mark.slow
 def test_a_long_loop_is_not_encoded():
     with new_workspace():
         switches, is_exhausted, _ = reduce(compile_job(load(CASES / "forward_all.dsm")[0]), 1)

@@ -9,8 +9,6 @@ from dsmc.checker.coverage.vacuity import probed
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
 
-pytestmark = pytest.mark.slow
-
 COUNTER = "var x: 0..2 = 0\nfair action grow when x < 1 { x += 1 }\n"
 DELIVERS_TWICE = """history b: broadcast<0..1>
 role P { on start { b.send(0); either { b.deliver(0); b.deliver(0) } or { %s } } }

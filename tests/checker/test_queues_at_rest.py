@@ -109,12 +109,10 @@ def test_the_unordered_network_has_every_state_at_rest(seed):
     assert keeps_states_at_rest(program)
 
 
-@pytest.mark.slow
 def test_a_resent_window_is_proved():
     assert words(check(load_text(WINDOW), Options(threads=1))) == {"complete": "holds"}
 
 
-@pytest.mark.slow
 def test_a_proof_at_rest_does_not_show_that_nothing_is_stuck():
     text = WINDOW.replace("quiescent", "never stuck").replace("n == got + 1", "n == 1")
     assert words(check(load_text(text), Options(threads=1)))["complete"] != "holds"

@@ -6,8 +6,6 @@ from dsmc import Mistakes, Options, check, load
 from dsmc.checker.review.excuses import half_transactions
 from tests.support.common import ROOT
 
-pytestmark = pytest.mark.slow
-
 DISCARD = ("DISCARD = false", "DISCARD = true")
 COLLECT = ("COLLECT = false", "COLLECT = true")
 READY = ("send Close", "tx.ready; send Close")
@@ -40,6 +38,7 @@ def list_remarks(report):
     return remarks
 
 
+@pytest.mark.not_in_ci(but=["disconnect_keeps_writes", "timeout_retry"])
 @pytest.mark.parametrize(
     ("name", "edits", "remark"),
     [

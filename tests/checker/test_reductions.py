@@ -22,7 +22,15 @@ from dsmc.search.loop import _Loop
 from dsmc.traces.lifting.stepwise import Lift
 from dsmc.traces.runs.steps import ReplayError
 from tests.support import random_systems
-from tests.support.common import MODELS, ROOT, compile_once, one_of_some_specs, system_of, words
+from tests.support.common import (
+    MODELS,
+    ROOT,
+    VARIED_SPECS,
+    compile_once,
+    enumerable_jobs,
+    system_of,
+    words,
+)
 from tests.support.reduced import assert_same_answers
 
 Write = Callable[[str], Path]
@@ -37,12 +45,14 @@ SLICES = Reductions(symmetry=False, dead_values=False, after=0)
 # ---------------------------------------------------------------- the same answers
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("reductions", 300))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(300))
 def test_models(job: Job) -> None:
     assert_same_answers(compile_once(job), ALL)
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("each reduction", 80))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(80))
 def test_each_alone(job: Job) -> None:
     assert_same_answers(compile_once(job), SYMMETRY, DEAD_VALUES, SLICES)
 
@@ -104,7 +114,6 @@ def test_the_search_that_got_farthest_is_told(spec: Write, monkeypatch: pytest.M
     assert "seconds" in report.statistics.stopped
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -244,7 +253,6 @@ def test_of_what_is_large_only(spec: Write) -> None:
     assert "1,681 states" in dsmc("check", str(spec(APART)))
 
 
-@pytest.mark.slow
 def test_switched_off(spec: Write) -> None:
     """One by one, or all."""
     path = str(spec(LARGE))

@@ -78,7 +78,7 @@ def expect(result, steps):
     assert (result.word, result.steps) == ("holds" if steps is None else "violated", steps)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["ewd840", "late", "restart Coordinator at most 1", "voting"])
 @pytest.mark.parametrize(("spec", "constants", "faults", "declaration", "steps"), VERDICTS)
 def test_known_verdicts(write, tmp_path, spec, constants, faults, declaration, steps):
     for name in ("two_phase", "tcommit", "paxos", "ewd840", "alternating_bit", "forgetful_commit"):
@@ -90,7 +90,8 @@ def test_known_verdicts(write, tmp_path, spec, constants, faults, declaration, s
     assert ("safety refinement" in result.note) == (steps is None)
 
 
-@pytest.mark.parametrize("seed", range(1_000 if is_many_profile() else 24))
+@pytest.mark.not_in_ci(but=["0", "1", "2", "3", "4"])
+@pytest.mark.parametrize("seed", range(1_000 if is_many_profile() else 36))
 def test_random_pairs_agree_with_brute_force(write, seed):
     pair = draw_pair(seed)
     steps, job = (
@@ -309,7 +310,6 @@ def test_the_cache_notices_a_change_in_the_abstract_file(write, tmp_path, monkey
     ]
 
 
-@pytest.mark.slow
 @either_way
 def test_a_checkpoint_notices_a_change_in_the_abstract_file(write, tmp_path, extra, hide):
     counter = COUNTER.replace("3", "99")

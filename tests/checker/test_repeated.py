@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -60,7 +59,6 @@ PARTS = st.fixed_dictionaries({
 })  # fmt: skip
 
 
-@pytest.mark.slow
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(parts=PARTS, text=st.sampled_from([TEXT + WHOLE, TEXT]))
 def test_what_holds_does_so_with_a_bound(

@@ -152,7 +152,6 @@ def test_an_expected_count_keeps_its_numbering(spec):
     assert list_endless(infer_endless_calls(job)) == {"api"}
 
 
-@pytest.mark.slow
 def test_a_checkpoint_with_fewer_endless_instances_is_resumed(spec, tmp_path, monkeypatch):
     (job,) = load(spec(CHAIN))
     options = Options(threads=1, handler_coverage=False, checkpoint=str(tmp_path / "saved"))
@@ -187,7 +186,6 @@ invariant low { Other.1.n <= WORK }
 """
 
 
-@pytest.mark.slow
 def test_no_smaller_instance_reports_too_many_calls(spec, monkeypatch):
     monkeypatch.setattr(api, "infer_endless_calls", lambda job, _: job)
     announced = []

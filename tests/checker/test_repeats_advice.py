@@ -60,7 +60,6 @@ def explain_small_searches(monkeypatch):
     monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
 
 
-@pytest.mark.slow
 def test_the_advice_on_old_heartbeats_leads_to_a_verdict(spec):
     report = check(*load(spec(HEARTBEATS.replace("MODE", ""))), OPTIONS, on_smaller=None)
     assert report.explosion.values[0][0] == "Heartbeat, Update messages from Site to Remote"
@@ -111,7 +110,6 @@ def test_only_the_user_can_end_a_check_at_its_first_violation(spec, first):
     assert words(report)["finishes"] == ("unknown" if first else "holds")
 
 
-@pytest.mark.slow
 def test_the_largest_budget_of_timeouts_that_holds_is_the_advice(spec):
     report = check(*load(spec(CALLS.replace("BUDGET", ""))), OPTIONS)
     assert report.explosion.values[0][0] == "the threads of `api.serve` on Server"
@@ -124,7 +122,6 @@ def test_the_largest_budget_of_timeouts_that_holds_is_the_advice(spec):
     assert words(followed)["low"] == "holds"
 
 
-@pytest.mark.slow
 def test_a_budget_that_was_tried_in_vain_is_not_advised(spec):
     counter = "var k: 0..5000 = 0\naction up when k < 5000 { k += 1 }\ninvariant few { k <= 5000 }"
     report = check(*load(spec(CALLS.replace("BUDGET", "") + counter)), OPTIONS)

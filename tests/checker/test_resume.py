@@ -62,7 +62,7 @@ def refuse(path, **changes):
     return caught.value.diagnostics[0].code
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["symmetry"])
 @pytest.mark.parametrize(
     ("text", "reductions", "limits"),
     [
@@ -105,7 +105,6 @@ def test_safety_verdicts_survive_an_interrupted_liveness_phase(spec, monkeypatch
     assert any("liveness analysis started again" in note for note in resumed.notes)
 
 
-@pytest.mark.slow
 def test_hunts_are_not_repeated(spec, monkeypatch):
     hasten_hunts(monkeypatch, shorten=0.03)
     path, options = spec(DEEP), {"reductions": Reductions(after=100)}
@@ -172,7 +171,7 @@ def damage(good):
             yield f"{identity.hash_text(body)}\n{body}".encode()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("300")
 @pytest.mark.parametrize("states", [300, None])
 def test_damaged_files_give_a_coded_error_and_lose_nothing(spec, tmp_path, states):
     path, options = spec(OBSERVED), {"reductions": only()}

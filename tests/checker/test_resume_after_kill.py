@@ -94,7 +94,7 @@ def copies(tmp_path, monkeypatch):
     return found
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("after", "saturating in vain")
 @pytest.mark.parametrize(("text", "reductions", "used"), CASES.values(), ids=CASES)
 def test_a_killed_check_resumes_with_the_same_result(copies, text, reductions, used):
     for name, content in {"spec": text, "counter": COUNTER, "halves": HALVES}.items():

@@ -63,7 +63,7 @@ def list_designs():
 DESIGNS = list_designs()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["conv_strong_order", "once_equal_values", "wfr_overtaken"])
 @pytest.mark.parametrize("name", DESIGNS)
 def test_the_bug_stays_reported(spec, name):
     text = re.sub(r"quiescent real .*", "", resend_forever(DESIGNS[name]))

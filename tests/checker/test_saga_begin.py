@@ -120,6 +120,7 @@ def report_on(spec):
     return run
 
 
+@pytest.mark.not_in_ci("committed", "kept lock", "released lock", "rolled back")
 @pytest.mark.parametrize("name", DESIGNS)
 def test_the_definition(report_on, spec, name):
     text, verdict = DESIGNS[name]
@@ -128,21 +129,21 @@ def test_the_definition(report_on, spec, name):
     assert decide_by_interpreter(spec(text))[AT_REST] == verdict
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["repeated for another node", "undone without an end"])
 @pytest.mark.parametrize("name", DESIGNS)
 def test_the_monitors_agree(report_on, name):
     text, verdict = DESIGNS[name]
     assert report_on(text, WITH_MONITORS).result(AT_REST).word == verdict
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["one of two", "only a plain action ends it", "undone without an end"])
 @pytest.mark.parametrize("name", [name for name in DESIGNS if DESIGNS[name][1] == "violated"])
 def test_every_sentence_is_true(name):
     outcomes = run_trial(Spec(name, DESIGNS[name][0]), [LAWS["causes"]], 0).outcomes["causes"]
     assert not [outcome for outcome in outcomes if outcome.differences]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["batching gateway-True", "timeout"])
 @pytest.mark.parametrize("is_correct", [True, False])
 @pytest.mark.parametrize("style", STYLES)
 def test_an_endless_first_request_is_a_violation(report_on, style, is_correct):
@@ -151,7 +152,6 @@ def test_an_endless_first_request_is_a_violation(report_on, style, is_correct):
     assert (result.word, result.excuses) == ("holds" if is_correct else "violated", ())
 
 
-@pytest.mark.slow
 def test_a_saga_that_need_not_begin_has_no_excuse(report_on):
     text = write_saga("outbox", extra=HEARTBEAT, has_begin=True).replace("started := true;", "")
     text = text.replace("s[self].begin", "if false { s[self].begin }") + "\nmessage Ping"
@@ -290,6 +290,7 @@ def test_a_begin_after_the_first_write_gets_a_warning(report_on, place, faults, 
     assert ("D819" in [warning.code for warning in report.warnings]) == is_warned
 
 
+@pytest.mark.not_in_ci("db.commit")
 @pytest.mark.parametrize(
     ("code", "warnings"),
     [

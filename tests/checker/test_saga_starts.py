@@ -30,7 +30,7 @@ def check_saga(spec):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("1-False", "call", "outbox", "queue", "timeout-2-True")
 @pytest.mark.parametrize("is_correct", [True, False])
 @pytest.mark.parametrize(("style", "shops"), [*((style, 1) for style in STYLES), ("timeout", 2)])
 def test_the_excuse_agrees_with_an_explicit_property(check_saga, style, shops, is_correct):
@@ -38,13 +38,11 @@ def test_the_excuse_agrees_with_an_explicit_property(check_saga, style, shops, i
     assert check_saga(text) == (([], "holds") if is_correct else (["stuck"], "violated"))
 
 
-@pytest.mark.slow
 def test_an_idle_orchestrator_with_a_heartbeat_is_not_stuck(check_saga):
     text = write_saga("timeout", extra=HEARTBEAT)
     assert check_saga(f"{text} never stuck\nmessage Ping") == ([], "holds")
 
 
-@pytest.mark.slow
 def test_a_declined_first_step_needs_an_end(check_saga):
     text = write_saga("timeout", extra="on Declined { done := true }")
     text = text.replace(
@@ -53,7 +51,7 @@ def test_a_declined_first_step_needs_an_end(check_saga):
     assert check_saga(f"{text}\nmessage Declined") == (["unended_saga"], "holds")
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("faults { lose }-False", "network fifo-True")
 @pytest.mark.parametrize("is_correct", [True, False])
 @pytest.mark.parametrize("setting", ["faults { lose }", "network fifo"])
 def test_the_c_engine_agrees(spec, setting, is_correct):
@@ -62,7 +60,6 @@ def test_the_c_engine_agrees(spec, setting, is_correct):
     assert excuses == ([] if is_correct else ["stuck"])
 
 
-@pytest.mark.slow
 def test_a_heartbeat_to_the_serving_process_is_no_request(check_saga):
     text = write_saga("timeout", extra="timeout beat { send Ping to Bank }")
     arms = "Ping { skip }; Charge from o { decide(o); send Answer to o }"
@@ -70,21 +67,18 @@ def test_a_heartbeat_to_the_serving_process_is_no_request(check_saga):
     assert check_saga(f"{text}\nmessage Ping") == ([], "holds")
 
 
-@pytest.mark.slow
 def test_a_call_that_only_reads_is_no_request(check_saga):
     text = write_saga("call").replace("decide(o); return", "if request { decide(o) }; return")
     text = text.replace("await started", "bank.call_and_wait(Bank, false); await started")
     assert check_saga(text) == ([], "holds")
 
 
-@pytest.mark.slow
 def test_an_end_on_commit_counts(check_saga):
     ending = "db.begin(); on commit { s[self].end }; db.commit(); done := true"
     text = write_saga("process").replace("atomic { done := true; s[self].end }", ending)
     assert check_saga(f"{text}\n{DATABASE}") == ([], "holds")
 
 
-@pytest.mark.slow
 def test_a_step_that_is_rolled_back_does_not_count(check_saga):
     server = """var is_open: bool
         start { either { is_open := true } or { skip } }
@@ -100,7 +94,6 @@ def test_a_step_that_is_rolled_back_does_not_count(check_saga):
     assert check_saga(f"{text}\n{DATABASE}") == (["stuck"], "violated")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_correct", [True, False])
 def test_a_local_first_step_is_followed(check_saga, is_correct):
     text = f"""history s: saga<1..1>
@@ -121,7 +114,7 @@ def test_a_local_first_step_is_followed(check_saga, is_correct):
     assert check_saga(text) == (([], "holds") if is_correct else (["stuck"], "violated"))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("True")
 @pytest.mark.parametrize("waits", [False, True])
 def test_a_saga_without_a_request_may_wait_for_a_plain_action(check_saga, waits):
     text = write_saga("batching gateway", extra=HEARTBEAT)
@@ -130,7 +123,7 @@ def test_a_saga_without_a_request_may_wait_for_a_plain_action(check_saga, waits)
     assert check_saga(f"{text}\nmessage Ping") == ([], "holds")
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["s[self].end", "timeout"])
 @pytest.mark.parametrize("style", ["timeout", "batching gateway"])
 @pytest.mark.parametrize("ending", ["s[self].end", "let me = self; s[me].end", "record_end(self)"])
 def test_one_shop_does_not_hide_another(check_saga, style, ending):
@@ -141,7 +134,6 @@ def test_one_shop_does_not_hide_another(check_saga, style, ending):
     assert check_saga(text) == (["stuck"], "violated")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("extra", "excuse"), [("", "unended_saga"), (HEARTBEAT, "stuck")])
 def test_a_saga_that_need_not_start_says_so_with_a_property(spec, extra, excuse):
     text = write_saga("batching gateway", extra=f"var left: bool\n{extra}")
@@ -154,7 +146,6 @@ def test_a_saga_that_need_not_start_says_so_with_a_property(spec, extra, excuse)
     assert list_excuses(spec(f"{text}\n{FINISHES}")) == []
 
 
-@pytest.mark.slow
 def test_the_report_names_a_property_that_replaces_the_search(spec, run_dsmc):
     text = write_saga("batching gateway", is_correct=False)
     path = spec(f"{text}\nnever stuck unrelated {{ Shop.started or not Shop.done }}")
@@ -162,7 +153,7 @@ def test_the_report_names_a_property_that_replaces_the_search(spec, run_dsmc):
     assert "stuck before its first step is assumed to violate `unrelated`" in output
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("49")
 @pytest.mark.parametrize("seed", [49, 149])
 def test_the_law_applies_to_generated_specs(seed):
     (trial,) = try_source(seed, ["saga-starts"], seed)

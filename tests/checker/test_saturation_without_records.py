@@ -27,7 +27,7 @@ invariant nothing_needed_is_trimmed { forall b in Backup: Primary.trimmed <= b.c
 OPTIONS = Options(engine="python", threads=1, hunt=False, reductions=at_once(Reductions()))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("max")
 @pytest.mark.parametrize(("choice", "verdict"), [("min", "holds"), ("max", "violated")])
 def test_the_second_attempt_proves_only_what_holds(spec, choice, verdict):
     (job,) = load(spec(TRIMMING.replace("min(acked[b]", f"{choice}(acked[b]")))

@@ -81,7 +81,6 @@ def test_a_handler_that_never_runs_needs_no_search_of_its_own(spec):
     assert list_variants(report) == ["", "reviews"]
 
 
-@pytest.mark.slow
 def test_a_graph_that_grows_too_much_leaves_the_reviews_to_their_own_searches(spec, monkeypatch):
     (job,) = load(ROOT / "bench/side_work/percolator.dsm")
     monkeypatch.setattr(shared_search, "_MOST_GROWTH", 0)
@@ -109,7 +108,7 @@ def test_a_bug_in_the_shared_search_costs_no_review(spec, monkeypatch):
     assert found.items() <= expected.items()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("write_saga_start")
 @pytest.mark.parametrize("write", [histories.write_history, sagas.write_saga_start])
 def test_generated_designs_get_the_reports_of_separate_searches(write):
     compared = 0
@@ -121,7 +120,7 @@ def test_generated_designs_get_the_reports_of_separate_searches(write):
     assert compared > 0
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("recording/late_prepare", "stuck/polling_shard", "stuck/stale_epoch")
 @pytest.mark.parametrize(
     ("path", "constants"),
     [

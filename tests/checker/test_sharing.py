@@ -106,7 +106,6 @@ quiescent one { Receiver.got }
 """
 
 
-@pytest.mark.slow
 def test_no_nested_abstraction_announces_a_run_with_too_many_losses():
     announced, options = [], Options(engine="python", minimise=False, limits=Limits(60_000))
     check(load_text(NESTED_LOSSY), options, announce=announced.append, on_smaller=None)
@@ -125,7 +124,7 @@ invariant low { sum(Receiver.x[i] for i in 0..11) < 25 }
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("True")
 @pytest.mark.parametrize("first", [False, True])
 def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, first):
     hasten_hunts(monkeypatch, 20, first=0.02)
@@ -156,7 +155,6 @@ quiescent full { forall i in 0..11: x[i] == 9 }
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("in_pause", [False, True])
 def test_a_hard_property_does_not_cost_another_its_verdict(monkeypatch, in_pause):
     if in_pause:
@@ -173,15 +171,12 @@ def test_a_hard_property_does_not_cost_another_its_verdict(monkeypatch, in_pause
     assert check(job, replace(options, hunt=False)).result("easy").word == "unknown"
 
 
-@pytest.mark.slow
 def test_a_side_check_announces_no_proof_of_no_range_error():
     options = replace(EARLY, limits=Limits(5_000), properties=("easy", "full", "no_range_error"))
     report = check(load_text(HARD), options, announce=lambda _: None, on_smaller=None)
     assert [result.word for result in report.results] == ["holds", "unknown", "unknown"]
 
 
-@pytest.mark.required
-@pytest.mark.slow
 def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
     text = """spec deep
@@ -197,7 +192,6 @@ def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
     assert report.result("no_range_error").word == "violated"
 
 
-@pytest.mark.slow
 def test_an_announced_proof_survives_a_range_error_in_another_observer(monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
     text = """history h: register<0..1>

@@ -56,7 +56,6 @@ def eager(monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.SMALLER, first=1e4)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("eager")
 @pytest.mark.parametrize(("fault", "is_tried"), [("lose", False), ("duplicate", True)])
 def test_no_pause_lowers_only_a_fault_that_the_reductions_remove(spec, fault, is_tried):
@@ -89,7 +88,6 @@ def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(run, spec):
     assert advice == "lower DIGITS: from 1 to 2 it multiplies the states by 5"
 
 
-@pytest.mark.slow
 def test_a_factor_has_its_own_counts_and_no_advice_is_given_twice(run, spec):
     output = run(spec(DIGITS + DEEP), *FLAGS).output
     counts = re.search(r"DIGITS from 1 to 2 multiplies the states by 5  \((\d+) to (\d+),", output)
@@ -169,7 +167,6 @@ def test_instances_after_the_time_limit_decide_and_keep_the_report(spec, monkeyp
     assert any(one.expected == "the check finishes" for one in report.surprises) == is_abandoned
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hunt", [False, True])
 def test_a_check_that_is_abandoned_before_any_verdict_keeps_its_counts(spec, monkeypatch, hunt):
     def search_and_stop(*arguments):
@@ -279,7 +276,6 @@ invariant any { forall w in Worker: w.last <= 2 }
 """
 
 
-@pytest.mark.slow
 def test_a_default_of_a_component_that_multiplies_the_states_is_named(spec):
     report = check(*load(spec(QUEUES)), LIMITED)
     assert report.explosion.advice[1].startswith("lower jobs.TIMEOUTS: from 0 to 1 it multiplies")
@@ -307,7 +303,6 @@ def test_simulation_is_advised_for_the_same_instance_and_not_for_liveness(run_ds
     assert "simulate" not in output.stdout
 
 
-@pytest.mark.slow
 def test_the_flags_work_when_pasted(run, spec):
     text = """spec nodes
     const N = 4

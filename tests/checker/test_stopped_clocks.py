@@ -14,7 +14,7 @@ MEASURE = "punctual process { let began = now; sleep %d; late := now - began > %
     ("text", "is_warned"),
     [
         (SPEC % (5, MEASURE % (10, 7)), True),
-        pytest.param(SPEC % (500_000, MEASURE % (10**6, 700_000)), True, marks=pytest.mark.slow),
+        (SPEC % (500_000, MEASURE % (10**6, 700_000)), True),
         (SPEC % (5, "punctual process { sleep 10; late := now > 7 }"), True),
         (SPEC % (5, "punctual process { sleep 10; late := 5 < now }"), True),
         (SPEC % (5, "clock long: 0..9; action look { late := now > long }"), True),

@@ -110,7 +110,15 @@ DESIGNS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(
+    but=[
+        "double charge-False",
+        "empty refund-False",
+        "half a saga-True",
+        "lost session-False",
+        "skewed clock-False",
+    ]
+)
 @pytest.mark.parametrize("is_fixed", [False, True])
 @pytest.mark.parametrize("name", DESIGNS)
 def test_only_a_broken_design_gets_a_line_that_exposes_it(spec, name, is_fixed):
@@ -135,7 +143,6 @@ def test_only_a_broken_design_gets_a_line_that_exposes_it(spec, name, is_fixed):
     assert not outcome.differences
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "name", "expected"),
     [

@@ -136,7 +136,7 @@ def test_the_graphs_have_the_same_ways_out(spec, name):
     assert [outcome.differences for outcome in outcomes if not outcome.agrees] == []
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["each node", "fault as a way out"])
 @pytest.mark.parametrize("name", CASES)
 def test_the_merged_graph_gives_the_verdict(run, name):
     text, verdict = CASES[name]
@@ -146,7 +146,6 @@ def test_the_merged_graph_gives_the_verdict(run, name):
     assert not report.warnings
 
 
-@pytest.mark.slow
 def test_a_loop_at_the_bound_stays_undecided(run):
     text = SPINNER + "never stuck p { n == 2 }\nmodel bounded { explore while n == 0 }"
     report = run(text, ONLY_MERGING)
@@ -154,7 +153,6 @@ def test_a_loop_at_the_bound_stays_undecided(run):
     assert not list_merged_graphs(report)
 
 
-@pytest.mark.slow
 def test_the_stricter_reading_still_sees_a_local_loop(run, monkeypatch):
     monkeypatch.setattr("dsmc.checker.review.shared_search.answer_reviews", lambda *_: None)
     text = SPINNER + "quiescent p { n < 2 }"
@@ -163,7 +161,6 @@ def test_the_stricter_reading_still_sees_a_local_loop(run, monkeypatch):
     assert "repeats" in str(get_result(report).excuses)
 
 
-@pytest.mark.slow
 def test_an_expected_length_keeps_the_steps_single(run):
     steps = len(get_result(run(LOCAL_LOOP, PLAIN)).trace.steps) - 1
     report = run(LOCAL_LOOP + f"model m {{ expect p violated in {steps} steps }}", MERGING)
@@ -171,7 +168,6 @@ def test_an_expected_length_keeps_the_steps_single(run):
     assert not list_merged_graphs(report)
 
 
-@pytest.mark.slow
 def test_a_path_that_does_not_lift_is_sought_again_in_single_steps(run, monkeypatch):
     monkeypatch.setattr("dsmc.traces.lifting.expand.Expansion.expand_path", lambda *_: None)
     report = run(LOCAL_LOOP, MERGING)
@@ -179,7 +175,6 @@ def test_a_path_that_does_not_lift_is_sought_again_in_single_steps(run, monkeypa
     assert get_result(report).word == "violated"
 
 
-@pytest.mark.slow
 def test_a_join_needs_no_more_states_than_at_rest():
     (job,) = load(ROOT / "bench/side_work/join.dsm")
     report = check(job, Options(threads=1, limits=Limits(states=120_000)), on_smaller=None)
@@ -187,7 +182,7 @@ def test_a_join_needs_no_more_states_than_at_rest():
     assert [graph.states for graph in list_merged_graphs(report)] == [report.statistics.states]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("requests", "sessions")
 @pytest.mark.parametrize("shape", ["requests", "crashing calls", "sessions"])
 def test_generated_specs_exercise_the_merging(shape):
     outcomes = []

@@ -64,6 +64,7 @@ def has_note(report):
     return any(NOTE in note for note in report.notes)
 
 
+@pytest.mark.not_in_ci(but=["short_watchdog", "stuck_undo"])
 @pytest.mark.parametrize("name", BUGS)
 def test_a_bug_holds_with_an_excuse_that_names_its_steps(run, name):
     report = run(DESIGNS[name])
@@ -74,6 +75,7 @@ def test_a_bug_holds_with_an_excuse_that_names_its_steps(run, name):
     assert not has_note(report)
 
 
+@pytest.mark.not_in_ci(but=["short_watchdog", "stale_setting"])
 @pytest.mark.parametrize("name", [name for name in BUGS if "const FIXED" in DESIGNS[name]])
 def test_a_fix_gets_at_most_a_note(run, name):
     report = run(DESIGNS[name], "FIXED=true")
@@ -84,6 +86,7 @@ def test_a_fix_gets_at_most_a_note(run, name):
     assert has_note(report) == (name != "short_watchdog")  # that fix leaves no loop
 
 
+@pytest.mark.not_in_ci(but=["stuck_undo"])
 @pytest.mark.parametrize("name", ["forgotten_outcome", "polling_shard", "stuck_undo"])
 def test_the_named_line_gives_a_violation(run, name):
     line = list_excuses(run(DESIGNS[name]))[0].statement
@@ -170,7 +173,7 @@ def test_an_analysis_warns_instead(run):
     assert list_excuses(report)[0].run in warning.label
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("30000000")
 @pytest.mark.parametrize(("ticks", "name"), [(30, "stuck"), (30_000_000, "D830")])
 def test_a_timed_retry_is_reported_in_any_unit(run, ticks, name):
     text = f"""role Shop {{ timer rest: 0..{ticks}; var paid: bool; var blocked: bool

@@ -7,7 +7,7 @@ import pytest
 from dsmc import Options, Overrides, check, load
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import Reductions
-from tests.support.common import ROOT, if_many, without_costly
+from tests.support.common import ROOT
 from tests.support.laws.stuck import decide_by_interpreter
 
 AT_ONCE = {"engine": "python", "reductions": Reductions(after=0)}
@@ -90,7 +90,6 @@ def write_machines(rng):
     return "\n".join([*lines, "}", f"never stuck goal {{ forall n in Worker: {goal} }}", ""])
 
 
-@pytest.mark.slow
 def test_random_subsystems_agree_with_the_interpreter(run, spec):
     seen = set()
     for seed in range(30):
@@ -101,8 +100,8 @@ def test_random_subsystems_agree_with_the_interpreter(run, spec):
     assert seen >= {("holds", "state graph of one subsystem"), ("violated", "state graph")}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("is_strict", [*if_many(False), True])
+@pytest.mark.not_in_ci("False")
+@pytest.mark.parametrize("is_strict", [False, True])
 def test_many_correct_sagas_get_only_the_note(run, is_strict):
     report = run(SAGA, "ORDERS=5", fail_on_caveats=is_strict)
     result = report.result("all_or_compensated_at_rest")
@@ -111,8 +110,8 @@ def test_many_correct_sagas_get_only_the_note(run, is_strict):
     assert list_methods(report)[-1] == "state graph of one subsystem"
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", without_costly(BROKEN_SAGAS, "a repeat gets no reply"))
+@pytest.mark.not_in_ci("a repeat gets no reply")
+@pytest.mark.parametrize("name", BROKEN_SAGAS)
 def test_many_broken_sagas_are_reported(run, name):
     report = run(BROKEN_SAGAS[name], "ORDERS=5")
     result = report.result("all_or_compensated_at_rest")

@@ -202,6 +202,7 @@ guarantee read_your_writes(h)
 """
 
 
+@pytest.mark.not_in_ci("unknown")
 @pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize(
     ("writes", "word"),

@@ -7,8 +7,6 @@ from dsmc.checker.coverage import probing, walks
 from dsmc.checker.review import covering
 from dsmc.checker.review.hazards import examination
 
-pytestmark = pytest.mark.required
-
 #: It has an event that a guarantee needs, handlers and a fault that might never occur.
 STORE = """
 history r: register<0..1> = 0

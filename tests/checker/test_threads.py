@@ -8,8 +8,6 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import pytest
-
 import dsmc
 from dsmc.analyses.prove import prove
 from dsmc.backends.c.toolchain import build
@@ -94,7 +92,6 @@ def check_logs():
     return report.verdict, report.steps, report.states
 
 
-@pytest.mark.slow
 def test_mixed_calls_on_four_threads_give_the_results_of_single_calls(spec):
     ballots, cubes = spec(BALLOTS, "ballots.dsm"), spec(CUBES, "cubes.dsm")
     register, commit = "models/linearizable_register.dsm", "models/forgetful_commit.dsm"
@@ -160,7 +157,6 @@ assert sys.modules["z3.z3"]._main_ctx is None
 """
 
 
-@pytest.mark.slow
 def test_the_first_use_may_be_in_several_threads_and_changes_no_settings(spec):
     done = subprocess.run(
         [sys.executable, "-c", FIRST_USE, spec(COUNTER)],

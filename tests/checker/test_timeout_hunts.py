@@ -36,7 +36,7 @@ def list_instances(report):
     return [entry.description for entry in report.attempts if entry.reason == "smaller"]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("1")
 @pytest.mark.parametrize("needed", [1, 2])
 def test_the_budgets_come_first_and_in_order(run, needed):
     report = run(needed)
@@ -44,19 +44,16 @@ def test_the_budgets_come_first_and_in_order(run, needed):
     assert report.results[0].word == "violated"
 
 
-@pytest.mark.slow
 def test_a_hunt_proves_nothing(run):
     assert run(3).results[0].word == "unknown"
 
 
-@pytest.mark.slow
 def test_a_budget_of_the_spec_is_not_raised(run):
     report = run(2, replace(LIMITED, limits=Limits(states=1_000)), "const SLOW_TIMEOUTS = 1")
     assert report.results[0].word != "violated"
     assert not any("SLOW_TIMEOUTS=2" in flags for flags in list_instances(report))
 
 
-@pytest.mark.slow
 def test_a_long_search_pauses_for_them(run, monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.FEW_TIMEOUTS)
     report = run(1, Options(threads=1, first=True, minimise=False, limits=Limits(states=500_000)))
@@ -65,7 +62,6 @@ def test_a_long_search_pauses_for_them(run, monkeypatch):
     assert report.most_states < 500_000
 
 
-@pytest.mark.slow
 def test_a_long_search_first_tries_no_timeouts_with_the_faults(spec, monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.NO_TIMEOUTS)
     text = CLIENT.replace("NEEDED", "1").replace("SETTINGS", "") + "faults { lose at most 1 }"
@@ -75,7 +71,6 @@ def test_a_long_search_first_tries_no_timeouts_with_the_faults(spec, monkeypatch
     assert report.results[0].word == "violated"  # a timeout after a loss is free
 
 
-@pytest.mark.slow
 def test_a_witness_without_a_trace_is_kept(spec):
     text = (
         CLIENT.replace("NEEDED", "3").replace("SETTINGS", "") + "reachable ends { Client.finished }"
@@ -84,7 +79,6 @@ def test_a_witness_without_a_trace_is_kept(spec):
     assert report.result("ends").word == "reachable"
 
 
-@pytest.mark.slow
 def test_a_stale_read_behind_a_polling_job(monkeypatch):
     monkeypatch.setattr("dsmc.checker.explanations.smaller.trials._HUNTED_TIMEOUTS", (1,))
     monkeypatch.setattr(

@@ -13,7 +13,6 @@ from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides
 from dsmc.ir.faults import FAULTS, Takes
-from tests.support.common import thin_out
 
 PLAIN = Options(minimise=False, handler_coverage=False)
 
@@ -75,7 +74,8 @@ def compare_with_every_point(path, faults):
     return profiles
 
 
-@pytest.mark.parametrize("kind", thin_out(FAULTS, 2))
+@pytest.mark.not_in_ci(but=["crash", "lose", "partition"])
+@pytest.mark.parametrize("kind", FAULTS)
 def test_agrees_with_every_point(spec, kind):
     other = Random(kind).choice(sorted(set(TARGETS) - {kind}))
     faults = f"{kind} {TARGETS[kind]} at most 2; {other} {TARGETS[other]} at most 1"

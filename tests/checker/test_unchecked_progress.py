@@ -102,7 +102,7 @@ def list_notes(report):
     return [caveat for caveat in report.caveats if "does not check that" in caveat]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("all_or_compensated-lose at most 1", "linearizable-lose at most 1")
 @pytest.mark.parametrize("loss", ["lose at most 1", "lose"])
 @pytest.mark.parametrize("name", DESIGNS)
 def test_the_named_line_finds_the_bug_and_passes_the_correct_design(run, name, loss):

@@ -39,9 +39,7 @@ def test_side_work_keeps_the_time_of_its_own_searches(monkeypatch):
     [
         (Options(limits=Limits(5)), "searching"),
         (Options(limits=Limits(seconds=1e-9)), "doing other work"),
-        pytest.param(
-            Options(engine="z3", depth=1), "bounded model checking", marks=pytest.mark.slow
-        ),
+        (Options(engine="z3", depth=1), "bounded model checking"),
     ],
 )
 def test_every_unknown_result_accounts_for_its_time(spec, options, activity):

@@ -122,6 +122,7 @@ def test_components_stay_as_specialised_as_their_checkpoint_began(spec, speciali
 WIDER = ("  role Client {", "  role Client {\n    var unused: 0..5 = 0\n")
 
 
+@pytest.mark.not_in_ci(but=["finished-plain", "stopped-plain"])
 @REDUCTIONS
 @pytest.mark.parametrize("states", [6, None], ids=["stopped", "finished"])
 @pytest.mark.parametrize("edit", [WIDER, ("the previous request", "a request")])
@@ -137,6 +138,7 @@ def test_work_survives_a_change_of_the_library(spec, upgrade, reductions, states
     assert not has_note(resumed, "again")
 
 
+@pytest.mark.not_in_ci(but=["liveness-finished-plain", "safety-stopped-reduced"])
 @REDUCTIONS
 @pytest.mark.parametrize("states", [40, None], ids=["stopped", "finished"])
 @pytest.mark.parametrize("text", [COUNTERS, LIVE], ids=["safety", "liveness"])
@@ -157,6 +159,7 @@ def test_work_survives_a_change_of_the_lowering(spec, upgrade, reductions, state
         }
 
 
+@pytest.mark.not_in_ci("False-stopped", "plain-True-finished", "reduced-True")
 @pytest.mark.parametrize("states", [12, None], ids=["stopped", "finished"])
 @pytest.mark.parametrize("applies", [False, True])
 @REDUCTIONS
@@ -189,6 +192,7 @@ def test_a_correction_that_leaves_the_system_unchanged(spec, upgrade, states, ch
     assert has_note(resumed, "an engine erred") != is_kept
 
 
+@pytest.mark.not_in_ci(but=["import-stopped-False", "own library-finished-True"])
 @pytest.mark.parametrize("is_upgrade", [False, True])
 @pytest.mark.parametrize("states", [12, None], ids=["stopped", "finished"])
 @pytest.mark.parametrize("change", ["source", "import", "constant", "faults", "own library"])
@@ -231,7 +235,6 @@ def test_a_folder_named_prelude_is_not_the_library(tmp_path):
     assert run("prelude/spec.dsm").result("no_repeats").word == "violated"
 
 
-@pytest.mark.slow
 def test_work_survives_renamed_c_and_a_reworded_library(spec, tmp_path):
     """The other version is a real copy of the package."""
     path, package = spec(RETRY), tmp_path / "next/dsmc"
@@ -299,6 +302,7 @@ WAITING = "message M\nrole A { process { try { here: receive { M { skip } } } or
 QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
 
 
+@pytest.mark.not_in_ci(but=["broadcast M to A"])
 @pytest.mark.parametrize(
     ("text", "names"),
     [

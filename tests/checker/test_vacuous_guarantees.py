@@ -146,12 +146,13 @@ def list_guarantees(path, options=WAYS["plain"]):
     return results
 
 
+@pytest.mark.not_in_ci(but=["plain"])
 @pytest.mark.parametrize(
     "way",
     [
-        pytest.param("plain", marks=pytest.mark.required),
-        pytest.param("reduced", marks=pytest.mark.slow),
-        pytest.param("c", marks=pytest.mark.slow),
+        "plain",
+        "reduced",
+        "c",
     ],
 )
 @pytest.mark.parametrize(("of", "guarantee", "code", "reason"), CASES)
@@ -188,14 +189,11 @@ guarantee linearizable(h)
 """
 
 
-@pytest.mark.slow
 def test_an_event_beyond_the_random_walks_is_found(spec):
     (result,) = list_guarantees(spec(DEEP))
     assert result.vacuity is None
 
 
-@pytest.mark.required
-@pytest.mark.slow
 def test_a_limit_leaves_the_vacuity_unknown(spec):
     """Guessing the message that is delivered takes more states than the check."""
     code = f"h.send({ME}); h.deliver({ME}); h.send({ME} + 2)"
@@ -210,8 +208,6 @@ def test_a_limit_leaves_the_vacuity_unknown(spec):
     assert report.surprises[0].unknown
 
 
-@pytest.mark.required
-@pytest.mark.slow
 def test_no_message_is_guessed_if_no_node_sends_twice(spec):
     (job,) = load(write(spec, BROADCAST, "fifo_order", OWN))
     states = check(job, WAYS["plain"]).statistics.states
@@ -219,7 +215,6 @@ def test_no_message_is_guessed_if_no_node_sends_twice(spec):
     assert report.result("fifo_order").vacuity.whole
 
 
-@pytest.mark.slow
 def test_every_route_reports_the_same(run_dsmc, spec, tmp_path):
     code = f"h.begin; h.read(0, 0); h.write(0, 1); {NEVER} {{ h.commit }}"
     path = write(spec, TX, "serializable", code)
@@ -236,7 +231,6 @@ def test_every_route_reports_the_same(run_dsmc, spec, tmp_path):
         assert "no transaction commits" in run.output
 
 
-@pytest.mark.required
 def test_a_guarantee_that_is_never_judged_at_rest_is_stuck_or_vacuous(spec):
     path = write(spec, BROADCAST, "reliable", OWN + TICKS)
     (reviewed,) = list_guarantees(path)

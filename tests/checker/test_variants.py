@@ -32,7 +32,6 @@ WRITE, READ = "begin h.write(v); end h.write", "begin h.read; end h.read -> v"
 OR_FINISH = "either {{ done := true }} or {{ {} }}"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("body", "guarantee", "property", "name", "verdict"),
     [

@@ -75,7 +75,6 @@ def test_step_follow_filter_and_link(page, show):
     assert "scenario agreement_regression impossible" in download.value.path().read_text()
 
 
-@pytest.mark.slow
 def test_seven_nodes_and_200_steps(page, show):
     show("check", ROOT / "tests" / "data" / "token_ring.dsm", "--no-minimise")
     press(page, "a PageUp PageUp k", "179 of 200")
@@ -101,7 +100,6 @@ def expect_lanes_in_view(page, names):
         expect(lane).to_be_in_viewport(ratio=0.99)
 
 
-@pytest.mark.slow
 def test_nine_wide_lanes_are_in_view_and_scroll_only_in_a_narrow_window(page, show, spec):
     show("check", spec(WIDE))
     for keys, step in (("End", 10), ("a k", 9), ("Home j", 1)):
@@ -129,7 +127,6 @@ def signup(spec):
     return spec(re.search(r"(?ms)^spec signup$.*?(?=^```)", read_page("brief"))[0])
 
 
-@pytest.mark.slow
 def test_a_service_has_a_lane_and_a_row_of_state_for_each_thread(page, show, signup):
     show("check", signup, "-m", "bug")
     threads = ["Server (thread 0)", "Server (thread 1)"]
@@ -147,7 +144,6 @@ def test_a_service_has_a_lane_and_a_row_of_state_for_each_thread(page, show, sig
     expect(page.locator(".lane.faded")).to_have_text(threads)
 
 
-@pytest.mark.slow
 def test_it_opens_on_the_story_of_the_picture(page, show, signup, tmp_path):
     show("check", signup, "-m", "bug", "--out", tmp_path)
     picture = next(tmp_path.rglob("one_owner.svg")).read_text("utf-8")
@@ -167,7 +163,6 @@ def test_it_opens_on_the_story_of_the_picture(page, show, signup, tmp_path):
     press(page, "k j", f"{number} of 24")
 
 
-@pytest.mark.slow
 def test_a_queue_that_hides_its_state_has_no_card(page, show):
     show("check", ROOT / "models" / "guide" / "outbox.dsm", "-m", "bug")
     cards = read_cards(page)
@@ -221,7 +216,6 @@ def test_a_long_table_opens_with_the_headline_and_its_brief_picture(page, show, 
     press(page, "", "1 of 1")
 
 
-@pytest.mark.slow
 def test_the_explorer_says_why_its_check_has_no_results(page):
     page.route("**/api/check", lambda route: route.fulfill(json={"errors": "out of memory"}))
     with run_explorer(COMMIT) as url:
@@ -248,7 +242,6 @@ def test_a_recorded_history(page, show, spec):
     expect(page.locator("#state [aria-current=true]")).to_contain_text("write")
 
 
-@pytest.mark.slow
 def test_explorer(page, spec):
     text = COMMIT.read_text("utf-8")
     with run_explorer(spec(text), *RESTART) as url:
@@ -280,7 +273,6 @@ def test_explorer(page, spec):
         page.goto("about:blank")
 
 
-@pytest.mark.slow
 def test_the_server_answers_only_its_own_page():
     with run_explorer(COMMIT) as url:
         address, origin = urlsplit(url), url.rstrip("/")

@@ -36,6 +36,7 @@ def edit(name, old, new):
     Path(name).write_text(Path(name).read_text().replace(old, new))
 
 
+@pytest.mark.not_in_ci(but=["html page.html"])
 @pytest.mark.parametrize("form", ["", "--json", "--html page.html"])
 def test_a_second_run_reports_the_same_without_a_check(run, form, tmp_path, monkeypatch):
     files = "free_refund.dsm vacuous_2.dsm seats.dsm s3_marker.dsm"

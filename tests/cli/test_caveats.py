@@ -91,6 +91,7 @@ def list_missing(kinds, text):
     return [kind for kind in kinds if WORDS[kind] not in text.replace("\\", "")]
 
 
+@pytest.mark.not_in_ci(but=["check --html out.html", "check --quiet"])
 @pytest.mark.parametrize(
     "command",
     [
@@ -110,7 +111,9 @@ def test_a_python_report_lists_and_prints_every_kind():
     assert not list_missing(CaveatKind, str(report))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(
+    "cap---html out.html", "cap---json", "classify", "prove -p idle", "selfcheck"
+)
 @pytest.mark.parametrize(
     ("command", "form"),
     [(name, form) for name, (_, forms) in ANALYSES.items() for form in ("", "--json", *forms)],
@@ -132,7 +135,6 @@ def test_a_quiet_report_states_the_bound_that_hides_a_bug(run_dsmc):
     assert result.stdout.count("within `Agent.asked <= 2`") == 1
 
 
-@pytest.mark.slow
 def test_a_shared_caveat_is_one_annotation_after_the_diagnostics(run_dsmc, monkeypatch):
     monkeypatch.chdir(DATA)
     result = run_dsmc(

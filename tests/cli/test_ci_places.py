@@ -70,7 +70,7 @@ def test_a_step_of_the_library_is_placed_at_the_use(run_test):
     assert {get_line(step)[1] for step in steps if "assign" in step["message"]["text"]} == {2}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("10000")
 @pytest.mark.parametrize(
     ("count", "note"), [(10_000, "step 4999"), (10_100, "102 steps are omitted")]
 )

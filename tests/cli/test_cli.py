@@ -233,6 +233,7 @@ def test_out(counter: Path) -> None:
         json.loads(path.read_text(encoding="utf-8"))
 
 
+@pytest.mark.not_in_ci("/dev/full", "counter.dsm/traces")
 @pytest.mark.parametrize("out", ["counter.dsm", "/dev/full", "counter.dsm/traces"])
 def test_out_that_cannot_be_written(counter: Path, out: str) -> None:
     result = program("check", counter, "--out", out)
@@ -241,6 +242,7 @@ def test_out_that_cannot_be_written(counter: Path, out: str) -> None:
     assert result.stderr.strip()
 
 
+@pytest.mark.not_in_ci(but=["command1"])
 @pytest.mark.parametrize(
     "command",
     [
@@ -369,6 +371,7 @@ model third {}
 """
 
 
+@pytest.mark.not_in_ci(but=["command2"])
 @pytest.mark.parametrize("as_json", [False, True])
 @pytest.mark.parametrize(
     "command",
@@ -428,7 +431,6 @@ def test_a_model_that_says_something_twice(twice: str, tmp_path: Path) -> None:
     assert "D202" in run("check", spec).stderr
 
 
-@pytest.mark.slow
 def test_no_colour_without_a_terminal(models: Path) -> None:
     for command in (("check", models), ("test", models)):
         result = program(*command)
@@ -549,6 +551,7 @@ def test_new(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert Path("shop.dsm").read_text(encoding="utf-8") == before
 
 
+@pytest.mark.not_in_ci("duplicate")
 @pytest.mark.parametrize("fault", ["restart Server", "duplicate"])
 def test_the_starter_passes_until_a_fault_is_uncommented(tmp_path, monkeypatch, fault):
     monkeypatch.chdir(tmp_path)
@@ -728,7 +731,6 @@ def test_solve(counter: Path) -> None:
     assert run("solve", counter, "--for", "M").exit_code == 2
 
 
-@pytest.mark.slow
 def test_selfcheck(counter: Path) -> None:
     """The rest is in test_selfcheck.py."""
     same = run("selfcheck", counter)

@@ -191,7 +191,7 @@ def assert_same_output(invoke, spec, command, *where):
     assert serial == parallel
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("mutate")
 @pytest.mark.parametrize("command", ["mutate", "simulate"])
 def test_local_jobs_give_the_serial_output(invoke, spec, command):
     assert_same_output(invoke, spec, command, "--jobs", 2)
@@ -287,7 +287,6 @@ RAY_AUTH_TOKEN=wrong dsmc --cluster auto > "$RAY_TMPDIR/refused"
 """
 
 
-@pytest.mark.slow
 def test_an_ordinary_head_node_is_joined():
     pytest.importorskip("ray")
     if not all(map(shutil.which, ("unshare", "ip"))) or subprocess.call([*ISOLATED, "true"]):
@@ -311,7 +310,7 @@ def test_an_ordinary_head_node_is_joined():
             assert expected in Path(folder, name).read_text(), run.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("2")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
 def test_a_signal_leaves_no_process_behind(number):
     pytest.importorskip("ray")
@@ -363,6 +362,7 @@ def address(instance):
 
 
 class TestOnRay:
+    @pytest.mark.not_in_ci(but=["simulate"])
     @pytest.mark.parametrize("command", COMMANDS)
     def test_tasks_give_the_serial_output(self, invoke, address, spec, command):
         assert_same_output(invoke, spec, command, "--cluster", address)
@@ -386,7 +386,6 @@ class TestOnRay:
         ):
             cluster._check_versions(cluster.Cluster(address))
 
-    @pytest.mark.slow
     def test_a_failing_task_affects_only_its_own_result(self, address):
         tasks = [partial(os._exit, 1), partial(abs, -1), partial(int, "x")]
         with open_executor(2, address) as executor:
@@ -396,7 +395,7 @@ class TestOnRay:
             with pytest.raises(ValueError, match="invalid literal"):
                 next(results)
 
-    @pytest.mark.slow
+    @pytest.mark.not_in_ci("2", "4")
     @pytest.mark.parametrize("workers", [1, 2, 4])
     def test_counts_and_trace_lengths_are_the_local_ones(self, address, workers):
         for job, name in (
@@ -449,7 +448,6 @@ class TestOnRay:
         assert worker.print_worker_logs.__module__ == worker.__name__
         assert node.Node.start_api_server.__module__ == node.__name__
 
-    @pytest.mark.slow
     def test_notices_of_ray_stay_out_of_json(self, invoke, address, monkeypatch):
         from dsmc.search.cluster.coordinator import Coordinator
 
@@ -486,9 +484,8 @@ class TestOnRay:
             }
             assert all(decides(machine, n, run) for n, run in found.decided.items())
 
-    @pytest.mark.parametrize(
-        "store", ["exact", pytest.param("fingerprint", marks=pytest.mark.slow)]
-    )
+    @pytest.mark.not_in_ci("exact")
+    @pytest.mark.parametrize("store", ["exact", "fingerprint"])
     def test_a_reduced_search_survives_a_killed_worker(self, address, store):
         job, options = (
             load_model("paxos", "own_value"),
@@ -499,7 +496,6 @@ class TestOnRay:
         assert "symmetry" in report.statistics.reductions
         assert summarise(report) == summarise(check(job, options))
 
-    @pytest.mark.slow
     def test_guarantees_are_partitioned_with_monitors(self, address):
         job, options = (
             load_model("session_guarantees", "sticky"),
@@ -512,7 +508,7 @@ class TestOnRay:
     @pytest.mark.parametrize(
         ("value", "options", "verdict"),
         [
-            pytest.param(1, UNREDUCED, "holds", marks=pytest.mark.slow),
+            (1, UNREDUCED, "holds"),
             (0, replace(REDUCED, threads=2), "violated"),
         ],
     )
@@ -535,7 +531,6 @@ class TestOnRay:
         assert report.statistics.cause is Cause.PARTITION_LOST
         assert words(report)["linearizable"] == "unknown"
 
-    @pytest.mark.slow
     @pytest.mark.parametrize("guarantee", ["sequential", "causal"])
     def test_observers_survive_a_killed_relay(self, address, spec, monkeypatch, guarantee):
         text = LINEARIZABLE.replace("linearizable", guarantee)
@@ -547,7 +542,6 @@ class TestOnRay:
         assert words(report)[guarantee] == "violated"
         assert summarise(report) == summarise(check(job, options))
 
-    @pytest.mark.slow
     def test_ctrl_c_during_an_observer_query(self, address, spec, monkeypatch):
         before_observer_query(monkeypatch, 5, press_ctrl_c)
         options = replace(UNREDUCED, cluster=address)
@@ -585,7 +579,6 @@ class TestOnRay:
             "unknown",
         ]
 
-    @pytest.mark.slow
     @pytest.mark.parametrize(
         ("limits", "cause"),
         [
@@ -599,7 +592,6 @@ class TestOnRay:
         assert "searched on one worker" in report.notes[0]
         assert (report.statistics.cause, words(report)["natural"]) == (cause, "unknown")
 
-    @pytest.mark.slow
     @pytest.mark.parametrize(("kills", "verdict"), [(1, "holds"), (3, "unknown")])
     def test_a_search_on_one_worker_starts_over(self, address, kills, verdict):
         pending = [kill_actor] * kills
@@ -668,7 +660,6 @@ class TestOnRay:
         assert "was lost" in report.result("consistent").note
         assert any("ray status" in note for note in report.notes)
 
-    @pytest.mark.slow
     def test_losing_a_node_with_its_saved_levels_is_unknown(self, instance):
         raylets = [p for p in psutil.Process().children(recursive=True) if p.name() == "raylet"]
         watch = at_depth(14, max(raylets, key=psutil.Process.create_time).terminate)

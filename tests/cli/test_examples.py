@@ -57,7 +57,6 @@ def test_an_example_that_is_already_there_is_named(run):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "verdict"), [("etcd_election", "conforms"), ("quorum_reads", "is violated")]
 )
@@ -77,7 +76,6 @@ def test_nothing_is_written_after_an_error(run):
     assert [path.read_text() for path in Path().rglob("*.dsm")] == ["mine"]
 
 
-@pytest.mark.slow
 def test_the_commands_of_the_ci_page_work(run_dsmc, monkeypatch):
     monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
     for command in re.findall(r"(?m)^(?: +- (?:run: )?)?dsmc (.*)", read_page("integration")):

@@ -27,7 +27,6 @@ def run_on_full_disk(*arguments):
     )
 
 
-@pytest.mark.slow
 def test_reports_survive_a_full_disk(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "job")
@@ -59,7 +58,6 @@ def test_a_mounted_file_is_written_in_place(tmp_path, monkeypatch):
     assert [path.read_text() for path in tmp_path.iterdir()] == ["the new text"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("output", ["a.dsm/x.html", "a.dsm/deep/x.html"])
 @pytest.mark.parametrize("command", ["test --junit", "test --html", "test --out"])
 def test_a_file_in_place_of_a_folder_is_named(run_dsmc, tmp_path, monkeypatch, command, output):

@@ -133,7 +133,6 @@ def test_only_the_full_level_has_the_search_and_every_cause(run):
     assert full.count("\ncause: ") > short.count("\ncause: ")
 
 
-@pytest.mark.slow
 def test_a_note_on_the_method_is_left_to_the_full_level_and_to_programs(run):
     text = UNANSWERED.replace("if card_ok { reply Answer }", "reply Answer")
     assert "abstraction" not in run(text, "check")
@@ -180,7 +179,6 @@ def test_a_part_is_named_if_an_expect_line_covers_only_the_rest(run):
     assert "no `expect all_or_compensated_at_rest` line covers it" in output
 
 
-@pytest.mark.slow
 def test_an_excused_run_fails_its_guarantee_and_ends_with_the_line_that_accepts_it(run):
     output = run(UNANSWERED, "test --strict --html page.html")
     *_, ending, summary = output.split("\n\n")

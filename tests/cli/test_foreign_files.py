@@ -53,7 +53,7 @@ def test_a_file_in_place_of_the_folder_of_traces_is_kept(run):
     assert Path("out/forgetful_commit-2/agreement.txt").is_file()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["check-grid.dsm", "history"])
 @pytest.mark.parametrize(
     "command",
     [
@@ -103,7 +103,6 @@ def test_a_checkpoint_avoids_one_file_of_the_user(run, name):
     assert path.read_text() == "my notes"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bound", [9, 8], ids=["same text", "other text"])
 def test_specs_with_one_file_name_share_a_directory_of_checkpoints(run, bound):
     text = Path("grid.dsm").read_text()
@@ -149,7 +148,7 @@ def run_with_broken(stream, how, command):
         )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("141-1", "stderr-closed-check warned.dsm", "stderr-full-check missing.dsm")
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="there is no device that is full")
 @pytest.mark.parametrize(
     ("stream", "how", "command", "code", "files"),

@@ -13,7 +13,7 @@ from dsmc.reports.basis import get_basis
 from dsmc.reports.commands.check import build_check_document
 from dsmc.reports.html import render_section
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.name != "posix", reason="needs a shell")]
+pytestmark = pytest.mark.skipif(os.name != "posix", reason="needs a shell")
 
 SPEC = """spec s
 role A { var n: 0..2 = 0; action go when n < 2 { n += 1 } }

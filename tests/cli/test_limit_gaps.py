@@ -83,6 +83,7 @@ def expire_in(monkeypatch):
     return install
 
 
+@pytest.mark.not_in_ci("cap", "classify", "mutate", "prove", "solve --for N -p ok", "test")
 @pytest.mark.parametrize("command", [*COMMANDS, "solve --for N -p ok", "log check R.1.jsonl"])
 def test_commands_compile_only_under_their_limit(run_dsmc, command, write, has_limit):
     words = command.split()
@@ -153,6 +154,7 @@ def test_abstract_states_are_limited_while_they_are_generated(hidden, write, mon
     assert "more than 20 abstract states" in report.result("r").note
 
 
+@pytest.mark.not_in_ci(but=["simulate"])
 @pytest.mark.parametrize("command", ["check --threads 1", "check --threads 2", "simulate"])
 def test_an_observer_polls_under_the_c_engine(run_dsmc, command, write, expire_in):
     """The abstract spec has no end of work after the first concrete step."""

@@ -90,6 +90,7 @@ def run_process(*args, prelude="", stdout=subprocess.PIPE, **env):
     return subprocess.run(command, cwd=ROOT, env=os.environ | env, stdout=stdout, check=False)
 
 
+@pytest.mark.not_in_ci(but=["solve --for N"])
 @pytest.mark.parametrize("command", [*COMMANDS, "solve --for N"])
 def test_time_limit_stops_constant_evaluation(run_dsmc, command, write):
     options = ["--json", "--max-time", "0.1", "--max-memory", "7.5G"]
@@ -133,7 +134,7 @@ def test_api_reports_unknown_when_stopped_while_compiling(write):
     assert not report.interrupted
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("c loop", "c recursion")
 @pytest.mark.parametrize(
     ("engine", "text"),
     [("python", SLOW_LOOP), ("c", SLOW_LOOP), ("c", SLOW_CALL)],
@@ -257,7 +258,6 @@ def test_large_power_set_is_not_built(engine, write):
     assert dsmc.check(job, dsmc.Options(engine=engine)).result("ok").verdict is dsmc.Verdict.HOLDS
 
 
-@pytest.mark.slow
 def test_output_in_a_legacy_encoding(write):
     path = write(COUNTER + "## x → λ\n" + EARLY)
     text = run_process("check", path, PYTHONIOENCODING="cp1252")
@@ -322,7 +322,6 @@ invariant small { Client.count < 600 }
 """
 
 
-@pytest.mark.slow
 def test_a_long_run_is_not_lifted_in_the_long_overtime(write, monkeypatch, expire_in):
     monkeypatch.setattr(Lifter, "lift", wait_for_interrupt)
     expire_in(Lifter, "lift", overtime=recording.RECORDING_OVERTIME)

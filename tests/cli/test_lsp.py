@@ -265,7 +265,7 @@ async def test_a_rename_that_changes_the_meaning_is_refused(edit, place, name):
         await edit(mark(place)).rename(name)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("1")
 @pytest.mark.parametrize(("methods", "code"), [(["shutdown", "exit"], 0), (["exit"], 1)])
 async def test_exit_code(methods, code):
     messages = [{"id": 0, "method": "initialize", "params": {"capabilities": {}}}]

@@ -7,8 +7,6 @@ from contextlib import contextmanager
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
 INITIALIZE = {"id": 1, "method": "initialize", "params": {"capabilities": {}}}
 SHUTDOWN = {"id": 2, "method": "shutdown"}
 DOCUMENT = {"uri": "file:///a.dsm", "languageId": "dsm", "version": 1, "text": "spec a"}
@@ -42,6 +40,7 @@ def wait_for_end(server):
     return server.wait(60), server.stderr.read()
 
 
+@pytest.mark.not_in_ci("1")
 @pytest.mark.skipif(sys.platform == "win32", reason="only a write shows that a pipe is closed")
 @pytest.mark.parametrize(("requests", "code"), [((), 1), ((INITIALIZE, SHUTDOWN), 0)])
 def test_the_output_closes_while_the_server_is_idle(requests, code):
@@ -50,6 +49,7 @@ def test_the_output_closes_while_the_server_is_idle(requests, code):
         assert wait_for_end(server) == (code, b"")
 
 
+@pytest.mark.not_in_ci("0")
 @pytest.mark.parametrize(("message", "code"), [(SHUTDOWN, 0), (OPEN, 1)])
 def test_an_answer_or_a_notification_cannot_be_written(message, code):
     with start_server(INITIALIZE, setup=WITHOUT_POLL) as server:

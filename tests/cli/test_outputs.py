@@ -90,7 +90,6 @@ def test_a_printed_fault_can_be_given_as_an_option(run, end, spec):
     assert second["statistics"]["states"] == first["statistics"]["states"]
 
 
-@pytest.mark.slow
 def test_the_advice_for_a_wide_choice_works(run, spec):
     wide = "0..1000000000"
     spec(
@@ -119,7 +118,6 @@ def test_too_many_nodes_are_listed(run, ids, advice, spec):
     assert advice in errors
 
 
-@pytest.mark.slow
 def test_the_plugin_has_no_hooks_before_pytest_7():
     code = "import pytest; del pytest.StashKey; import dsmc.pytest_plugin as p; print(*vars(p))"
     names = subprocess.check_output([sys.executable, "-c", code], text=True).split()

@@ -150,6 +150,7 @@ def test_an_expected_violation_has_no_annotation(run):
     assert "title=dsmc" not in run("test --github").stdout
 
 
+@pytest.mark.not_in_ci(but=["svg,json"])
 @pytest.mark.parametrize(
     "formats",
     [
@@ -183,7 +184,6 @@ def test_the_overview_has_the_roles_and_marks_expected_violations(run):
     assert "Order" in section["roles"]
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not MERMAID.exists(), reason="run .ci/install-mermaid")
 def test_mermaid_draws_a_summary_with_awkward_names(run):
     write_design("a", AWKWARD)

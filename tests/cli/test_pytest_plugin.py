@@ -61,6 +61,7 @@ def test_a_surprise_fails_with_its_trace(models: pytest.Pytester) -> None:
     result.stdout.no_fnmatch_line("*dsmc/session*")
 
 
+@pytest.mark.not_in_ci(but=["*D407*below_3*"])
 @pytest.mark.parametrize(
     ("text", "told"),
     [
@@ -85,7 +86,6 @@ def test_one_model_by_name(models: pytest.Pytester) -> None:
     run(models, text, "models.dsm::b").assert_outcomes(failed=1)
 
 
-@pytest.mark.slow
 def test_nothing_is_imported_for_other_tests(models: pytest.Pytester) -> None:
     """Who has no models does not wait for dsmc."""
     models.makepyfile("""
@@ -116,6 +116,7 @@ def test_answers_are_used_only_if_asked_for(
     run(models, model, "--dsmc-cache").assert_outcomes(passed=1)
 
 
+@pytest.mark.not_in_ci(but=["invariant fine"])
 @pytest.mark.parametrize(
     "start", ["\ufeff", "\t", "  ", "# as ever\nspec s; var x: bool; invariant fine { x }; "]
 )

@@ -124,7 +124,6 @@ def test_the_cache_tells_conditions_apart_and_keeps_no_shown_value(spec, tmp_pat
     assert [expression.text for expression in result.trace.shown] == ["unread"]
 
 
-@pytest.mark.slow
 def test_a_checkpoint_does_not_prove_another_condition(ask, tmp_path):
     flags = ("--checkpoint", tmp_path / "saved", "--resume", "--no-cache")
     assert ask("--invariant", "x < 4", *flags).exit_code == 0
@@ -152,7 +151,7 @@ def test_files_have_the_shown_values(ask, tmp_path):
 
 @pytest.mark.parametrize(
     "engine",
-    ["python", *(pytest.param(name, marks=pytest.mark.slow) for name in ("c", "symbolic", "z3"))],
+    ["python", "c", "symbolic", "z3"],
 )
 def test_a_variable_that_reductions_drop_has_its_true_value(spec, engine):
     (job,) = load(spec(COUNTER))
@@ -207,7 +206,6 @@ def test_merged_retries_never_give_a_wrong_number_of_messages(ask, network):
     assert "unknown (the search has merged" in merged
 
 
-@pytest.mark.slow
 def test_wide_ranges(ask):
     text = """var paid: 0..1000000000 = 0
     var fee: 0..1000000000 = 0

@@ -110,7 +110,6 @@ def test_shared_constants_are_stated_once(run):
     assert "constants: START = 1\n" in output
 
 
-@pytest.mark.slow
 def test_remarks_name_their_spec(run):
     text = DOUBLE_REFUND
     accepting = "{ expect all hold; expect all_or_compensated excuses exactly_once }"

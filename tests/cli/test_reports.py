@@ -54,6 +54,7 @@ def run(run_dsmc):
     return run
 
 
+@pytest.mark.not_in_ci("cap", "check", "classify", "mutate", "prove", "test")
 @pytest.mark.parametrize(
     "command",
     [
@@ -63,7 +64,9 @@ def run(run_dsmc):
         "tolerate",
         "cap",
         "solve --for N",
-        *(pytest.param(c, marks=pytest.mark.slow) for c in ("classify", "prove", "mutate")),
+        "classify",
+        "prove",
+        "mutate",
     ],
 )
 def test_every_command_states_its_basis(run, command):
@@ -178,7 +181,6 @@ def test_fmt_leaves_installed_packages(run):
     assert run("fmt --check env").exit_code == 0
 
 
-@pytest.mark.slow
 def test_ci_formats_carry_assertion_messages_and_counterexamples():
     text = '## ::stop-commands::x\naction test { assert n < 2, "{n} ##[group] big" }\nmodel m {}'
 
@@ -197,7 +199,6 @@ def test_ci_formats_carry_assertion_messages_and_counterexamples():
     assert observe("\n")[1]["partialFingerprints"] == result["partialFingerprints"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "ascii"])
 def test_recorded_values_are_no_runner_commands(monkeypatch, encoding):
     monkeypatch.setenv("PYTHONIOENCODING", encoding)
@@ -219,7 +220,6 @@ def test_runner_commands_are_escaped_and_json_keeps_its_value():
     assert not re.search(r"#\w*\[|start:", document)
 
 
-@pytest.mark.slow
 def test_formatted_source_is_not_escaped():
     text = 'action a { assert false, "##[x]" }\n'
     assert '"##[x]"' in run_process("fmt -", text)

@@ -20,7 +20,7 @@ finally:
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["eventually p { x == 3 }"])
 @pytest.mark.parametrize(
     ("prop", "needed"),
     [

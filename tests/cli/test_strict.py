@@ -13,7 +13,7 @@ import dsmc
 from dsmc.base.frozen import replace
 from dsmc.checker.verdicts import build_results
 from dsmc.engine.stop import states_limit
-from tests.support.common import ROOT, thin_out, without_costly
+from tests.support.common import ROOT
 
 DATA = ROOT / "tests/data/strict"
 COUNTER = """
@@ -86,6 +86,9 @@ def list_advice(output):
     return re.findall(r"to accept this, add `(.*?)`", output)
 
 
+@pytest.mark.not_in_ci(
+    but=["dead_handler-expect Order.SoldOut unused-test", "vacuous-expect replicated vacuous"]
+)
 @pytest.mark.parametrize("command", ["check", "test"])
 @pytest.mark.parametrize(
     ("name", "line"),
@@ -97,11 +100,7 @@ def list_advice(output):
         ("vacuous_2", "expect fair_refusal vacuous"),
         ("silent_history", "expect fifo_order vacuous"),
         ("refund", "expect all_or_compensated excuses exactly_once"),
-        pytest.param(
-            "double_release",
-            "expect all_or_compensated excuses exactly_once",
-            marks=pytest.mark.slow,
-        ),
+        ("double_release", "expect all_or_compensated excuses exactly_once"),
     ],
 )
 def test_a_weakness_fails_only_a_strict_run_until_its_line_is_added(run, command, name, line):
@@ -212,7 +211,6 @@ def test_an_undecided_reading_is_unknown(run, monkeypatch):
     assert "help: to decide this, raise the limit" in result.output
 
 
-@pytest.mark.slow
 def test_a_lenient_reading_may_work_as_much_as_the_check(run):
     assert "excuses a run" in run("check commit_forgets_prepare.dsm --threads 1").output
 
@@ -452,7 +450,7 @@ def test_python_agrees_with_the_command(run, name):
     assert lines == list_advice(run(f"test {name}.dsm --strict").output)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("pytest dead_handler.dsm-0", "strict-1")
 @pytest.mark.parametrize(
     ("arguments", "code", "text"),
     [
@@ -477,8 +475,15 @@ def test_the_starter_passes(run):
 GUIDE_MODELS = sorted(path.name for path in ROOT.glob("models/guide/*.dsm"))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", without_costly(GUIDE_MODELS, "sharded_transfer.dsm"))
+@pytest.mark.not_in_ci(
+    "atomic_commit.dsm",
+    "fenced_lock.dsm",
+    "order_saga.dsm",
+    "outbox.dsm",
+    "sharded_transfer.dsm",
+    "trip_saga.dsm",
+)
+@pytest.mark.parametrize("name", GUIDE_MODELS)
 def test_the_models_of_the_guide_pass(run, name, monkeypatch):
     monkeypatch.chdir(ROOT)
     result = run(f"test models/guide/{name} --strict")
@@ -488,9 +493,9 @@ def test_the_models_of_the_guide_pass(run, name, monkeypatch):
 CHANGES = sorted(path.stem for path in DATA.glob("checkout/changes/*"))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["harmless_counter", "vacuous"])
 @pytest.mark.skipif(not shutil.which("git"), reason="git applies the changes")
-@pytest.mark.parametrize("name", thin_out(CHANGES, 4, start=2))
+@pytest.mark.parametrize("name", CHANGES)
 def test_only_harmless_changes_to_a_checkout_design_pass(run, name):
     """The changes are model-labelled."""
     subprocess.run(["git", "apply", f"changes/{name}.patch"], cwd="checkout", check=True)

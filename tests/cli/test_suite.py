@@ -68,7 +68,6 @@ def test_installed_packages_are_not_searched(run):
     assert "1 model, 0 not" in run("-k", "good").stdout
 
 
-@pytest.mark.slow
 def test_workers_give_the_same_results(run, file):
     Path("shared.dsm").write_text(SPEC + "var x: bool = 3\nmodel a {}\nmodel b {}\n")
 

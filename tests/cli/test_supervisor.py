@@ -135,8 +135,8 @@ def test_json_keeps_finished_models_after_a_kill(spec):
     assert process.returncode == 1
 
 
+@pytest.mark.not_in_ci("memory")
 @linux
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "limit", "reason"),
     [
@@ -161,6 +161,7 @@ def test_ctrl_c_kills_work_that_does_not_poll(spec):
     assert "deep     unknown (interrupted)" in out
 
 
+@pytest.mark.not_in_ci("worker")
 @linux
 @pytest.mark.parametrize("victim", ["supervisor", "worker"])
 def test_no_process_outlives_a_kill(victim, spec, tmp_path, monkeypatch):

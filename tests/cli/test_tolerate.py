@@ -19,14 +19,12 @@ def run(run_dsmc):
     return partial(run_dsmc, catch_exceptions=False)
 
 
-@pytest.mark.slow
 def test_the_manual_shows_the_output(run, monkeypatch):
     monkeypatch.chdir(ROOT)
     command, _, output = find_blocks("analyses", "console")[0].partition("\n")
     assert run(*shlex.split(command)[2:]).stdout.strip() == output.strip()
 
 
-@pytest.mark.slow
 def test_the_printed_pins_of_the_default_faults_are_met(run, spec):
     lines = run("tolerate", spec(BARE), "--pin").stdout.partition("\n\n")[2]
     assert "restart Store at most 1; lose at most 1; duplicate at most 1 }" in lines
@@ -54,7 +52,6 @@ def test_a_changed_tolerance_fails(run, spec):
     assert run("tolerate", path, "--up-to", "lose").exit_code == 0
 
 
-@pytest.mark.slow
 def test_json_pictures_and_page_from_workers(run, spec, tmp_path):
     page = tmp_path / "page.html"
     result = run("tolerate", spec(PINNED), "-j2", "--json", "--out", tmp_path, "--html", page)

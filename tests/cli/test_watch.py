@@ -18,7 +18,6 @@ from tests.support.processes import lives, until
 from tests.support.watching import STATUS, Watcher
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs process groups and /proc")
-slow = pytest.mark.slow
 
 WITHOUT_FORK = "import os; del os.fork"
 #: Leaves the events of the file system as the only way to notice a save.
@@ -71,7 +70,7 @@ def read_tree(folder):
     }
 
 
-@slow
+@pytest.mark.not_in_ci(but=["no fork"])
 @pytest.mark.parametrize("setup", ["", WITHOUT_FORK], ids=["fork", "no fork"])
 def test_each_result_equals_that_of_a_plain_check(tmp_path, spec, setup):
     voter = (ROOT / "specs/forgetful_voter.dsm").read_text()
@@ -87,7 +86,6 @@ def test_each_result_equals_that_of_a_plain_check(tmp_path, spec, setup):
         assert watcher.interrupt() == (code, "") == (1, "")
 
 
-@slow
 def test_json_gives_one_list_for_each_check(tmp_path, spec):
     with Watcher(tmp_path, spec, "--json") as watcher:
         first = watcher.read_check()
@@ -96,7 +94,6 @@ def test_json_gives_one_list_for_each_check(tmp_path, spec):
     assert [report["as_expected"] for (report,) in lists] == [False, True]
 
 
-@slow
 def test_every_way_of_saving_is_noticed(tmp_path, spec):
     elsewhere = tmp_path / "elsewhere" / "target.dsm"
     elsewhere.parent.mkdir()
@@ -132,7 +129,6 @@ def test_saves_with_the_same_time_and_size_differ(spec):
     assert inputs.list_changed() == [spec]
 
 
-@slow
 def test_the_watched_files_follow_the_models_and_imports(tmp_path, spec):
     models, limits = tmp_path / "models.dsm", tmp_path / "lib" / "limits.dsm"
     models.write_text('model first of "counter.dsm" { }\n')
@@ -154,7 +150,6 @@ def test_the_watched_files_follow_the_models_and_imports(tmp_path, spec):
         assert "] models.dsm changed" in watcher.read_until("changed")
 
 
-@slow
 def test_a_missing_file_is_checked_once_it_exists(tmp_path):
     with Watcher(tmp_path, "counter.dsm") as watcher:
         assert "watching for counter.dsm;" in watcher.read_check()
@@ -162,7 +157,6 @@ def test_a_missing_file_is_checked_once_it_exists(tmp_path):
         assert "violated in 2 steps" in watcher.read_check()
 
 
-@slow
 def test_a_local_file_that_replaces_a_standard_one_is_noticed(tmp_path, spec):
     spec.write_text(counter(9) + 'import "std/retry.dsm"\n')
     with Watcher(tmp_path, spec.name) as watcher:
@@ -172,7 +166,6 @@ def test_a_local_file_that_replaces_a_standard_one_is_noticed(tmp_path, spec):
         assert "local is violated" in watcher.read_check()
 
 
-@slow
 def test_it_survives_the_loss_of_the_file_and_its_folder(tmp_path):
     spec = tmp_path / "specs" / "counter.dsm"
     with Watcher(tmp_path, "specs/counter.dsm") as watcher:
@@ -184,7 +177,6 @@ def test_it_survives_the_loss_of_the_file_and_its_folder(tmp_path):
             shutil.rmtree(spec.parent)
 
 
-@slow
 def test_out_has_the_traces_of_the_latest_check_and_the_users_files(tmp_path, spec):
     folder = tmp_path / "out" / "counter"
     with Watcher(tmp_path, spec.name, "--out", "out") as watcher:
@@ -246,7 +238,7 @@ def read_command(process):
         return ""
 
 
-@slow
+@pytest.mark.not_in_ci(but=["no fork"])
 @pytest.mark.parametrize("setup", ["", WITHOUT_FORK], ids=["fork", "no fork"])
 def test_a_save_cancels_the_check_with_its_compiler(tmp_path, spec, compiling, setup):
     with compiling(setup) as watcher:
@@ -261,7 +253,6 @@ def test_a_save_cancels_the_check_with_its_compiler(tmp_path, spec, compiling, s
         assert list((tmp_path / "tmp").iterdir()) == []
 
 
-@slow
 def test_ctrl_c_ends_the_running_check(tmp_path, compiling):
     with compiling() as watcher:
         processes = list_check_processes(watcher, tmp_path)
@@ -271,7 +262,6 @@ def test_ctrl_c_ends_the_running_check(tmp_path, compiling):
         assert list((tmp_path / "tmp").iterdir()) == []
 
 
-@slow
 def test_the_check_dies_with_a_killed_watcher(tmp_path, compiling):
     with compiling() as watcher:
         processes = list_check_processes(watcher, tmp_path)
@@ -279,7 +269,6 @@ def test_the_check_dies_with_a_killed_watcher(tmp_path, compiling):
         until(lambda: not any(map(lives, processes)))
 
 
-@slow
 def test_the_check_dies_with_a_killed_watcher_without_the_help_of_the_kernel(tmp_path, spec):
     spec.write_text(ENDLESS)
     arguments = ("--engine", "python", "--no-reductions", "--threads", 1)
@@ -290,7 +279,6 @@ def test_the_check_dies_with_a_killed_watcher_without_the_help_of_the_kernel(tmp
         until(lambda: not any(map(lives, processes)))
 
 
-@slow
 def test_it_survives_a_check_that_the_system_kills(tmp_path, spec, compiling):
     with compiling() as watcher:
         list_check_processes(watcher, tmp_path)
@@ -303,7 +291,6 @@ def test_it_survives_a_check_that_the_system_kills(tmp_path, spec, compiling):
         assert watcher.interrupt() == (0, "")
 
 
-@slow
 def test_it_ends_when_nobody_reads_its_output(tmp_path, spec):
     reader, writer = os.pipe()
     os.close(reader)
@@ -313,7 +300,6 @@ def test_it_ends_when_nobody_reads_its_output(tmp_path, spec):
     assert done.returncode == 141
 
 
-@slow
 def test_a_forked_check_imports_nothing_and_starts_from_a_single_thread(tmp_path, spec):
     setup = """
 import os, sys, threading
@@ -335,7 +321,7 @@ sys.addaudithook(report)
     assert re.findall(r".*(?:import of|fork with).*", output) == []
 
 
-@slow
+@pytest.mark.not_in_ci("2G")
 @pytest.mark.parametrize(("limit", "is_loaded"), [("200M", False), ("2G", True)])
 def test_unused_code_does_not_count_towards_a_small_memory_limit(tmp_path, spec, limit, is_loaded):
     with Watcher(tmp_path, spec, "--max-memory", limit) as watcher:

@@ -20,7 +20,7 @@ from dsmc.search.temporal.api import check_temporal_in_python
 from dsmc.search.temporal.result import TemporalResult
 from dsmc.traces.replay import replay
 from tests.support import lassos
-from tests.support.common import ROOT, compile_once, system_of, thin_out
+from tests.support.common import ROOT, compile_once, system_of
 from tests.support.interrupts import interrupted
 from tests.support.liveness import (
     CORPUS,
@@ -42,6 +42,7 @@ def test_the_corpus_is_large() -> None:
     assert len(JOBS) >= 60
 
 
+@pytest.mark.not_in_ci(but=["bound", "each_is_served", "no_faults", "sent_again"])
 @pytest.mark.parametrize("job", JOBS)
 def test_is_as_expected(job: Job) -> None:
     assert not check(job, Options(engine="python")).surprises
@@ -54,12 +55,14 @@ def test_says_something_of_each_property(path: Path) -> None:
     assert named >= {p.name for _, p in list_temporal(compile_job(jobs[0]))}
 
 
+@pytest.mark.not_in_ci(but=["blocked_queue", "bound", "delivered", "sent_again", "timeouts"])
 @pytest.mark.parametrize("job", JOBS)
 def test_is_decided_alike_by_brute_force(job: Job) -> None:
     assert_agree(compile_once(job))
 
 
-@pytest.mark.parametrize("job", thin_out(JOBS, 2, start=1))
+@pytest.mark.not_in_ci(but=["bound_and_a_real_cycle", "delivered", "sent_again"])
+@pytest.mark.parametrize("job", JOBS)
 def test_is_decided_alike_without_fairness(job: Job) -> None:
     assert_agree(compile_once(job), fair=False)
 
@@ -138,7 +141,6 @@ def test_a_formula_and_its_opposite(text: str, fair: bool) -> None:
     assert Verdict.VIOLATED in (verdicts["ltl0"], verdicts["opposite"])
 
 
-@pytest.mark.slow
 @given(PLAIN, st.lists(st.tuples(NODES, FACTS), min_size=4, max_size=4))
 def test_random_protocols(protocol: Protocol, asked: list[tuple[str, str]]) -> None:
     """Crashes, losses and copies: what is owed there, and what is not."""
@@ -183,7 +185,7 @@ always eventually first { c[0] == 5 }
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("c")
 @pytest.mark.parametrize("engine", ["python", "c"])
 def test_the_time_is_for_formulas_of_any_shape(spec: Callable[[str], Path], engine: str) -> None:
     """There are 100,000 states, and the automaton makes them more. It is said what was asked for."""

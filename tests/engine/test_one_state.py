@@ -23,7 +23,7 @@ from dsmc.engine.simulate import Plan, simulate
 from dsmc.released.native_search import explore as in_c
 from dsmc.released.search import Explored, explore
 from dsmc.search.native.simulation import simulate as walk_in_c
-from tests.support.common import ROOT, if_many, system_of
+from tests.support.common import ROOT, system_of
 from tests.support.processes import heed_interrupts, holds, until, worked
 
 #: Of 40 bits, every one may be set: nobody sees the end of it.
@@ -49,6 +49,7 @@ def engine(request: pytest.FixtureRequest) -> Search:
     return ENGINES[request.param]
 
 
+@pytest.mark.not_in_ci("memory-step", "seconds")
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
 @pytest.mark.parametrize(
     "limits",
@@ -68,6 +69,7 @@ def test_limits(engine: Search, text: str, limits: dict[str, Any]) -> None:
     assert time.process_time() - began < 60
 
 
+@pytest.mark.not_in_ci("c-step", "python-initial")
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
 @pytest.mark.parametrize("walk", [simulate, walk_in_c], ids=["python", "c"])
 def test_random_runs(walk: Callable[..., Any], text: str) -> None:
@@ -76,8 +78,9 @@ def test_random_runs(walk: Callable[..., Any], text: str) -> None:
     assert (found.runs, found.steps, found.stopped) == (0, 0, "the limit of 0.5 seconds")
 
 
+@pytest.mark.not_in_ci(but=["c-15-initial", "python-2-step"])
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
-@pytest.mark.parametrize("by", [signal.SIGINT, *if_many(signal.SIGTERM)])
+@pytest.mark.parametrize("by", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.parametrize("engine_", ["python", "c"])
 def test_interrupted(tmp_path: Path, text: str, by: signal.Signals, engine_: str) -> None:
     process = _check(tmp_path, text, "--engine", engine_)
@@ -89,8 +92,9 @@ def test_interrupted(tmp_path: Path, text: str, by: signal.Signals, engine_: str
     assert "unknown (interrupted)" in out
 
 
+@pytest.mark.not_in_ci("step")
 @pytest.mark.parametrize(
-    "text", [pytest.param(INITIAL, id="initial"), *if_many(pytest.param(STEP, id="step"))]
+    "text", [pytest.param(INITIAL, id="initial"), pytest.param(STEP, id="step")]
 )
 def test_no_memory(tmp_path: Path, text: str) -> None:
     """What the system refuses ends the search as a limit does."""
@@ -121,11 +125,12 @@ LIVE = (
 )
 
 
+@pytest.mark.not_in_ci("auto-states-step", "auto-time", "c-states-step", "c-time", "time-step")
 @pytest.mark.parametrize("text", [INITIAL, STEP], ids=["initial", "step"])
 @pytest.mark.parametrize(
     "limits", [Limits(states=30_000), Limits(seconds=1.0)], ids=["states", "time"]
 )
-@pytest.mark.parametrize("engine_", ["python", *if_many("c"), "auto"])
+@pytest.mark.parametrize("engine_", ["python", "c", "auto"])
 def test_whole_runs(tmp_path: Path, text: str, limits: Limits, engine_: str) -> None:
     """Of what was not seen nothing is said, and nothing is said to be vacuous."""
     path = tmp_path / "many.dsm"
@@ -172,6 +177,7 @@ invariant ever { true or bits[0] }
 """.replace("SET", SET.replace("for", "\n for", 1))
 
 
+@pytest.mark.not_in_ci("memory")
 @pytest.mark.parametrize("limit", ["time", "memory"])
 @pytest.mark.usefixtures("second_worker")
 def test_a_state_of_another_worker(limit: str) -> None:

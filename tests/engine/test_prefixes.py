@@ -27,7 +27,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.search.temporal.api import check_temporal_in_python
 from dsmc.search.temporal.native_builder import GraphBuilder
-from tests.support.common import compile_once, system_of, thin_out
+from tests.support.common import compile_once, system_of
 from tests.support.liveness import JOBS, live_specs
 from tests.support.liveness_c import assert_c_agrees, check_in_c, in_c
 
@@ -58,12 +58,12 @@ def assert_same(system: System) -> None:
     assert found == verdicts(system)
 
 
-@pytest.mark.parametrize("job", thin_out(JOBS, 2))
+@pytest.mark.not_in_ci(but=["blocked_queue", "bound", "delivered", "sent_again"])
+@pytest.mark.parametrize("job", JOBS)
 def test_corpus(job: Job) -> None:
     assert_same(compile_once(job))
 
 
-@pytest.mark.slow
 @given(live_specs())
 def test_random_systems(text: str) -> None:
     assert_same(system_of(text))
@@ -106,7 +106,6 @@ def test_a_limit_is_not_reported_as_a_graph_without_steps(has_time, monkeypatch)
     assert re.fullmatch(expected if has_time else "", checked.note)
 
 
-@pytest.mark.slow
 def test_many_initial_states() -> None:
     """The first of them show nothing; others do."""
     system = system_of(

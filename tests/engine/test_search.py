@@ -15,7 +15,7 @@ import pytest
 
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.engine.outcome import Limits, Verdict
-from tests.support.common import ROOT, size, thin_out, words
+from tests.support.common import ROOT, size, words
 from tests.support.processes import heed_interrupts, until, worked
 from tests.support.specs import GROWING
 
@@ -47,6 +47,7 @@ def dsmc(*args: str | Path, **env: str) -> subprocess.Popen[str]:
 # ---------------------------------------------------------------- limits
 
 
+@pytest.mark.not_in_ci(but=["the limit of 1 MiB of memory"])
 @pytest.mark.parametrize(
     ("limits", "why"),
     [
@@ -88,6 +89,7 @@ def test_a_limit_that_is_not_met(checked: Checked) -> None:
     assert words(report)["in_range"] == "holds"
 
 
+@pytest.mark.not_in_ci("states=1000", "time=0.2")
 @pytest.mark.parametrize("limit", ["--max-states=1000", "--max-time=0.2", "--max-memory=1M"])
 def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     """3, and what was covered."""
@@ -100,7 +102,6 @@ def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     assert err == ""
 
 
-@pytest.mark.slow
 def test_control_c(spec: Callable[[str], Path]) -> None:
     """What is known so far is printed. There are a billion states, and none is left out."""
     process = dsmc("check", spec(ODOMETER.replace("N = 7", "N = 9")), "--no-reductions")
@@ -182,6 +183,7 @@ invariant fine { not A.1.heard or B.1.said }
 """
 
 
+@pytest.mark.not_in_ci(but=["lose Ask at most 3", "lose at most 1"])
 @pytest.mark.parametrize(
     ("faults", "told"),
     [
@@ -416,10 +418,8 @@ def test_a_range_error_hides_what_comes_after(checked: Checked) -> None:
 # ---------------------------------------------------------------- the same every time
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "model", thin_out(["two_phase_commit.dsm", "wal.dsm", "partition_handler.dsm"], 3)
-)
+@pytest.mark.not_in_ci("partition_handler.dsm", "wal.dsm")
+@pytest.mark.parametrize("model", ["two_phase_commit.dsm", "wal.dsm", "partition_handler.dsm"])
 def test_same_output(model: str) -> None:
     """Byte for byte, whatever the hash seed; but for the times."""
     path = ROOT / "models" / model

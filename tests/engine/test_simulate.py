@@ -85,6 +85,7 @@ role B { process { lock right { lock left { skip } } } }
     assert verdicts["no_deadlock"] == "violated"
 
 
+@pytest.mark.not_in_ci("swarm", "uniform")
 @pytest.mark.parametrize("scheduler", SCHEDULERS)
 def test_the_same_seed_gives_the_same_answer(scheduler: str) -> None:
     def told(seed: int) -> tuple[str, str]:

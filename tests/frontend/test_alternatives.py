@@ -112,6 +112,7 @@ MEMBERS = [f"m{number}" for number in range(MAX_COMBINATIONS)]
 MANY = " | ".join(MEMBERS)
 
 
+@pytest.mark.not_in_ci(but=["nested", "unreachable"])
 @pytest.mark.parametrize(
     ("of", "arms", "problems"),
     [
@@ -140,6 +141,7 @@ role S[2] {{
 """
 
 
+@pytest.mark.not_in_ci(but=["for a in acks", "synchronous"])
 @pytest.mark.parametrize(
     ("option", "code"),
     [
@@ -199,7 +201,6 @@ def test_patterns_in_properties_and_scenarios(checked):
     ]  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", PROVERS)
 def test_every_engine_binds_a_wide_value(spec, engine):
     text = """enum Change { credit(n: 0..40), debit(n: 0..50), hold }

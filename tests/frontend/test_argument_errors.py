@@ -5,8 +5,6 @@ import pytest
 from dsmc import Mistakes
 from tests.support.component_uses import write_use
 
-pytestmark = pytest.mark.slow
-
 OWN = "component C<K> { var m: map<K, bool>; shared var n: map<K, bool> }\n"
 STORES = """import "std/store.dsm"
 use a: Store%s
@@ -56,6 +54,7 @@ def test_a_wrong_type_is_one_error(errors, component, right, wrong, place):
     assert error.span.text == place
 
 
+@pytest.mark.not_in_ci("assumption", "both", "second", "two arguments")
 @pytest.mark.parametrize(
     ("text", "places"),
     [

@@ -9,29 +9,26 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.ir.print import print_system
 from tests.support.agreement import assert_agree, assert_c_agrees, by_reference
 from tests.support.assumptions import CASES, count_states
-from tests.support.common import is_many_profile, system_of, words
+from tests.support.common import system_of, words
 from tests.support.manual import read_page
 from tests.support.reduced import EAGER, assert_same_answers
 
 pytestmark = pytest.mark.verdicts
 
-SAMPLE = (
-    list(CASES)
-    if is_many_profile()
-    else ["unordered delay", "fifo drift", "equal values", "cascade"]
-)
 
-
+@pytest.mark.not_in_ci(but=["late start, lose", "one node", "unordered corrupt"])
 @pytest.mark.parametrize("name", CASES)
 def test_lowering_agrees_with_the_oracles(name):
     assert assert_agree(system_of(CASES[name].text)).states == count_states(CASES[name])
 
 
-@pytest.mark.parametrize("name", SAMPLE)
+@pytest.mark.not_in_ci(but=["equal values", "late start, pause", "unordered delay"])
+@pytest.mark.parametrize("name", CASES)
 def test_c_engine_agrees(name):
     assert_c_agrees(system_of(CASES[name].text))
 
 
+@pytest.mark.not_in_ci(but=["eventually perfect", "fifo duplicate", "late start, lose"])
 @pytest.mark.parametrize("name", CASES)
 def test_reductions_agree(name):
     assert_same_answers(system_of(CASES[name].text), EAGER)

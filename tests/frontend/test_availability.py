@@ -123,7 +123,7 @@ def decide(form, script, fault, start):
     return all(is_available(form, script, fault, faulty) for faulty in runs)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("transactions")
 @pytest.mark.parametrize("kind", CODE)
 def test_each_form_agrees_with_its_definition(spec, kind):
     rng, seen = random.Random(0), set()
@@ -139,8 +139,7 @@ def test_each_form_agrees_with_its_definition(spec, kind):
     assert len(seen) == 2 * len(AVAILABILITY_FORMS)
 
 
-@pytest.mark.required
-@pytest.mark.parametrize("engine", ["python", pytest.param("c", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize("kind", CODE)
 def test_a_second_request_is_a_range_error(spec, kind, engine):
     text = write_spec(kind, [["begin"], ["begin"], ["end"]], FAULTS[0], 0)
@@ -159,7 +158,6 @@ guarantee available(reg)
     assert outcome.agrees, str(outcome)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("outcome", "verdict"),
     [
@@ -217,6 +215,7 @@ REPLICAS = {
 }
 
 
+@pytest.mark.not_in_ci(but=["gossip by an action"])
 @pytest.mark.parametrize("design", REPLICAS)
 def test_replicas_are_available_if_updates_need_no_other_node(checked, design):
     code, verdict = REPLICAS[design]
@@ -239,7 +238,7 @@ def test_replicas_are_available_if_updates_need_no_other_node(checked, design):
 UPDATES = {"apply": "c.apply(0)", "ask": "send Ask to Site.2", "tell": "send Tell to Site.2"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("partition at most 1 heals")
 @pytest.mark.parametrize("fault", ["", "partition at most 1", "partition at most 1 heals"])
 def test_replicas_agree_with_the_definition(checked, fault):
     """A send before the first update is a request, and any later update at its node answers it."""
@@ -272,6 +271,7 @@ BROADCASTS = [
 ]
 
 
+@pytest.mark.not_in_ci(but=["b.send(1, to: Peer)"])
 @pytest.mark.parametrize("first", BROADCASTS, ids=lambda event: event[0])
 def test_a_sender_delivers_its_own_messages(checked, first):
     for second in BROADCASTS:
@@ -328,7 +328,6 @@ def write_peers(bystander):
     return f"{MESSAGES}history h: register<0..1>\n{peers}\nrole Z {{ {code} }}\n"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("bystander", BYSTANDERS)
 def test_a_bystander_is_not_counted_in_a_majority(run_dsmc, spec, bystander):
     path = spec(write_peers(bystander) + "guarantee available(h, majority)")

@@ -33,19 +33,17 @@ def write_counter(caller, read):
     return DATABASE + CALLERS[caller].replace("BODY", body) + "\nquiescent both { db.rows[0] == 2 }"
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["process"])
 @pytest.mark.parametrize("caller", CALLERS)
 def test_transactions_interleave_whatever_code_runs_them(checked, caller):
     assert list_failed(checked(write_counter(caller, "read"))) == ["both"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("caller", ["call"])
 def test_for_update_prevents_the_lost_update(checked, caller):
     assert not list_failed(checked(write_counter(caller, "read_for_update")))
 
 
-@pytest.mark.slow
 def test_an_action_need_not_run_and_a_crash_rolls_back(checked):
     text = """role R[2] {
       action move(v in 1..2) when self == R.1 { db.begin(); db.write(0, v); db.write(1, v); db.commit() }
@@ -58,7 +56,6 @@ def test_an_action_need_not_run_and_a_crash_rolls_back(checked):
     assert list_failed(checked(DATABASE + text, "crash R.1")) == ["moved"]
 
 
-@pytest.mark.slow
 def test_unique_keys_shared_locks_and_skipped_locks(checked):
     text = """role R[2] {
       var won: bool = false
@@ -80,14 +77,12 @@ def test_unique_keys_shared_locks_and_skipped_locks(checked):
     assert not list_failed(checked(DATABASE + text))
 
 
-@pytest.mark.slow
 def test_misuse_is_reported_at_the_line_of_the_call(checked):
     report = checked(DATABASE + "role R { process {\ndb.begin()\ndb.begin()\n} }")
     assert list_failed(report) == ["assert_line_6"]
     assert "needs the last transaction to commit" in str(report.result("assert_line_6").trace)
 
 
-@pytest.mark.slow
 def test_traces_omit_the_conditions_and_temporaries_of_a_component(checked):
     text = """import "std/queue.dsm"
     use q: Queue<W, bool>
@@ -105,7 +100,7 @@ def test_traces_omit_the_conditions_and_temporaries_of_a_component(checked):
     assert all("in open" not in trace.render(form) for form in ("text", "svg"))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("serializable")
 @pytest.mark.parametrize(
     ("level", "failed"), [("serializable", []), ("read_committed", ["serial"])]
 )
@@ -127,7 +122,6 @@ def test_only_serializable_transactions_are_protected_from_each_other(checked, l
     assert list_failed(checked(DATABASE + text)) == failed
 
 
-@pytest.mark.slow
 def test_a_response_with_fields_is_not_taken_for_a_message(spec):
     text = """import "std/rpc.dsm"
     enum Answer { ok(v: bool), refused }
@@ -243,7 +237,6 @@ def test_a_hidden_operation_is_one_step_at_the_line_of_its_call(checked):
         assert "turns" not in trace.render(form)
 
 
-@pytest.mark.slow
 def test_coverage_ignores_hidden_code(spec):
     text = """import "std/rpc.dsm"
     use rpc: RemoteCall<C, S, bool, bool>

@@ -40,6 +40,7 @@ quiescent something { Reader.1.believed != none }
 """
 
 
+@pytest.mark.not_in_ci("byzantine Source at most 1", "holds-unordered", "violated-fifo")
 @pytest.mark.parametrize("network", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("faults", "right", "something"),
@@ -76,7 +77,7 @@ def test_it_may_never_have_sent_anything(checked: Checked, network: str) -> None
     assert len([n for step in something.trace.steps for n in step.dropped]) == 2
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("Source.2")
 @pytest.mark.parametrize(
     ("cut_off", "spoken"), [("Source.2", "possible"), ("Liar.1", "impossible")]
 )
@@ -147,7 +148,7 @@ faults { byzantine Client at most 1 forging }
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("reductions1")
 @pytest.mark.parametrize("reductions", [Reductions(), at_once(Reductions())])
 def test_where_messages_grow_for_ever(spec: Callable[[str], Path], reductions: Reductions) -> None:
     """What is open once one property is violated is still decided."""
@@ -236,7 +237,7 @@ def test_a_node_that_starts_correct_stays_so(checked, flags, verdict):
     assert found == {"skipped": verdict, "finishes": verdict, "two": "reachable", "one": "holds"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["replaying from start"])
 @pytest.mark.parametrize("flags", ["from start", "replaying", "replaying from start"])
 def test_the_independent_semantics_has_as_many_states(flags):
     compared = 0

@@ -58,6 +58,7 @@ def list_assumptions(report):
     return "; ".join(text for _, text in report.configuration.assumptions)
 
 
+@pytest.mark.not_in_ci(but=["START_AT_END"])
 @pytest.mark.parametrize("name", OPTIONS)
 @pytest.mark.parametrize(("value", "verdict"), [("false", "holds"), ("true", "violated")])
 def test_an_option_of_a_topic_replaces_its_assumption(name, value, verdict, checked):
@@ -109,7 +110,6 @@ def test_a_group_that_has_committed_does_not_start_at_the_end(checked):
     assert words(checked(text))["safe"] == "holds"
 
 
-@pytest.mark.required
 def test_a_consumer_that_throws_runs_revoked_for_each_partition_and_joins_again(checked):
     found = words(checked(THROWER))
     assert (found["both_revoked"], found["in_time"], found["resumed"]) == (
@@ -119,7 +119,7 @@ def test_a_consumer_that_throws_runs_revoked_for_each_partition_and_joins_again(
     )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["START_AT_END"])
 @pytest.mark.parametrize("name", [*OPTIONS, "revoked"])
 def test_the_reference_interpreter_agrees(name):
     with open_text(write_option(name, "true") if name in OPTIONS else THROWER) as sample:
@@ -166,7 +166,6 @@ AFTER_THE_FETCH = (
 )
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("constants", "producer", "verdict"),
     [

@@ -60,6 +60,7 @@ invariant applied_once { Worker.1.applied <= 2 }
 """
 
 
+@pytest.mark.not_in_ci(but=["duplicate Metric", "violated2"])
 @pytest.mark.parametrize(
     ("faults", "violated"),
     [
@@ -145,6 +146,7 @@ def test_a_report_names_the_failures_that_a_run_uses(checked):
     )
 
 
+@pytest.mark.not_in_ci("duplicate-True", "fail work-False", "lose-False")
 @pytest.mark.parametrize(
     ("faults", "is_answered"),
     [
@@ -175,6 +177,7 @@ def test_a_loop_of_calls_is_pointed_to_the_right_form(checked):
     assert "call_until_answered" in result.trace.render("text")
 
 
+@pytest.mark.not_in_ci(but=["atomic { move() }"])
 @pytest.mark.parametrize("threads", ["", "[1]"])
 @pytest.mark.parametrize(
     ("body", "violated"),
@@ -191,7 +194,7 @@ def test_a_handler_is_cancelled_between_statements(checked, threads, body, viola
     assert list_violated(checked(text)) == violated
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["db.begin();"])
 @pytest.mark.parametrize(
     ("begin", "commit", "violated"), [("", "", {"kept"}), ("db.begin();", "db.commit();", set())]
 )
@@ -221,7 +224,6 @@ def test_a_topic_replays_from_the_committed_offset(checked):
     }
 
 
-@pytest.mark.slow
 def test_a_commit_in_revoked_may_succeed_or_be_too_late(checked):
     text = """import "std/topic.dsm"
         use events: Topic<Worker, bool> { const COMMIT = events.manual }
@@ -237,7 +239,6 @@ def test_a_commit_in_revoked_may_succeed_or_be_too_late(checked):
     assert list_violated(checked(text)) == {"never_accepted", "never_refused"}
 
 
-@pytest.mark.slow
 def test_a_consumer_that_throws_also_gives_up_a_partition_that_it_has_lost(checked):
     text = """import "std/topic.dsm"
         use events: Topic<Worker, 1..2>
@@ -254,7 +255,6 @@ def test_a_topic_rejects_concurrent_deliveries(checked):
     assert "assert_line_2" in list_violated(checked(REPLAY.replace("on events", "on[2] events")))
 
 
-@pytest.mark.slow
 def test_each_group_reads_every_partition(checked):
     text = """import "std/topic.dsm"
         use events: Topic<Worker, 0..1> { const GROUPS = 2; const PARTITIONS = 2; const REBALANCES = 0 }
@@ -269,7 +269,6 @@ def test_each_group_reads_every_partition(checked):
     assert not list_violated(checked(text))
 
 
-@pytest.mark.slow
 def test_a_consumer_that_lost_its_partition_works_but_cannot_commit(checked):
     text = """import "std/topic.dsm"
         use events: Topic<Worker, bool> { const COMMIT = events.manual }
@@ -321,7 +320,7 @@ def test_mistakes_in_a_component(checked, member, code):
     assert [one.code for one in caught.value.diagnostics] == [code]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("queue", "retries", "topic")
 @pytest.mark.parametrize(
     "text",
     [

@@ -73,7 +73,6 @@ def assert_reference_agrees(text):
     assert outcome.agrees, outcome
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     "code",
     [
@@ -142,7 +141,7 @@ def test_a_fault_that_cannot_take_effect_is_rejected(checked, code, error):
     assert [one.code for one in raised.value.diagnostics] == [error]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["Topic-thread"])
 @pytest.mark.parametrize("case", CASES)
 def test_the_reference_agrees_on_the_faults_of_standard_components(case):
     with open_subject(Spec(case, CASES[case][1] + PROPERTIES)) as subject:
@@ -150,8 +149,6 @@ def test_the_reference_agrees_on_the_faults_of_standard_components(case):
         assert_reference_agrees(set_budget(subject.text, use, 1))
 
 
-@pytest.mark.required
-@pytest.mark.slow
 def test_a_quorum_can_be_interrupted_after_its_first_message(checked):
     verdicts = words(checked(WAITS + QUORUM))
     assert (verdicts["midway"], verdicts["labelled"]) == ("reachable", "reachable")
@@ -173,13 +170,11 @@ def test_an_interrupted_quorum_starts_again(checked):
     assert_reference_agrees(text)
 
 
-@pytest.mark.slow
 def test_a_statement_that_can_be_cancelled_keeps_its_label_while_it_waits(checked):
     assert words(checked(WAITS + LOCKED))["leaves"] == "violated"
     assert_reference_agrees(WAITS + LOCKED)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("items", "fault", "claim", "verdict"),
     [
@@ -206,7 +201,6 @@ def test_duplicates_of_a_queue(checked, items, fault, claim, verdict):
         assert_reference_agrees(text)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("call", ["call_and_wait", "call_until_answered"])
 def test_only_the_server_that_was_called_can_answer(checked, call):
     report = checked(f"""import "std/rpc.dsm"

@@ -78,7 +78,7 @@ def count(system):
     [
         "",
         "lose {}Data at most 1; partition at most 1",
-        pytest.param("restart Peer at most 1", marks=pytest.mark.slow),
+        "restart Peer at most 1",
     ],
 )
 def test_the_state_count_is_that_of_the_pasted_code(faults):
@@ -251,7 +251,7 @@ def compile_both(text):
     return [compile_job(load_draft(path, texts)[1][0]) for path in texts]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["2", "5"])
 @pytest.mark.parametrize("seed", range(300 if is_many_profile() else 8))
 def test_a_named_import_changes_only_names(seed):
     spec = generate(seed)

@@ -75,6 +75,12 @@ def write_holder(mode, wait):
     return HEADER % mode + HOLDER % wait
 
 
+@pytest.mark.not_in_ci(
+    but=[
+        "exists m in Mode: m == MODE and m != plain",
+        "if writing then false else waits(MODE)-rest({0})",
+    ]
+)
 @pytest.mark.parametrize("wait", WAITS)
 @pytest.mark.parametrize("condition", [*CONSTANT, *MIXED])
 def test_a_wait_that_constants_turn_off_makes_no_thread_punctual(checked, condition, wait):
@@ -83,6 +89,7 @@ def test_a_wait_that_constants_turn_off_makes_no_thread_punctual(checked, condit
     assert_interpreter_agrees(text)
 
 
+@pytest.mark.not_in_ci(but=["depth(if MODE == plain then 0 else 2) > 1", "m == MODE and waits"])
 @pytest.mark.parametrize("condition", [*CONSTANT, *MIXED])
 def test_a_wait_that_constants_turn_on_makes_its_thread_punctual(checked, condition):
     text = write_holder("backoff", WAITS[0].format(condition))
@@ -112,6 +119,9 @@ def test_a_wait_counts_if_a_fault_or_one_of_many_values_may_lead_to_it(checked, 
     assert_interpreter_agrees(text)
 
 
+@pytest.mark.not_in_ci(
+    but=["depth(if MODE == plain then 0 else 2) > 1", "exists m in Mode: m == MODE and m != plain"]
+)
 @pytest.mark.parametrize(
     "form", ["if {} {{ await false }}", "while {} {{ await false }}", "let c = {}; await not c"]
 )

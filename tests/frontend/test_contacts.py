@@ -73,7 +73,6 @@ def list_unpartitioned(path):
     return evaluate_configuration(*load(path)).unpartitioned
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spelling", SEVERAL)
 def test_a_client_that_needs_both_replicas_is_unavailable(spec, spelling):
     path = spec(STORE.replace("CODE", SEVERAL[spelling]))
@@ -97,7 +96,6 @@ COMPONENTS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("component", COMPONENTS)
 @pytest.mark.parametrize(
     ("code", "expected"), [(ONE["two operations"], ("Client",)), (SEVERAL["in turn"], ())]
@@ -110,7 +108,6 @@ def test_requests_are_followed_through_components(spec, component, code, expecte
     assert list_unpartitioned(spec(text)) == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "expected"),
     [("partition", "kv"), ("partition {1} | {2}", "App.3, kv"), ("partition at most 0", None)],
@@ -124,7 +121,6 @@ def test_the_report_names_what_both_sides_reach(spec, fault, expected):
     assert lines.get("both sides of a partition reach") == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("spelling", "states"), [("a variable", 33), ("in turn", 24)])
 def test_a_count_of_release_0_8_is_still_accepted(spec, spelling, states):
     text = STORE.replace("CODE", SEVERAL[spelling]).replace("available(h)", "linearizable(h)")

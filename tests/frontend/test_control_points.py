@@ -95,7 +95,6 @@ def test_a_scenario_step_starts_at_any_of_its_labels(checked, code, faults):
     assert words(checked(text, faults))["never"] == "violated"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("faults", [None, "fail call", "fail call; lose reply of call"])
 def test_a_fault_hides_no_label(checked, faults):
     text = """var x: 0..2 = 0

@@ -155,8 +155,6 @@ READ_PAIRS = [
 ]
 
 
-@pytest.mark.required
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize(("of", "one", "other", "cited"), READ_PAIRS)
 def test_every_reading_operation_is_compared(spec, engine, of, one, other, cited) -> None:
@@ -167,7 +165,6 @@ def test_every_reading_operation_is_compared(spec, engine, of, one, other, cited
         assert (result.verdict, result.vacuity) == (Verdict.HOLDS, None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pair", READ_PAIRS)
 def test_the_reference_interpreter_compares_the_same_reads(pair) -> None:
     with open_text(TWO_READERS % pair[:3]) as sample:

@@ -53,7 +53,6 @@ OPENINGS = [
 ]
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(("code", "is_lost"), OPENINGS)
 def test_a_crash_before_the_first_statement_of_start_precedes_the_step(checked, code, is_lost):
     procedures = """proc greet(peer: B) { send Hello to peer }
@@ -80,7 +79,6 @@ def test_a_restart_is_interrupted_before_its_first_effect(checked):
     assert words(checked(text, "restart R at most 2"))["recovers"] == "violated"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("code", "kept"),
     [
@@ -121,7 +119,6 @@ def test_a_crash_after_the_last_effect_can_be_observed(checked, prop, verdict):
     assert words(checked(text, "crash R at most 1"))["p"] == verdict
 
 
-@pytest.mark.required
 def test_a_receiver_crashes_between_two_synchronous_messages(checked):
     text = """network synchronous
     message M

@@ -95,7 +95,6 @@ def verdicts(system: System) -> dict[str, Verdict | bool]:
     }
 
 
-@pytest.mark.slow
 @given(nodes())
 def test_fewer_places_than_all(text: str) -> None:
     few = verdicts(system_of(text))

@@ -11,12 +11,10 @@ from dsmc.checker.api import compile_job
 from dsmc.frontend.compile import warnings
 from dsmc.frontend.syntax import ast
 from dsmc.reports.acid import describe_acid
-from tests.support.common import if_many, words
+from tests.support.common import words
 from tests.support.laws.sentences.reading import confirm_sentences
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample
-
-pytestmark = pytest.mark.slow
 
 TABLE = """import "std/database.dsm"
 use db: Database<0..2, 0..2>
@@ -112,6 +110,7 @@ CASES = {
 }
 
 
+@pytest.mark.not_in_ci(but=["insert skipped after a read", "row deleted during a wait"])
 @pytest.mark.parametrize("name", CASES)
 def test_verdict_and_headline(spec, name):
     text, headline = CASES[name]
@@ -125,9 +124,10 @@ def test_verdict_and_headline(spec, name):
         assert [str(one) for one in confirm_sentences(job, trace) if one.differences] == []
 
 
+@pytest.mark.not_in_ci("joined tables", "late write")
 @pytest.mark.parametrize(
     "name",
-    ["phantom", *if_many("joined tables"), "locking read", "late write"],
+    ["phantom", "joined tables", "locking read", "late write"],
 )
 def test_the_reference_interpreter_agrees(spec, name):
     outcome = compare(Sample(spec(CASES[name][0])))
@@ -173,6 +173,7 @@ def test_a_guarantee_does_not_hide_endless_polling(checked):
     assert words(checked(text))["no_deadlock"] == without["no_deadlock"]
 
 
+@pytest.mark.not_in_ci("read_for_update")
 @pytest.mark.parametrize(("read", "verdict"), [("read", "violated"), ("read_for_update", "holds")])
 def test_real_amounts(checked, read, verdict):
     text = f"""import "std/database.dsm"

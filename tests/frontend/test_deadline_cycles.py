@@ -71,6 +71,7 @@ def test_a_cycle_is_a_violation(checked, text):
     assert_agrees_with_reference(text)
 
 
+@pytest.mark.not_in_ci(but=["text2", "text4"])
 @pytest.mark.parametrize(("text", "verdict"), NO_CYCLES)
 def test_other_deadlines_keep_their_states(spec, text, verdict):
     (job,) = load(spec(text))
@@ -95,6 +96,7 @@ def test_an_expected_count_stays_met_where_watching_adds_states(spec):
     assert not report.surprises
 
 
+@pytest.mark.not_in_ci(but=["2", "4", "8", "10"])
 @pytest.mark.parametrize("seed", range(12))
 def test_generated_cycles(seed):
     assert_agrees_with_reference(write_deadline_cycles(Random(seed)))
@@ -114,14 +116,15 @@ role Holder {
 invariant covered { Holder.lease > 0 or Holder.renewed }"""
 
 
+@pytest.mark.not_in_ci(but=["engine python"])
 @pytest.mark.parametrize(
     "command",
     [
         "check -p covered",
         "check --always-reduce",
         "simulate --runs 100 --engine python",
-        pytest.param("check -D SECOND=1000000", marks=pytest.mark.slow),
-        pytest.param("prove", marks=pytest.mark.slow),
+        "check -D SECOND=1000000",
+        "prove",
     ],
 )
 def test_a_reply_that_could_end_the_cycle_does_not_hide_it(run_dsmc, spec, command):

@@ -49,7 +49,6 @@ def test_the_anomaly_can_follow_a_crash(checked):
     assert len(trace.anomaly.dependencies) == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", [SERVED, BROKEN], ids=["correct", "broken"])
 def test_the_engines_agree_with_the_oracle(text):
     assert_agree(system_of(text))

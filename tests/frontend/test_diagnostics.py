@@ -455,7 +455,6 @@ def test_a_file_that_imports_itself(spec: Write) -> None:
     assert (problem.code, problem.span.text) == ("D703", '"spec.dsm"')
 
 
-@pytest.mark.slow
 def test_deep_nesting_is_a_mistake_not_a_crash(spec: Write) -> None:
     (problem,) = found(spec(f"var x: 0..3 = {'(' * 50000}0{')' * 50000}"))
     assert problem.code == "D104"

@@ -18,7 +18,7 @@ from dsmc.frontend.typecheck.traffic import inside
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.traces.render.json import as_data
 from dsmc.traces.render.text import render
-from tests.support.common import if_many, system_of, words
+from tests.support.common import system_of, words
 from tests.support.generator import generate, load_text
 
 HEAD = "event a\nevent b\nevent c(n: 0..2)\nmessage M(v: 0..2)\n"
@@ -82,8 +82,8 @@ def emit_everywhere(text):
     return f"{text}\nevent seen(by: Node)\n"
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", [*if_many(0), *range(1, 6)])
+@pytest.mark.not_in_ci("0", "1", "4")
+@pytest.mark.parametrize("seed", range(6))
 def test_emits_change_no_count_verdict_or_reduction(seed):
     def summarise(text, reductions):
         options = Options(

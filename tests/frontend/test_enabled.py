@@ -83,6 +83,7 @@ def compare(system, probes, limit=150):
     return answers
 
 
+@pytest.mark.not_in_ci(but=["early return", "loop over a sequence-pause R at most 1"])
 @pytest.mark.parametrize("faults", ["", "restart R at most 1", "pause R at most 1"])
 @pytest.mark.parametrize("name", BODIES)
 def test_it_is_true_where_the_action_has_a_successor(name, faults):
@@ -99,7 +100,6 @@ def test_it_is_true_where_the_action_has_a_successor(name, faults):
     assert compare(system_of(text), probes, 60) == {False, True}
 
 
-@pytest.mark.slow
 def test_generated_actions():
     answers = set()
     for seed in range(600 if is_many_profile() else 25):
@@ -119,7 +119,6 @@ def test_generated_actions():
     assert answers == {False, True}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["branches", "counting loop", "synchronous send"])
 def test_engines_and_reductions_agree(name):
     text = HOST.format(body=BODIES[name], faults="crash R at most 1")
@@ -213,6 +212,7 @@ role R[2] {
 TARGETS = {Takes.ROLE: "R", Takes.LABEL: "asking", Takes.CONSTANT: "N in 1..2", Takes.CODE: "call"}
 
 
+@pytest.mark.not_in_ci(but=["lose reply of", "omit receive"])
 @pytest.mark.parametrize("name", FAULTS)
 def test_every_step_was_enabled_unless_it_ignored_its_guard(checked, name):
     clause = f"{name} {TARGETS.get(FAULTS[name].takes, '')} {'over 0' * (name == 'cascade')}"

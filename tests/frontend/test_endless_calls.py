@@ -3,7 +3,6 @@
 import pytest
 
 from dsmc.checker.api import check, load
-from tests.support.common import thin_out
 from tests.support.meaning.compare import compare
 from tests.support.meaning.lowered import Lowered
 from tests.support.meaning.outcome import compare_graphs
@@ -27,8 +26,8 @@ def erase_numbers(valuation):
     return frozenset(kept - {("network", network)} | {("network", tuple(sorted(letters)))})
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("form", "faults"), thin_out(CASES, 2))
+@pytest.mark.not_in_ci(but=["plain", "until answered-lose"])
+@pytest.mark.parametrize(("form", "faults"), CASES)
 def test_reused_numbers_give_the_runs_of_fresh_ones(form, faults):
     graphs = {}
     for endless in ("false", "true"):
@@ -37,11 +36,9 @@ def test_reused_numbers_give_the_runs_of_fresh_ones(form, faults):
     assert list(compare_graphs(graphs)) == []
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["plain"])
 @pytest.mark.parametrize("faults", ["", "restart Client at most 1"])
-@pytest.mark.parametrize(
-    "form", thin_out([form for form in FORMS if "TIMEOUT" not in FORMS[form][0]], 2)
-)
+@pytest.mark.parametrize("form", [form for form in FORMS if "TIMEOUT" not in FORMS[form][0]])
 def test_the_interpreter_reuses_numbers_in_the_same_way(form, faults):
     with open_text(write_bounded(form, faults, "true")) as sample:
         outcome = compare(sample, 20_000)

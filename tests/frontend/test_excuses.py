@@ -6,8 +6,6 @@ from dsmc.engine.outcome import Verdict
 from dsmc.reduce.monitors.rewrite import add_monitors
 from tests.support.common import system_of
 
-pytestmark = pytest.mark.slow
-
 #: The coordinator aborts only if a vote is missing, which takes a fault while `PATIENCE` is 2.
 COMMIT = """spec commit
 const PATIENCE = 2
@@ -48,7 +46,6 @@ FAULTS = [
 ]
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("fault", FAULTS)
 def test_an_abort_after_a_fault_is_allowed(checked, fault):
     report = checked(COMMIT, fault)

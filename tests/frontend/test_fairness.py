@@ -117,7 +117,6 @@ eventually other {{ Monitor.2.left }}
 BEAT = "{ send Beat to Monitor.1; phase := not phase }"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("sender", "threads"),
     [
@@ -171,7 +170,6 @@ def test_a_forged_or_copied_message_is_a_step_of_its_thread(checked, faults, exp
     assert verdict(checked, text, faults) == expected
 
 
-@pytest.mark.slow
 def test_the_c_engine_numbers_shared_constraints(spec):
     """The actions of one constraint have keys of different names."""
     text = MONITOR.format(options="synchronous", sender=f"timeout beat {BEAT}", threads=2)
@@ -220,7 +218,6 @@ COMPONENTS = {
 }
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(("faults", "expected"), [("", "holds"), ("lose", "violated")])
 @pytest.mark.parametrize("name", COMPONENTS)
 def test_a_heartbeat_does_not_starve_a_component(checked, name, faults, expected):

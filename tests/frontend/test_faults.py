@@ -261,7 +261,7 @@ def test_omissions(checked: Checked, faults: str, by_all: str, by_one: str) -> N
     assert (said["by_all"], said["by_one"]) == (by_all, by_one)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("fifo")
 @pytest.mark.parametrize("network", ["unordered", "fifo"])
 def test_who_may_omit_everything_loses_it(checked: Checked, network: str) -> None:
     """Only servers send `Tell`, only clients receive it."""
@@ -385,7 +385,6 @@ def test_alike_messages_each_arrive(explained: Checked, many: int, alike: int) -
     assert f"again with up to {alike} identical messages" in report.notes[-1]
 
 
-@pytest.mark.slow
 def test_what_rests_on_very_many_alike_messages_is_not_known(checked: Checked) -> None:
     report = checked(GREETED.format(many=17, most=18), "duplicate")
     assert words(report) == dict.fromkeys(("at_rest", "all_", "more"), "unknown")
@@ -656,7 +655,6 @@ reachable asked {{ B.1.got == {got} }}
 """
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("faults", "got", "verdict"),
     [

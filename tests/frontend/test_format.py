@@ -11,7 +11,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse, tokenize
-from tests.support.common import MODELS, ROOT, SPECS, thin_out
+from tests.support.common import MODELS, ROOT, SPECS, VARIED_SPECS
 from tests.support.manual import EXAMPLES
 
 PRELUDE = sorted((ROOT / "dsmc" / "frontend" / "prelude").glob("*.dsm"))
@@ -31,7 +31,8 @@ def crumpled(text: str) -> str:
     return "\n".join(line if "#" not in line else line.strip() for line in lines)
 
 
-@pytest.mark.parametrize("text", thin_out(TEXTS, 4), ids=thin_out(NAMES, 4))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("text", TEXTS, ids=NAMES)
 def test_formatting_is_idempotent_and_keeps_meaning_and_comments(text: str) -> None:
     formatted = format_source("x.dsm", crumpled(text))
     before, after = parse(Source("x.dsm", crumpled(text))), parse(Source("x.dsm", formatted))

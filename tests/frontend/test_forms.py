@@ -16,6 +16,7 @@ from tests.support.reduced import EAGER, assert_same_answers
 pytestmark = pytest.mark.verdicts
 
 
+@pytest.mark.not_in_ci("process-0")
 @pytest.mark.parametrize("seed", range(50 if is_many_profile() else 2))
 @pytest.mark.parametrize("style", ["action run when not done", "process"])
 def test_random_programs_agree_with_python(style, seed):
@@ -88,7 +89,7 @@ def fill(text, parts):
     return text
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("fifo", "unordered")
 @pytest.mark.parametrize("network", ["unordered", "fifo", "synchronous"])
 def test_locals_add_no_states_and_keep_symmetry(network):
     text = f"{LOCALS}network {network}\nfaults {{ restart A at most 1 }}"

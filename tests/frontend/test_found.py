@@ -188,7 +188,6 @@ def test_what_has_no_reply_is_shown(spec: Callable[[str], Path]) -> None:
     assert [note.span.text for note in problem.notes] == ["lose reply of lab at most 1"]
 
 
-@pytest.mark.slow
 def test_long_chains(checked: Checked) -> None:
     """Python nests parentheses and blocks less deep than people write conditions."""
     chain = " else ".join(f"if x == {n} {{ x := {n + 1} }}" for n in range(150))

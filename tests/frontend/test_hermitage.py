@@ -35,7 +35,7 @@ PROVIDED = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["G-single of predicates", "G1a-serializable", "PMP-serializable"])
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("schedule", SCHEDULES, ids=lambda schedule: schedule.name)
 def test_anomalies_and_answers_are_those_of_postgresql(schedule, level):

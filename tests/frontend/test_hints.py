@@ -191,6 +191,7 @@ CASES = [
 ]
 
 
+@pytest.mark.not_in_ci(but=[">", "guarantee linearizable", "invariant low { x < 2 }"])
 @pytest.mark.parametrize(("wrong", "hint", "repaired"), CASES)
 def test_following_the_hint_repairs_the_spec(spec, wrong, hint, repaired):
     (error,) = list_errors(spec(SPEC + wrong))
@@ -208,6 +209,7 @@ def test_a_syntax_error_elsewhere_keeps_the_hint_for_a_sender(spec):
     assert "from sender" in errors[0]
 
 
+@pytest.mark.not_in_ci(but=["<Client, Server", "db.read", "rpc.dsm"])
 @pytest.mark.parametrize(
     ("right", "wrong", "hint"),
     [

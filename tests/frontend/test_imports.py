@@ -12,7 +12,7 @@ from dsmc.checker.api import compile_job, program_of, warnings
 from dsmc.checker.details.configuration import read_configuration
 from dsmc.frontend.project import Overrides, load_draft
 from dsmc.ir.print import print_system
-from tests.support.common import ROOT, SPECS, if_many, thin_out
+from tests.support.common import ROOT, SPECS, VARIED_SPECS
 from tests.support.meaning.lowered import Lowered
 from tests.support.spec_files import check_verdicts, load_files
 
@@ -102,7 +102,6 @@ def test_a_partition_of_numbers_keeps_its_role(tmp_path):
     assert read_configuration(job).faults == ("partition {a.R.1} | {a.R.2}",)
 
 
-@pytest.mark.slow
 def test_two_copies_of_a_file_have_separate_budgets(invoke, tmp_path):
     text = 'import "store.dsm" as a\nimport "store.dsm" as b'
     load_files(tmp_path, text, store=f"{STORE}faults {{ crash Store at most LIMIT }}")
@@ -182,7 +181,8 @@ def describe(job):
     return [re.sub(r"imported[._]", "", line) for line in lines if not line.startswith("spec ")]
 
 
-@pytest.mark.parametrize("path", thin_out(SPECS, 6, start=1), ids=lambda path: path.stem)
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("path", SPECS, ids=lambda path: path.stem)
 def test_an_imported_example_is_lowered_to_the_same_system(path):
     importer = path.with_name("importer.dsm")
     texts = {importer: f'import "{path.name}" as imported\n{OTHER_NETWORK}'}
@@ -212,11 +212,12 @@ COMMANDS = [
     "tolerate --threads 1",
     "cap --threads 1",
     "simulate --runs 20 --seed 1",
-    *if_many("classify --threads 1", "prove -k 1"),
+    "classify --threads 1",
+    "prove -k 1",
 ]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["check", "simulate", "write_skew-test"])
 @pytest.mark.parametrize(
     ("name", "command"),
     [
@@ -225,7 +226,7 @@ COMMANDS = [
         ("quorum_reads", "solve --for {0}R,{0}W -D {0}N=2 --threads 1"),
         ("write_skew", "test --threads 1"),
         ("write_skew", "mutate --threads 1"),
-        *if_many(("write_skew", "selfcheck")),
+        ("write_skew", "selfcheck"),
     ],
 )
 def test_an_imported_example_gets_the_same_results(invoke, tmp_path, name, command):
@@ -273,7 +274,7 @@ AIMED = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["cascade", "fail", "misconfigure", "mutate", "slow"])
 @pytest.mark.parametrize("fault", AIMED)
 def test_two_imports_have_independent_faults(tmp_path, fault):
     library = f"""const LIMIT: 0..1 = 1

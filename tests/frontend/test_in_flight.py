@@ -38,7 +38,7 @@ def make_protocol(network, fault):
     return Protocol(network, (voter, leader), (Fault(*fault, 1),))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("crash-fifo", "duplicate-fifo", "lose-fifo", "restart-unordered")
 @pytest.mark.parametrize("network", ["unordered", "fifo"])
 @pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault[0])
 def test_queries_agree_with_the_independent_semantics(network, fault):

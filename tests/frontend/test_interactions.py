@@ -24,7 +24,6 @@ reachable paid {{ Client.1.paid }}
 """
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("style", ["on start", "process"])
 @pytest.mark.parametrize(
     ("remote", "body"),
@@ -43,7 +42,6 @@ def test_a_lost_reply_takes_the_result_with_it(checked, style, remote, body):
     assert (found["paid_and_failed"], found["only_failed"]) == ("unreachable", "unreachable")
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("style", ["on start", "process"])
 @pytest.mark.parametrize("faults", ["fail call", "fail call; lose reply of call"])
 def test_a_failing_return_reaches_the_catch(checked, style, faults):
@@ -69,7 +67,6 @@ def test_a_call_in_a_labelled_block_can_lose_its_result(checked, style, block, v
     assert words(checked(text, "lose reply of call at most 1"))["unnoticed"] == verdict
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("fault", ["fail call", "lose reply of call"])
 def test_nothing_throws_in_the_initial_state(explained, fault):
     text = CALLS.format(style="start", remote="call: return true", body="paid := remote()")
@@ -133,7 +130,6 @@ def test_a_step_that_waits_for_a_slow_receiver_is_not_fair(checked, client, node
     assert (found["written"], found["at_rest"]) == (verdict, verdict)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("fault", ["fail call at most 1", "crash Proxy at most 1"])
 def test_a_slow_receiver_forces_no_other_fault(checked, fault):
     client = """var sent: bool = false
@@ -399,7 +395,6 @@ def test_a_step_that_may_always_throw_is_not_forced_to_succeed(checked):
 RETRY = "loop { try { call: done := true; stop } catch { skip } }"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("code", "verdict"),
     [

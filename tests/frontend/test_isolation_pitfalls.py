@@ -6,8 +6,6 @@ from dsmc import load
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.pitfalls.isolation import check_boundaries
 
-pytestmark = pytest.mark.slow
-
 #: Each line ends with the code of its warning, if it has one.
 SPEC = """import "std/database.dsm"
 use db: Database<0..0, 0..1>
@@ -111,12 +109,14 @@ CORRECT = {
 }
 
 
+@pytest.mark.not_in_ci(but=["constant results", "optional begin", "other test"])
 @pytest.mark.parametrize("name", FAULTY)
 def test_each_spelling_of_a_race_gets_the_warning(spec, name):
     warned = list_warned_lines(spec(CLERK.replace("CODE", FAULTY[name])))
     assert [code for _, code in warned] == ["D871"]
 
 
+@pytest.mark.not_in_ci(but=["new key"])
 @pytest.mark.parametrize("name", CORRECT)
 def test_isolated_and_optimistic_code_gets_none(spec, name):
     assert list_warned_lines(spec(CLERK.replace("CODE", CORRECT[name]))) == []

@@ -22,6 +22,7 @@ FOLDER = ROOT / "tests/data/cut_designs"
 HEDGED = (FOLDER / "ok_hedged_reads.dsm").read_text()
 
 
+@pytest.mark.not_in_ci(but=["bad_nested_operations", "bad_write_all_on_hello", "ok_silent_actions"])
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.dsm")), ids=lambda path: path.stem)
 def test_availability(path):
     (job,) = load(path)
@@ -46,7 +47,7 @@ def test_a_trace_names_the_kept_link(checked):
     assert any("keeps its link" in mark for mark in marks(trace, trace.steps[-1]))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0", "1", "3")
 @pytest.mark.parametrize("seed", range(4))
 def test_the_reference_interpreter_agrees(seed):
     text = write_faultless_store(Random(seed), has_fallback=True)
@@ -57,7 +58,7 @@ def test_the_reference_interpreter_agrees(seed):
     assert not outcome.differences
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("asks all-2", "asks the sender-2", "awaits another-1")
 @pytest.mark.parametrize("greeters", [1, 2])
 @pytest.mark.parametrize("reaction", AFTER_GREETING)
 def test_the_reference_interpreter_agrees_on_greetings(reaction, greeters):
@@ -68,7 +69,6 @@ def test_the_reference_interpreter_agrees_on_greetings(reaction, greeters):
     assert not outcome.differences
 
 
-@pytest.mark.slow
 def test_a_count_of_release_0_9_is_still_accepted(spec):
     text = (FOLDER / "bad_write_all_on_hello.dsm").read_text()
     report = check(*load(spec(f"{text}model counted {{ expect states 58 }}")))

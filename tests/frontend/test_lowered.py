@@ -23,7 +23,7 @@ from dsmc.ir.print import print_system
 from dsmc.ir.system import System
 from dsmc.ir.text import ident
 from dsmc.released.search import explore
-from tests.support.common import ROOT, compile_once, one_of_some_specs, thin_out
+from tests.support.common import ROOT, VARIED_SPECS, compile_once, enumerable_jobs
 
 FOLDER = ROOT / "tests/data/lowered"
 #: One spec of the core, one with messages, one with processes and a crash.
@@ -55,7 +55,8 @@ def explored(system: System) -> tuple[int, int, int]:
     return s.states, s.transitions, s.depth
 
 
-@pytest.mark.parametrize("job", thin_out(one_of_some_specs("printed") + live_jobs(), 2))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs() + live_jobs())
 def test_printed_and_read_again(job: Job) -> None:
     """The same numbers of states, transitions and levels."""
     system = compile_once(job)

@@ -55,6 +55,7 @@ def test_a_resent_message_that_starves_is_told_to_be_fair(spec):
     assert (report.result("answered").word, report.warnings) == ("holds", ())
 
 
+@pytest.mark.not_in_ci("lossy")
 @pytest.mark.slow
 @pytest.mark.parametrize(("option", "faults"), [("", "faults { lose }"), ("lossy", "")])
 def test_a_retry_that_is_always_lost_is_told_to_be_fair(spec, option, faults):

@@ -33,6 +33,7 @@ def receiver(rng):
         """ + "".join(f"invariant i{i} {{ B.1.log != {list(log)} }}\n" for i, log in logs)
 
 
+@pytest.mark.not_in_ci(but=["duplicate-corrupt at most 1-0", "partition heals-reorder at most 1-0"])
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize(
     ("fault", "other"),
@@ -217,6 +218,7 @@ FAMILIES = {
 }
 
 
+@pytest.mark.not_in_ci("0", "broadcast", "sessions-5", "3")
 @pytest.mark.parametrize("seed", range(40 if is_many_profile() else 6))
 @pytest.mark.parametrize("family", FAMILIES)
 def test_a_guarantee_agrees_with_its_ghost_equivalent(family, seed):

@@ -241,6 +241,9 @@ def build(spec):
     return run
 
 
+@pytest.mark.not_in_ci(
+    but=["role R { timer t: 0..1 @ }", "role R[2] { clock now: 0..2 @ }", "skip", "var"]
+)
 @pytest.mark.parametrize(
     ("text", "default", "modifiers"), [*list_for_code(), *list_for_models(), *list_for_faults()]
 )
@@ -253,6 +256,7 @@ def test_a_modifier_takes_effect(build, text, default, modifiers):
     ] == []
 
 
+@pytest.mark.not_in_ci(but=["faults { lose }-faults { duplicate }-D840", "in 1..2-D405"])
 @pytest.mark.parametrize(("text", "default", "modifier", "code"), [*list_diagnosed()])
 def test_a_modifier_without_effect_gets_a_diagnostic(build, text, default, modifier, code):
     codes, checked = build(text, default)

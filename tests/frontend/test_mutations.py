@@ -24,7 +24,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.parser import Parsed, parse, tokenize
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import check_spec
-from tests.support.common import MODELS, ROOT, SPECS, is_many_profile, thin_out
+from tests.support.common import MODELS, ROOT, SPECS, VARIED_SPECS, is_many_profile
 
 #: How many of each spec (one of each kind), and of each file of models: these say less.
 OF_A_SPEC, OF_MODELS = 12, 6
@@ -172,7 +172,8 @@ def test_a_rare_mistake_is_refused(text, code):
     assert [problem.code for problem in checked.problems] == [code]
 
 
-@pytest.mark.parametrize("path", thin_out(SPECS, 3), ids=lambda p: p.stem)
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("path", SPECS, ids=lambda p: p.stem)
 def test_a_mutated_spec_is_understood_or_refused(path: Path) -> None:
     for mutant in mutants(path.read_text(encoding="utf-8"), OF_A_SPEC):
         with in_time(mutant):
@@ -184,7 +185,8 @@ def test_a_mutated_spec_is_understood_or_refused(path: Path) -> None:
                 lower(checked.program)
 
 
-@pytest.mark.parametrize("path", thin_out(MODELS, 6, start=1), ids=lambda p: p.stem)
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("path", MODELS, ids=lambda p: p.stem)
 def test_a_mutated_model_is_understood_or_refused(
     path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

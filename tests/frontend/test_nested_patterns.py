@@ -188,6 +188,12 @@ reachable two {{ R.1.got == 2 }}
 """
 
 
+@pytest.mark.not_in_ci(
+    but=[
+        "on M(some(ok(v)), (v, _)) { got := v }-counted",
+        "on M(some(ok(v)), (v, _)) { got := v }-fair",
+    ]
+)
 @pytest.mark.parametrize("options", ["", "fifo", "synchronous", "fair", "counted"])
 @pytest.mark.parametrize(
     "code",

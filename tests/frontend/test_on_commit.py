@@ -42,6 +42,9 @@ def list_warnings(spec, text):
     return [one for one in warnings(*load(spec(text))) if one.code in ("D850", "D851")]
 
 
+@pytest.mark.not_in_ci(
+    but=["lose reply of risk at most 1", "on commit { g += 1 }; risk: db.finish()"]
+)
 @pytest.mark.parametrize(
     ("code", "faults"),
     [
@@ -84,6 +87,7 @@ def test_an_update_coincides_with_the_commit(failed, code, faults):
     assert not failed(BOOK + text + TOGETHER)
 
 
+@pytest.mark.not_in_ci(but=["atomic { plain() }", "try { atomic { risk: g += 1 } } catch { skip }"])
 @pytest.mark.parametrize(
     ("code", "faults"),
     [
@@ -113,7 +117,7 @@ def test_atomic_means_at_once(failed, spec, code, faults):
     assert not list_warnings(spec, BOOK + text)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("atomic")
 @pytest.mark.parametrize(("form", "violated"), [("atomic", ["one_mail"]), ("on commit", [])])
 def test_the_form_decides_whether_a_failed_insert_counts(failed, form, violated):
     text = f"""
@@ -122,7 +126,6 @@ def test_the_form_decides_whether_a_failed_insert_counts(failed, form, violated)
     assert failed(DATABASE + text) == violated
 
 
-@pytest.mark.slow
 def test_a_block_runs_with_a_late_commit(failed):
     text = """ { const DISCONNECTS = 1 }
     role R { process { db.begin(); db.write(0, true); on commit { g += 1 }; db.commit() } }
@@ -131,7 +134,6 @@ def test_a_block_runs_with_a_late_commit(failed):
     assert failed(DATABASE + text) == ["in_time"]
 
 
-@pytest.mark.slow
 def test_a_cancelled_handler_drops_its_block(checked):
     text = """
     import "std/rpc.dsm"
@@ -304,7 +306,6 @@ def test_editors_know_the_form():
     assert [m[0] for m in re.finditer(rules[0]["match"], line)] == ["on commit"]
 
 
-@pytest.mark.slow
 def test_the_help_does_not_ask_to_change_a_standard_component(spec):
     with pytest.raises(Mistakes) as raised:
         compile_job(*load(spec(DATABASE + "\nrole R { process { await db.errors == {} } }")))
@@ -313,7 +314,6 @@ def test_the_help_does_not_ask_to_change_a_standard_component(spec):
     assert "declare" not in error.help
 
 
-@pytest.mark.slow
 def test_a_variable_beside_a_call_is_read_in_a_later_step(failed):
     text = """
     var x: bool

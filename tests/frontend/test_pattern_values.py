@@ -31,7 +31,6 @@ invariant unsent { Follower.last == 3 implies Append(TESTED) not in network }
 """
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("field", "value"),
     [

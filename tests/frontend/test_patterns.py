@@ -225,7 +225,6 @@ def test_a_name_that_only_the_library_declares_binds(tmp_path, name):
     assert list_codes(tmp_path, text) == []
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("inner", "verdict"),
     [

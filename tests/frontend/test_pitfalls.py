@@ -24,7 +24,6 @@ TWO = "if self != A.3 { send Ack to B.1 }"
 FORMS = ["on {} {{ done := true }}", "process {{ receive {} {{ done := true }} }}"]
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("network", ["unordered", "fifo", "synchronous"])
 def test_a_repeat_blocks_nothing(checked, form, network):
@@ -36,7 +35,6 @@ def test_a_repeat_blocks_nothing(checked, form, network):
     )
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize(
     ("count", "later", "possible", "certain"),
@@ -56,7 +54,6 @@ def test_changing_membership(checked, form, count, later, possible, certain):
     assert (found["possible"], found["certain"]) == (possible, certain)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("other", ["on 1 of Ack { skip }", "on Ack { skip }"])
 def test_a_counted_message_reaches_every_threshold(checked, other):
     text = ACKS.format(sends=TWO, code=f"{other}; on 2 of Ack {{ done := true }}")
@@ -64,7 +61,6 @@ def test_a_counted_message_reaches_every_threshold(checked, other):
     assert words(checked(text.replace("Ack", "Ack counted", 1)))["certain"] == "holds"
 
 
-@pytest.mark.required
 def test_a_receive_in_a_loop_starts_empty(checked):
     receive = "receive 2 of Ack { assert not done; done := true }"
     code = f"process {{ loop {{ either {{ {receive} }} or {{ await false }} }} }}"
@@ -72,6 +68,7 @@ def test_a_receive_in_a_loop_starts_empty(checked):
     assert found["assert_line_7"] == "holds"
 
 
+@pytest.mark.not_in_ci("D806---holds", "D808---violated", "holds-c")
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize(
     ("code", "old", "new", "misleading", "meant"),
@@ -135,7 +132,6 @@ def test_no_warning_where_it_cannot_matter(spec, code, old, new):
     assert warnings(job) == ()
 
 
-@pytest.mark.required
 def test_a_replica_that_misses_the_update_diverges(checked):
     text = """message Put
         history c: replicas<0..1, 0..1>

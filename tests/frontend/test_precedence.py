@@ -56,7 +56,7 @@ PLACES = [
 ]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["@--forall NAME in 7..7: NAME == 7", "NAME == 7 and self.NAME == 7"])
 @pytest.mark.parametrize(("place", "declaration", "claim"), PLACES)
 def test_every_built_in_name_can_be_declared(lowered, place, declaration, claim):
     names = [name for name in NAMES if name != "lamport" or "type" not in declaration]

@@ -360,6 +360,7 @@ def _until(
     return calls[: place + 1 - begun]
 
 
+@pytest.mark.not_in_ci(but=["read_committed"])
 @pytest.mark.parametrize(
     "level", ["serializable", "snapshot_isolation", "parallel_snapshot_isolation",
               "repeatable_read", "read_committed"],

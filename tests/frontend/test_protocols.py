@@ -13,7 +13,6 @@ from tests.support.common import TooLarge, is_many_profile, system_of, unless_to
 from tests.support.generator.shapes.modelled import draw_voting
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     protocol = data.draw(random_systems.PLAIN)
@@ -28,7 +27,7 @@ def test_random_protocols(data: st.DataObject) -> None:
         assert oracle.explore(system) == found, text
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["fifo"])
 @pytest.mark.parametrize("network", ["unordered", "fifo", "synchronous"])
 def test_quorums_processes_and_partitions(network):
     seeds, compared = range(150 if is_many_profile() else 20), 0

@@ -52,6 +52,7 @@ def list_codes(report):
     return [one.code for one in report.warnings if one.code != "D802"]
 
 
+@pytest.mark.not_in_ci(but=["process", "punctual-await true-holds-restart"])
 @pytest.mark.parametrize("kind", HEADS)
 @pytest.mark.parametrize(
     ("declared", "wait", "verdict"),

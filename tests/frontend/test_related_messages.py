@@ -45,8 +45,6 @@ def split_by_key(history):
     return [[event for event in history if event.value[1] == key] for key in (False, True)]
 
 
-@pytest.mark.required
-@pytest.mark.slow
 @pytest.mark.parametrize("per_key", [False, True])
 @pytest.mark.parametrize("relation", Relation)
 def test_some_guess_succeeds_exactly_if_the_history_has_related_messages(spec, relation, per_key):

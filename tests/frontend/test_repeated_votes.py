@@ -15,6 +15,7 @@ TWICE = f"start {{ {SEND}; {SEND} }}"
 COUNT = "on 2 of M(_) { n += 1 }"
 
 
+@pytest.mark.not_in_ci(but=["loop", "restart"])
 @pytest.mark.parametrize(
     ("sender", "receiver", "faults"),
     [

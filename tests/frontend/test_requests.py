@@ -100,6 +100,12 @@ ABORTS = [
 ]
 
 
+@pytest.mark.not_in_ci(
+    but=[
+        "either { tx.commit } or { end_with(none) }",
+        "loop { either { skip } or { tx.abort; break } }",
+    ]
+)
 @pytest.mark.parametrize(("code", "other", "verdict"), ABORTS)
 def test_an_abort_is_a_response_only_if_the_client_had_a_choice(checked, code, other, verdict):
     text = CLIENT.replace("CODE", code).replace("OTHER", other)
@@ -170,7 +176,6 @@ def test_an_abort_that_fairness_forces_is_a_refusal(checked, member, verdict):
     assert_interpreter_agrees(text)
 
 
-@pytest.mark.required
 def test_an_abort_after_a_top_level_action_is_a_refusal(checked):
     text = CLIENT.replace("CODE", "await expired; tx.abort").replace("OTHER", "")
     text = text.replace("timeout idle", "action idle")
@@ -233,6 +238,7 @@ LOCAL = [
 ]
 
 
+@pytest.mark.not_in_ci(but=["action quit", "await rounds == 0", "pick ok in bool"])
 @pytest.mark.parametrize(("member", "verdict"), LOCAL)
 def test_the_abort_of_a_local_transaction_is_a_response(checked, member, verdict):
     text = GOSSIPING.replace("MEMBER", member)
@@ -261,7 +267,6 @@ def test_a_trace_says_which_abort_is_a_refusal(checked, event, title):
     ]
 
 
-@pytest.mark.required
 def test_a_stated_refusal_needs_no_partition_and_still_aborts(checked):
     text = """history tx: transactions<0..0, 0..1> = 0
     role Site { process { tx.begin; tx.write(0, 1); tx[self].refuse; tx.begin; tx.read(0, 1); tx.commit } }
@@ -344,6 +349,7 @@ def test_a_send_after_an_early_return_is_a_request(spec):
     assert list_requests(spec, text) == ["send Submit to Site.1"]
 
 
+@pytest.mark.not_in_ci("Site.1-violated-on start", "Site.1-violated-process worker[2]")
 @pytest.mark.parametrize("head", ["on start", "process", "process worker[2]"])
 @pytest.mark.parametrize(("updating", "verdict"), [("Site.1", "violated"), ("Site.2", "holds")])
 def test_a_send_is_a_request_in_the_runs_without_an_earlier_update(
@@ -419,7 +425,8 @@ def run(run_dsmc):
     return run
 
 
-@pytest.mark.parametrize("command", ["check", pytest.param("cap", marks=pytest.mark.slow)])
+@pytest.mark.not_in_ci("10-cap", "14-cap")
+@pytest.mark.parametrize("command", ["check", "cap"])
 @pytest.mark.parametrize(
     ("name", "history", "key", "statement", "line"),
     [
@@ -455,6 +462,7 @@ def test_nothing_is_inferred_from_stated_events(spec):
         assert list_inferences(program, program.promises) == ()
 
 
+@pytest.mark.not_in_ci(but=["1", "13", "15"])
 @pytest.mark.parametrize("seed", range(18))
 def test_the_interpreter_agrees_on_generated_specs(seed):
     assert_interpreter_agrees(write_availability(Random(seed)))

@@ -60,7 +60,7 @@ def warn(spec):
     return lambda code: list(check_rollbacks(program_of(*load(spec(SPEC % code)))))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["send Mail to Bank"])
 @pytest.mark.parametrize("effect", STAYING)
 def test_an_outside_effect_is_named(warn, effect):
     (warning,) = warn(f"db.begin(); {effect}; s.step(1); db.commit()")
@@ -68,6 +68,7 @@ def test_an_outside_effect_is_named(warn, effect):
     assert [note.span.text for note in warning.notes] == [effect]
 
 
+@pytest.mark.not_in_ci("b.deliver(1)", "s.step(1)")
 @pytest.mark.parametrize("event", ["s.step(1)", "s.compensate(1)", "b.deliver(1)"])
 def test_the_effect_may_follow_the_event(warn, event):
     assert (
@@ -79,6 +80,7 @@ def test_what_leaves_nothing_behind_is_no_effect(warn):
     assert not warn(f"db.begin(); {'; '.join(HARMLESS)}; s.step(1); db.commit()")
 
 
+@pytest.mark.not_in_ci(but=["on commit"])
 @pytest.mark.parametrize(
     "code",
     [
@@ -118,7 +120,6 @@ guarantee all_or_compensated(s)
     assert run_dsmc("check", spec(text % "atomic { s[self].step(1) }"), "--strict").exit_code == 1
 
 
-@pytest.mark.slow
 def test_no_shipped_spec_gets_it():
     paths = [path for path in ROOT.glob("specs/**/*.dsm") if "database.dsm" in path.read_text()]
     programs = [program_of(load(path)[0]) for path in paths]

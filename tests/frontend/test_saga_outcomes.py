@@ -124,6 +124,7 @@ def test_a_compensated_saga_must_not_retry_forever(spec, giving_up, modifier, ex
     assert not result.excuse_doubt
 
 
+@pytest.mark.not_in_ci(but=["s.end-true-stuck-never stuck", "skip-false-None-never stuck"])
 @pytest.mark.parametrize("modifier", ["", "never stuck"])
 @pytest.mark.parametrize(
     ("end", "repeats", "excuse"),

@@ -42,7 +42,7 @@ def is_safe(history, required, placement):
     return True
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["ordered"])
 @pytest.mark.parametrize("required", [(), (1, 2, 3)])
 @pytest.mark.parametrize("placement", ["local", "ordered", "any order"])
 def test_the_observer_agrees_with_the_definition(required, placement):
@@ -108,7 +108,6 @@ def test_a_saga_outlives_its_orchestrator(checked):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("remembers", ["true", "false"])
 def test_the_engines_agree_with_the_oracle(remembers):
     system = system_of(TRIP.replace("bool = true", f"bool = {remembers}"))

@@ -38,7 +38,6 @@ def test_invalid_step_is_rejected(checked, step, message):
     assert diagnostic.message.startswith(message)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("step", "fault"),
     [
@@ -95,7 +94,6 @@ def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, g
     assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == never)
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("other", ["", "; partition", "; flap {3} | {2}", "; partition at most 0"])
 def test_a_partition_line_matches_a_one_way_fault_whatever_else_is_declared(checked, other):
     text = """message M
@@ -154,7 +152,6 @@ scenario s impossible {{ {} }}"""
 UNLOGGED = "...; expect Store.1.committed and not Client.1.logged"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("script", "faults", "is_possible"),
     [
@@ -237,7 +234,6 @@ role B {{
 scenario s impossible {{ {} }}"""
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("network", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("script", "is_possible"),

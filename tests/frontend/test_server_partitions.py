@@ -8,7 +8,6 @@ import pytest
 from dsmc import Mistakes, Options, Overrides, Reductions, check, load
 from dsmc.frontend.compile import compile_job, warnings
 from dsmc.reduce.plan import NO_REDUCTIONS
-from tests.support.common import is_many_profile, thin_out
 from tests.support.generator.shapes.stores import asks_all, write_faultless_store, write_store
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -53,8 +52,8 @@ def list_violated(path, faults, reductions):
     return {result.name for result in report.results if result.word == "violated"}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(12 if is_many_profile() else 3))
+@pytest.mark.not_in_ci(but=["1", "2", "9"])
+@pytest.mark.parametrize("seed", range(12))
 def test_one_reduced_search_agrees_with_a_search_of_each_cut(spec, seed):
     text = write_faultless_store(Random(seed))
     words = ("at most 1", "asymmetric at most 1", "at most 1", "at most 1 heals")[seed % 4]
@@ -71,8 +70,8 @@ def test_one_reduced_search_agrees_with_a_search_of_each_cut(spec, seed):
     assert list_violated(path, f"partition servers {words}", Reductions(after=0)) == expected
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", thin_out(range(8), 2))
+@pytest.mark.not_in_ci("3", "5", "7")
+@pytest.mark.parametrize("seed", range(8))
 def test_the_reference_interpreter_agrees(seed):
     with open_text(write_store(Random(seed))) as sample:
         outcome = compare(sample, 5000)

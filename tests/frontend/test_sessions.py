@@ -31,7 +31,6 @@ def test_one_process_is_one_session(checked):
     assert (report.result("read_your_writes").word, list_codes(report)) == ("violated", [])
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("guarantee", "is_whole", "codes"),
     [
@@ -104,7 +103,6 @@ def test_transactions_have_sessions_too(checked, other):
     assert (report.result("serializable").word, list_codes(report)) == ("holds", ["D853"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["classify", "cap"])
 def test_an_analysis_warns_of_guarantees_that_the_spec_does_not_declare(run_dsmc, spec, command):
     path = spec(

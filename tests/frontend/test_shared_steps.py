@@ -89,7 +89,6 @@ def test_functions_and_faults_do_not_tie_the_step_to_a_node(decide, spec, body, 
     assert "D858" not in list_codes(spec(text))
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("first", ["seen := 1", "seen := 1; mine := true"])
 @pytest.mark.parametrize("faults", ["", "crash Admin"])
 def test_each_role_keeps_its_callback(decide, first, faults):

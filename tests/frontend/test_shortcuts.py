@@ -14,7 +14,7 @@ from dsmc.frontend.project import Overrides
 from dsmc.frontend.syntax import parser, tree
 from dsmc.frontend.syntax.layout import Layout
 from dsmc.frontend.typecheck.expansion import expand
-from tests.support.common import MODELS, SPECS, thin_out, words
+from tests.support.common import MODELS, SPECS, words
 
 DATABASE = """spec s
 import "std/database.dsm"
@@ -45,11 +45,10 @@ def describe_larks(part):
     return part.data, offsets, list(map(describe_larks, part.children))
 
 
-@pytest.mark.slow
 def test_the_parse_tree_is_that_of_lark():
     grammar = resources.files("dsmc.frontend.syntax").joinpath("grammar.lark").read_text("utf-8")
     lark = Lark(grammar, parser="lalr", lexer="basic", propagate_positions=True)
-    for path in thin_out((*SPECS, *MODELS), 3):
+    for path in (*SPECS, *MODELS):
         tokens = list(Layout().arrange(parser.tokenize(Source.read(path))))
         theirs = lark.parse_interactive("")
         for token in tokens:

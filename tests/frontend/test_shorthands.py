@@ -144,6 +144,7 @@ def verdicts(report):
     return {(name.rstrip("01"), word) for name, word in words(report).items()}
 
 
+@pytest.mark.not_in_ci(but=["declarations", "on need[open] of Ack { done := true }", "only node"])
 @pytest.mark.parametrize(("short", "long", "faults"), PAIRS)
 def test_a_short_form_has_the_states_of_the_long_one(checked, short, long, faults):
     found, expected = checked(short, faults), checked(long, faults)
@@ -152,7 +153,7 @@ def test_a_short_form_has_the_states_of_the_long_one(checked, short, long, fault
     assert format_source("short", short) == short
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("holds-fifo", "violated-unordered")
 @pytest.mark.parametrize("network", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("head", "finishes", "waits"),
@@ -180,7 +181,6 @@ def test_a_timeout_arm_fires_only_while_its_guard_is_true(checked, guard, ends):
     assert found == {"finishes": ends, "waits": "holds", "no_deadlock": ends}
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("faults", ["", "crash R at most 1"])
 def test_a_timeout_with_parameters_has_one_fairness_constraint(checked, faults):
     short = "timeout retry(n in 0..1) { done += n; flip := not flip }"

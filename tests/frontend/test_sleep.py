@@ -23,6 +23,7 @@ LATE = {2, 3, 4, 5}
 SENDER = "role B { on start { send M to A } }\n"
 
 
+@pytest.mark.not_in_ci(but=["faults { fail l }", "network unordered delay at most 1"])
 @pytest.mark.parametrize(
     ("members", "rest", "times"),
     [

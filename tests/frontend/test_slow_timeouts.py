@@ -116,6 +116,7 @@ def test_the_budget_limits_the_timeouts(checked, more, budget, failures):
     assert count_failures(checked, f"const SLOW_TIMEOUTS = {budget}; {more}") == failures
 
 
+@pytest.mark.not_in_ci(but=["duplicate-0", "lose rpc.Reply-1", "pause Server-2"])
 @pytest.mark.parametrize(
     ("fault", "failures"),
     [
@@ -154,6 +155,9 @@ def test_a_fault_may_hold_up_any_wait(checked, wait):
     assert report.result("fails").word == "reachable"
 
 
+@pytest.mark.not_in_ci(
+    but=["byzantine Backup at most 1 from start", "partition {Server} | {Backup} at most 1 heals"]
+)
 @pytest.mark.parametrize(
     "fault",
     [
@@ -184,6 +188,7 @@ def test_a_timeout_is_free_only_after_a_fault_and_during_a_wait(checked, serve, 
     assert report.result("fails").word == "unreachable"
 
 
+@pytest.mark.not_in_ci(but=["one lock twice", "require in `on start`"])
 @pytest.mark.parametrize("block", BLOCKS)
 def test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled(checked, block):
     *_, is_freed = BLOCKS[block]
@@ -192,7 +197,7 @@ def test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled(checked, 
     assert checked(write_blocked(block)).result("fails").word == "unreachable"
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["`on start` that cannot block"])
 @pytest.mark.parametrize(
     "text",
     [
@@ -261,7 +266,9 @@ def test_smaller_instances_lower_the_budget(spec, constants, values):
     assert [d.values for d in list_dimensions(job) if d.name == "rpc.SLOW_TIMEOUTS"] == values
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(
+    but=["slow handler-0-omit receive Server at most 1", "until answered-1-lose at most 1"]
+)
 @pytest.mark.parametrize(
     ("form", "budget", "faults"),
     [

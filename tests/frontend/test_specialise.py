@@ -9,7 +9,6 @@ from dsmc.analyses.prove import prove
 from dsmc.checker.api import program_of
 from dsmc.frontend.lower import lower
 from dsmc.ir import stmt as s
-from tests.support.common import thin_out
 from tests.support.generator.shapes import designs
 from tests.support.laws.law import AGREES
 from tests.support.laws.specialising import compare_lowerings, lower_unspecialised
@@ -77,8 +76,8 @@ def test_a_database_has_only_the_code_of_its_isolation_level(level, rest, used):
     assert list_assigned(lower(program)) & {"db.stale", "db.conflicts", "db.deleted"} == used
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", thin_out(range(9), 2, start=1))
+@pytest.mark.not_in_ci(but=["1", "7"])
+@pytest.mark.parametrize("seed", range(9))
 def test_generated_transactions_keep_their_steps(seed):
     rng = Random(seed)
     text = _CLERKS.format(
@@ -90,7 +89,6 @@ def test_generated_transactions_keep_their_steps(seed):
     assert all(outcome == AGREES for outcome in compare_lowerings(check_types(text))), text
 
 
-@pytest.mark.slow
 def test_generated_components_keep_their_steps():
     rng = Random(0)
     compared = 0

@@ -93,7 +93,6 @@ def test_a_constant_removes_no_role_from_a_group(decide, name, code):
     assert decide(write_group(name, code), name) == "violated"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("history", "event", "other"),
     [
@@ -167,8 +166,6 @@ def test_appends_may_survive_at_any_depth(decide, of, write, test, survives):
     assert (decide(write_broker(of, write, test), "only_synced") == "violated") == survives
 
 
-@pytest.mark.required
-@pytest.mark.slow
 def test_the_c_engine_keeps_nested_appends(spec):
     of = "map<bool, option<File>> = [k: some(File()) for k in bool]"
     (job,) = load(
@@ -216,7 +213,7 @@ invariant no_early_end {{ Client.begun or not s.done }}
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["text2"])
 @pytest.mark.parametrize(
     "text",
     [LATE_COMMIT.replace("FAULT", "crash"), LATE_COMMIT.replace("FAULT", "restart"), LATE_COPY],
@@ -225,7 +222,6 @@ def test_a_server_outlives_its_only_client(decide, text):
     assert decide(text, "still") == "violated"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("fault", ["crash", "pause", "slow"])
 def test_a_shared_timeout_needs_no_running_node(decide, fault):
     assert decide(SERVER.replace("FAULT", fault), "finishes") == "holds"
@@ -264,7 +260,6 @@ def test_each_import_has_its_own_server(spec, checked):
     assert report.result("both").word == "holds"
 
 
-@pytest.mark.slow
 def test_a_delivery_times_out_while_its_consumer_is_paused(checked):
     report = checked("""import "std/queue.dsm"
     use q: Queue<Worker, bool> { const CAPACITY = 1 }
@@ -275,7 +270,6 @@ def test_a_delivery_times_out_while_its_consumer_is_paused(checked):
     assert report.result("expires").word == "possible"
 
 
-@pytest.mark.slow
 def test_a_scenario_names_a_late_step_by_its_client(checked):
     text = LATE_COMMIT.replace("FAULT", "crash") + "scenario late { ...; Worker.db.run_late }"
     assert checked(text).result("late").word == "possible"
@@ -315,7 +309,6 @@ LOOPS = [
 ]
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(("code", "verdict"), LOOPS)
 def test_a_client_that_repeats_operations_is_not_deadlocked(decide, code, verdict):
     assert decide(READER.replace("CODE", code), "no_deadlock") == verdict

@@ -48,6 +48,7 @@ def list_failed(report):
     return [name for name, word in found.items() if word != "holds"]
 
 
+@pytest.mark.not_in_ci(but=["ReliableBroadcast-handler", "ReliableBroadcast-one process"])
 @pytest.mark.parametrize("caller", CALLERS)
 @pytest.mark.parametrize("component", ["ReliableBroadcast", "CausalBroadcast"])
 def test_broadcast(checked, component, caller):
@@ -67,14 +68,12 @@ def test_retry(checked, caller):
     assert not list_failed(checked(RETRY.format(caller=code), faults))
 
 
-@pytest.mark.required
 def test_a_request_from_a_callback_does_not_overtake_that_of_a_process(checked):
     code = """process { rpc.request(Bank.1, 0) }
     on rpc.done(_, v) { if v == 0 { rpc.request(Bank.1, 1) } }"""
     assert not list_failed(checked(RETRY.format(caller=code)))
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("component", ["ReliableBroadcast", "CausalBroadcast"])
 @pytest.mark.parametrize("caller", ["action go when not tried", "process"])
 def test_an_origin_may_restart_within_post(checked, component, caller):

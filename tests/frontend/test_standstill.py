@@ -27,6 +27,7 @@ process { sleep 1; while not done { try { l: done := true } catch {} } } }
 faults { fail l }"""
 
 
+@pytest.mark.not_in_ci(but=["None"])
 @pytest.mark.parametrize(
     ("text", "verdict"),
     [
@@ -88,6 +89,7 @@ invariant covered { S.lease > 0 }
 model m { expect covered holds }"""
 
 
+@pytest.mark.not_in_ci(but=["check --no", "tolerate -p covered"])
 @pytest.mark.parametrize(
     ("command", "code"),
     [
@@ -96,9 +98,9 @@ model m { expect covered holds }"""
         ("check --always-reduce", 1),
         ("test", 1),
         ("tolerate -p covered", 0),
-        pytest.param("check --engine c", 1, marks=pytest.mark.slow),
-        pytest.param("check --engine z3 -p covered", 1, marks=pytest.mark.slow),
-        pytest.param("prove -p covered", 1, marks=pytest.mark.slow),
+        ("check --engine c", 1),
+        ("check --engine z3 -p covered", 1),
+        ("prove -p covered", 1),
     ],
 )
 def test_no_command_hides_stopped_time(run_dsmc, spec, command, code):
@@ -116,7 +118,6 @@ def test_a_variant_with_another_first_loop_has_the_same_property(checked):
     assert find_result(checked(text % "false"), prop).word == "violated"
 
 
-@pytest.mark.slow
 def test_classify_claims_no_guarantee_while_time_stops(run_dsmc, spec):
     history = "history k: commit<C>\nrole C { on start { k.vote(true); k.decide(true) } }\n"
     text = history + "role H { timer mine: 0..1 = 1; process { loop { sleep mine } } }"

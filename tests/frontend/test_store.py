@@ -164,7 +164,7 @@ CLAIMS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["kept expiry", "lease without time"])
 @pytest.mark.parametrize("name", CLAIMS)
 def test_a_claim_of_the_manual(name, checked):
     text = write_spec(*CLAIMS[name])
@@ -194,6 +194,7 @@ def test_unused_features_add_no_states():
     assert count_states(write_spec("", with_store)) == expected
 
 
+@pytest.mark.not_in_ci(but=["const CONTENT_VERSIONS = true-kv.watch()"])
 @pytest.mark.parametrize(
     ("constants", "code", "advice"),
     [
@@ -255,7 +256,6 @@ def test_a_trace_hides_the_internals_of_a_tested_call(explained):
     assert "result" not in text
 
 
-@pytest.mark.slow
 def test_an_expiry_and_its_notice_start_in_the_lane_of_the_store(explained):
     rest = f"""role A {{ process {{ kv.put(1, 1, kv.with_ttl); kv.watch(2) }}; {LOGS_CHANGES} }}
     invariant unaware {{ A.seen == [] }}"""

@@ -4,8 +4,6 @@ import pytest
 
 from dsmc.frontend.compile import load, unchosen, warnings
 
-pytestmark = pytest.mark.slow
-
 SPEC = """import "std/store.dsm"
 const BUG = false
 use s3: Store<0..1, bool> { const CONTENT_VERSIONS = true }
@@ -27,6 +25,7 @@ def list_warned(path):
     return [warning.span.text for warning in warnings(job) if warning.code == "D892"]
 
 
+@pytest.mark.not_in_ci(but=["if not s3.delete(0) { won := true }", "send Token"])
 @pytest.mark.parametrize(
     ("code", "places"),
     [

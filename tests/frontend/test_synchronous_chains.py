@@ -24,7 +24,6 @@ def count_statements(system):
     return sum(len(list(s.walk(action.body))) for action in system.actions)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("depth", "sends", "faults"), [(2, 5, None), (1, 2, "restart A at most 1")]
 )

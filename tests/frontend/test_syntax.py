@@ -32,7 +32,6 @@ Write = Callable[..., Path]
 # ---------------------------------------------------------------- the grammar
 
 
-@pytest.mark.slow
 def test_the_grammar_has_no_conflict_but_the_one_it_speaks_of() -> None:
     shown = io.StringIO()
     handler = logging.StreamHandler(shown)
@@ -80,12 +79,18 @@ def assert_understood(text: str, path: Path) -> None:
         pytest.fail(render_all(mistakes.diagnostics))
 
 
+@pytest.mark.not_in_ci(
+    but=["strong fair action a { skip }", "var pair: Pair<bool> = Pair(true, false)"]
+)
 @pytest.mark.parametrize("text", DECLARATIONS)
 def test_a_declaration(text: str, spec: Write) -> None:
     whole = CORE + text
     assert_understood(whole, spec(whole))
 
 
+@pytest.mark.not_in_ci(
+    but=["forall x in Color: x == red or x == green", "q.len > 0 and q.first == q.last"]
+)
 @pytest.mark.parametrize("condition", CONDITIONS)
 def test_a_condition(condition: str, spec: Write) -> None:
     whole = (
@@ -94,6 +99,7 @@ def test_a_condition(condition: str, spec: Write) -> None:
     assert_understood(whole, spec(whole))
 
 
+@pytest.mark.not_in_ci(but=["pick to in subsets(0..2); for x in to { i := x }"])
 @pytest.mark.parametrize("statement", STATEMENTS)
 def test_a_statement_of_an_action(statement: str, spec: Write) -> None:
     whole = f"{CORE}action a {{ {statement} }}\n"

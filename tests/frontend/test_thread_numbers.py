@@ -52,7 +52,6 @@ def test_the_holder_of_a_lock(spec, other, test):
     assert list_warned(spec, text) == ([test] if other else [])
 
 
-@pytest.mark.slow
 def test_the_advice_ends_the_saga_that_the_service_names(checked):
     text = """import "std/queue.dsm"
     use answers: Queue<Shop, bool> { const TIMEOUTS = 0 }

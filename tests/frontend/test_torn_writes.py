@@ -13,8 +13,6 @@ from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
-pytestmark = pytest.mark.slow
-
 TORN = "restart P at most 1 with torn writes"
 REDO_LOG = Path(__file__).parents[2] / "specs" / "guide" / "redo_log.dsm"
 ROWS = "map<0..1, 0..2>"
@@ -54,6 +52,7 @@ def test_exactly_these_values_survive(checked, declaration, code, survivors):
     assert set(words(checked(text, TORN)).values()) == {"holds", "reachable"}
 
 
+@pytest.mark.not_in_ci(but=["map<bool, map<bool, bool>>"])
 @pytest.mark.parametrize(
     ("declaration", "writes"),
     [
@@ -86,6 +85,7 @@ def test_only_the_fault_with_the_modifier_tears(checked):
     assert words(report) == {"first": "reachable", "second": "unreachable", "stays": "holds"}
 
 
+@pytest.mark.not_in_ci("buffered")
 @pytest.mark.parametrize("storage", ["stable", "buffered"])
 def test_the_log_of_the_guide_must_be_written_before_its_rows(checked, storage):
     faults = "restart Bank at most 2 with torn writes"

@@ -16,7 +16,6 @@ init { left.rows[0] := 0; right.rows[true] := false }
 """
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("code", "rolls_back"),
     [
@@ -42,7 +41,6 @@ def test_which_exceptions_roll_back(checked, code, rolls_back):
     assert {"open", "closed"} & {*list_failed(report)} == {"open" if rolls_back else "closed"}
 
 
-@pytest.mark.required
 def test_an_update_commits_with_the_values_of_its_statement(checked):
     text = """role R[2] {
       ghost mine: set<0..2> = {}
@@ -90,7 +88,6 @@ def test_a_saga_event_just_after_the_commit_is_reported(spec, code, warns):
     assert ("D851" in [one.code for one in warnings(*load(spec(BOOK + text)))]) == warns
 
 
-@pytest.mark.required
 def test_a_later_transaction_may_take_an_update_back(checked):
     text = """role R { process { db.start(); g += 1; db.finish(); db.start(); g -= 1; throw } }
     quiescent kept { g == 1 }"""
@@ -99,7 +96,6 @@ def test_a_later_transaction_may_take_an_update_back(checked):
     assert not [one for one in report.warnings if "at once" in one.label]
 
 
-@pytest.mark.slow
 def test_a_late_commit_brings_its_events(checked):
     text = """import "std/database.dsm"
     use db: Database<0..0, bool> { const DISCONNECTS = 1 }
@@ -110,7 +106,7 @@ def test_a_late_commit_brings_its_events(checked):
     assert list_failed(checked(text)) == ["late"]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("serializable")
 @pytest.mark.parametrize(
     ("level", "failed"), [("serializable", []), ("snapshot_isolation", ["no_skew"])]
 )
@@ -130,7 +126,6 @@ def test_tables_share_snapshots_and_conflicts(checked, level, failed):
     assert list_failed(checked(TABLES + text)) == failed
 
 
-@pytest.mark.slow
 def test_tables_share_commits_and_deadlocks(checked):
     text = """role A { process { left.begin(); left.write(0, 1); right.write(true, true); left.commit() } }
     role B { process { left.begin(); right.write(true, false); left.write(0, 0); left.commit() } }
@@ -140,7 +135,6 @@ def test_tables_share_commits_and_deadlocks(checked):
     assert not list_failed(checked(TABLES + text, "crash A at most 1"))
 
 
-@pytest.mark.slow
 def test_a_wait_names_the_holder_of_the_lock(checked):
     text = """role Forgetful { process { left.begin(); left.write(0, 1); await false } }
     role Shop { process { left.update(0, 0) } }"""
@@ -187,7 +181,6 @@ def test_errors(spec, text, code):
     assert [one.code for one in raised.value.diagnostics] == [code]
 
 
-@pytest.mark.slow
 def test_gap_locks_apply_to_every_table_of_a_database(checked):
     text = """import "std/database.dsm"
     use left: Database<0..0, bool> { const GAP_LOCKS = true }

@@ -70,7 +70,6 @@ def test_the_abort_remains_a_response(checked, fault):
     assert [one.code for one in report.warnings] == ["D854"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "faults"), [("cap", ""), ("classify", "faults { partition at most 1 }")]
 )

@@ -29,7 +29,6 @@ reachable can_end {{ done }}
 LOOP = "while n < 1 { require open; n += 1; done := true }"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("fault", ["fail wait at most 1", "fail wait"])
 @pytest.mark.parametrize("code", [LOOP, "if open { done := true }"])
 @pytest.mark.parametrize(("is_open", "verdict"), [("false", "violated"), ("true", "holds")])
@@ -118,6 +117,7 @@ always eventually opens { Client.1.open or Client.1.done }
 """
 
 
+@pytest.mark.not_in_ci(but=["5", "13", "17", "22"])
 @pytest.mark.parametrize("seed", range(24))
 def test_agrees_with_the_definition(seed):
     job = load_text(write_throws(Random(seed)) + PROPERTIES)

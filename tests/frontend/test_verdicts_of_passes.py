@@ -14,8 +14,6 @@ from dsmc.frontend.lower.faults.copies import BACKLOG
 from dsmc.ir.protocol import Fault
 from dsmc.released.saga_starts.requests import require_saga_progress
 
-pytestmark = pytest.mark.required
-
 TEXT = Path(__file__).with_name("verdicts_of_passes.txt").read_text(encoding="utf-8")
 SPEC = re.compile(r"spec for_(?P<name>\w+)  # (?P<property>\w+) (?P<verdict>\w+)\n(.+\n)+")
 SPECS = {match["name"]: match for match in SPEC.finditer(TEXT)}
@@ -36,7 +34,6 @@ VARIANTS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SPECS)
 def test_verdict(spec, name):
     case = SPECS[name]

@@ -33,7 +33,6 @@ def assert_reference_agrees(text):
     assert outcome.agrees, outcome
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("work", "verdict"),
     [
@@ -49,7 +48,6 @@ def test_an_item_is_repeated_only_after_its_time(work, verdict, checked):
     assert words(checked(QUEUE % work))["once"] == verdict
 
 
-@pytest.mark.slow
 def test_an_item_stays_hidden_after_a_crash(checked):
     text = """import "std/queue.dsm"
     use jobs: Queue<Worker, bool> { const CAPACITY = 1; const VISIBILITY = 2 }

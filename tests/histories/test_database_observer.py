@@ -97,7 +97,6 @@ def test_every_level_and_anomaly_has_a_rule():
     assert {one.name for one in declared if not one.is_for_recordings} == set(RULES)
 
 
-@pytest.mark.slow
 def test_random_histories():
     rng = Random(1)
     logs = [generate(rng) for generate in (generate_log, generate_readers) for _ in range(100)]

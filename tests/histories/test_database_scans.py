@@ -16,8 +16,6 @@ from dsmc.ir.evaluate import evaluate
 from tests.support.common import words
 from tests.support.laws.sentences.reading import confirm_sentences
 
-pytestmark = pytest.mark.slow
-
 INITIAL = {0: 1}
 ABSENT = 0
 HEADER = """import "std/database.dsm"
@@ -78,6 +76,7 @@ def run_randomly(machine, rng):
     return told.values(), machine.decode(state)
 
 
+@pytest.mark.not_in_ci(but=["atomic"])
 @pytest.mark.parametrize(
     ("scripts", "guarantees"),
     [
@@ -118,6 +117,7 @@ def test_a_skipped_insert_does_not_read_the_value(checked):
     assert set(words(checked(write_spec([script] * 2, guarantees))).values()) == {"holds"}
 
 
+@pytest.mark.not_in_ci("db.insert_if_absent(0, 1)", "db.write(0, 1)")
 @pytest.mark.verdicts
 @pytest.mark.parametrize(
     ("script", "level", "is_corrected"),

@@ -21,7 +21,7 @@ WALKS = 2_000 if is_many_profile() else 80
 WEIGHTS = {"post": 1, "take": 4}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["commit", "replicas"])
 @pytest.mark.parametrize("name", SETTINGS)
 def test_observers_and_monitors_follow_the_definitions(name):
     """A walk mostly avoids violating one guarantee, so that it reaches the cases that only others forbid."""

@@ -105,7 +105,6 @@ def test_recordings(name):
     tally.require_both_verdicts()
 
 
-@pytest.mark.required
 @pytest.mark.slow
 @pytest.mark.parametrize("name", OBJECTS)
 def test_observers_and_monitors(name):

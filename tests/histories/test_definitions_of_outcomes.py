@@ -37,7 +37,7 @@ def list_recorded(events):
     return recorded
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("crash")
 @pytest.mark.parametrize("crash", ["crash", "interrupt"])
 def test_one_guarantee_fails_exactly_when_no_outcomes_explain_the_run(crash):
     observers = {
@@ -62,7 +62,6 @@ def test_one_guarantee_fails_exactly_when_no_outcomes_explain_the_run(crash):
     assert names["conflicting outcomes"] < names.total() / 10, names
 
 
-@pytest.mark.slow
 def test_serializable_effects_follows_its_definition():
     observer = EffectObserver("serializable_effects", 0, is_delegated=False)
     rng, verdicts = Random(2), Counter()
@@ -76,7 +75,6 @@ def test_serializable_effects_follows_its_definition():
     assert min(verdicts[True], verdicts[False]) > 10
 
 
-@pytest.mark.slow
 def test_no_lost_effect_follows_its_definition():
     observer = EffectObserver("no_lost_effect", 0, is_delegated=False)
     a, b = CLIENTS

@@ -10,7 +10,6 @@ from dsmc.histories.model import Status
 from dsmc.histories.naming import recovery as naming
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent
 from dsmc.histories.observing.recovery import Atomicity, Durability
-from tests.support.common import is_many_profile
 from tests.support.definitions import recovery as definitions
 
 #: Two of the clients are threads of one node, so one crash leaves two transactions unfinished.
@@ -85,7 +84,7 @@ def assert_evidence(breach, past, rows):
             assert any(value != INITIAL for _, value in unwritten)
 
 
-@pytest.mark.parametrize("count", [30, 1000 if is_many_profile() else 150])
+@pytest.mark.parametrize("count", [30, 150, pytest.param(1000, marks=pytest.mark.not_in_ci)])
 def test_observers_agree_with_the_definitions(count):
     rng, names = Random(count), Counter()
     for _ in range(count):

@@ -22,7 +22,6 @@ from tests.support.definitions.transactions import (
 HISTORIES = 2_000 if is_many_profile() else 60
 #: Compiling monitors is slow, and the other guarantees share those of these.
 MONITORED = {"strict_serializable", "snapshot_isolation", "read_committed", "lost_update"}
-MONITORED |= {*OF_MODELS, *ANOMALIES} if is_many_profile() else set()
 PREDICATE = frozenset({1, 2})
 STATEMENTS = {
     "b": "h.begin",
@@ -160,7 +159,6 @@ def translate(events, statements):
     return [(e.node, statements.get(e.kind, "restart"), {"k": e.key, "v": e.value}) for e in events]
 
 
-@pytest.mark.slow
 def test_recordings():
     names = [*LEVELS, *ANOMALIES]
     tally = Tally(names)
@@ -175,7 +173,6 @@ def test_recordings():
     tally.require_both_verdicts(unviolated=("phantom", "dirty_write"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("initial", [0, None])
 def test_recordings_with_a_stated_initial_value(initial):
     """Transactions also write that value, and may then abort."""
@@ -188,15 +185,16 @@ def test_recordings_with_a_stated_initial_value(initial):
     tally.require_both_verdicts(unviolated=("phantom", "dirty_write"))
 
 
-@pytest.mark.required
-@pytest.mark.slow
+@pytest.mark.not_in_ci("every monitor")
+@pytest.mark.parametrize("monitors", ["shared monitors", "every monitor"])
 @pytest.mark.parametrize("reads", ["r", "rp"])
-def test_observers_and_monitors(reads):
+def test_observers_and_monitors(reads, monitors):
     """A model's guarantee is violated once a prefix of its history violates the definition."""
     names, statements = [*OF_MODELS, *ANOMALIES], STATEMENTS
     if "p" in reads:
         names = ["pl_3", "repeatable_read", "read_committed", *ANOMALIES]
         statements = {**STATEMENTS, "p": "h.read_where(k, v, 1..2)"}
+    monitored = MONITORED if monitors == "shared monitors" else {*names}
     driver, tally = build_driver(names, statements), Tally(names)
     for events in list_runs(reads):
         violated = set()
@@ -205,12 +203,10 @@ def test_observers_and_monitors(reads):
             violated |= find_violated(txs, 0, {*names} - violated, is_model=True)
         script = translate(events, statements)
         tally.compare(driver.observe(script), violated, events)
-        assert not driver.list_silent_monitors(script, violated & MONITORED), events
+        assert not driver.list_silent_monitors(script, violated & monitored), events
     tally.require_both_verdicts(unviolated=() if "p" in reads else ("phantom",))
 
 
-@pytest.mark.required
-@pytest.mark.slow
 def test_a_recurring_value_neither_causes_nor_hides_an_anomaly():
     driver = build_driver(["pl_3", *ANOMALIES], STATEMENTS)
     for text in SERIAL:
@@ -224,8 +220,6 @@ def test_a_recurring_value_neither_causes_nor_hides_an_anomaly():
         assert later == plain, name
 
 
-@pytest.mark.required
-@pytest.mark.slow
 @pytest.mark.parametrize(("outcome", "verdict"), [("commit", "holds"), ("abort", "violated")])
 def test_a_server_decides_whether_the_write_of_a_crashed_client_was_dirty(
     checked, outcome, verdict

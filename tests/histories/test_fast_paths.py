@@ -55,6 +55,9 @@ def simulate(rng, spec, functions, least=-1):
     return sorted(found, key=lambda one: one.invoked)
 
 
+@pytest.mark.not_in_ci(
+    but=["counter-add read-0", "set-add read contains--1", "unordered_queue-enqueue dequeue--1"]
+)
 @pytest.mark.parametrize(
     ("spec", "functions", "least"),
     [
@@ -128,6 +131,7 @@ def test_chronological_order_agrees_with_pruning(level, monkeypatch):
     assert {Holds, Violated} <= outcomes
 
 
+@pytest.mark.not_in_ci("amounts", "set", "stale read")
 @pytest.mark.parametrize(
     ("workload", "guarantee", "object"),
     [

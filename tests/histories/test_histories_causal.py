@@ -111,6 +111,7 @@ ORACLES = {
 }
 
 
+@pytest.mark.not_in_ci("causal", "causal_memory", "pram")
 @pytest.mark.parametrize("name", sorted(ORACLES))
 def test_causal_guarantees(name: str) -> None:
     seen_verdicts: set[bool] = set()
@@ -189,6 +190,7 @@ def legal(spec: object, order: tuple[Operation, ...]) -> bool:
     return True
 
 
+@pytest.mark.not_in_ci(but=["counter"])
 @pytest.mark.parametrize("name", sorted(SPECIFICATIONS))
 def test_sequential(name: str) -> None:
     @settings(max_examples=75)
@@ -206,7 +208,7 @@ def test_sequential(name: str) -> None:
     run()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("kv", "queue")
 @pytest.mark.parametrize("name", ["register", "kv", "queue"])
 def test_sessions_that_ask_while_they_wait(name: str) -> None:
     """An order may respect real time and not the sessions'; then it says nothing of the latter."""
@@ -223,7 +225,7 @@ def test_sessions_that_ask_while_they_wait(name: str) -> None:
     run()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["register"])
 @pytest.mark.parametrize("name", sorted(SPECIFICATIONS))
 def test_what_is_asked_alone_is_answered_as_among_all(name: str) -> None:
     spec = SPECIFICATIONS[name]()
@@ -289,6 +291,7 @@ IMPLIES = [
 ]
 
 
+@pytest.mark.not_in_ci(but=["pram-monotonic_writes"])
 @pytest.mark.parametrize(("strong", "weak"), IMPLIES)
 def test_implications(strong: str, weak: str) -> None:
     held = []

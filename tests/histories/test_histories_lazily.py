@@ -17,7 +17,7 @@ from tests.support import histories
 from tests.support.linearizations import legal, possible
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("200")
 @pytest.mark.parametrize("most", [1, 200])
 def test_random_histories(most: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(lazily, "MOST", most)

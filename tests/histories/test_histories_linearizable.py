@@ -28,6 +28,7 @@ def check_against_all_orders(name: str, operations: tuple[Operation, ...]) -> No
         assert {o.id for o in operations if o.status is Status.OK} <= set(verdict.witness)
 
 
+@pytest.mark.not_in_ci(but=["counter"])
 @pytest.mark.parametrize("name", sorted(SPECIFICATIONS))
 def test_random_histories(name: str) -> None:
     @settings(max_examples=150)
@@ -53,7 +54,6 @@ def test_what_a_drain_takes_comes_out_in_its_order(
     check_against_all_orders("queue", tuple(parts))
 
 
-@pytest.mark.slow
 def test_all_small_register_histories() -> None:
     """Every history of three operations of values 0 and 1: each interleaving, each answer."""
     count = 0
@@ -168,7 +168,6 @@ def test_foresight_changes_no_verdict(name: str) -> None:
     run()
 
 
-@pytest.mark.slow
 def test_what_nobody_wrote_is_found_whatever_else_there_is_to_order() -> None:
     """Twenty writes that last long have a million orders; they are not tried."""
     rows = [(f"w{n}", "write", n, PENDING, n, None) for n in range(64)]

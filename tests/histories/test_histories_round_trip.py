@@ -6,7 +6,6 @@ import struct
 import tempfile
 from pathlib import Path
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -95,7 +94,6 @@ def dbcop(history: Transactions) -> bytes:
     return b"".join(parts)
 
 
-@pytest.mark.slow
 @settings(max_examples=500 if is_many_profile() else 30)
 @given(histories())
 def test_round_trip(history: Transactions) -> None:

@@ -90,6 +90,7 @@ def assert_is_order(
     assert needed <= {one.id for one in order}
 
 
+@pytest.mark.not_in_ci(but=["kv"])
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["register", "cas_register", "kv"])
 def test_it_agrees_with_trying_every_order(name: str) -> None:

@@ -216,7 +216,6 @@ def _decided(statuses: list[Status], committed: tuple[int, ...]) -> list[Status]
     ]  # fmt: skip
 
 
-@pytest.mark.slow
 def test_all_histories_of_three_small_transactions() -> None:
     """Each reads one key and writes one, of two keys, in every session and with every value."""
     count = 0
@@ -380,7 +379,6 @@ def test_without_one_of_the_cycles_an_order_is_left() -> None:
         assert isinstance(decide(_each_order_has_its_cycle(rows), "serializable"), Holds)
 
 
-@pytest.mark.slow
 def test_snapshots_of_blind_writes_need_no_search() -> None:
     """Of two that write the same key one commits before the other starts: some order of all does it."""
     made = history(2_000, sessions=20, accesses=15, keys=10_000, reads=0.0)
@@ -409,7 +407,6 @@ def test_versions_of_few_keys_are_read_in_an_order_of_their_own() -> None:
     assert isinstance(decide(Transactions((*writes, *reads)), "pl_3", 10.0), Holds)
 
 
-@pytest.mark.slow
 def test_an_order_is_found_where_neither_time_nor_sessions_tell_it() -> None:
     made = by_session(history(2_000, sessions=25, accesses=8, keys=4_000)).transactions
     alone = tuple(replace(one, session=one.id) for one in made)

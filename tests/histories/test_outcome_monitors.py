@@ -37,7 +37,7 @@ def draw_until_alarm(rng, monitor, crash):
     return events
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["LatestMonitor-0-interrupt", "PromptMonitor-2-crash"])
 @pytest.mark.parametrize("crash", ["crash", "interrupt"])
 @pytest.mark.parametrize("least_keys", [0, 2])
 @pytest.mark.parametrize("make", [PromptMonitor, LatestMonitor])
@@ -49,7 +49,6 @@ def test_a_run_without_an_alarm_has_outcomes(make, least_keys, crash):
         assert outcomes.list_worlds(events, 0), events
 
 
-@pytest.mark.slow
 def test_a_single_store_without_an_alarm_is_atomic():
     monitor, rng = SingleStoreMonitor(0, is_delegated=False), Random(1)
     for _ in range(400):
@@ -115,14 +114,13 @@ def judge(spec, after=0, **parts):
     return found["atomicity"], found["durability"]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["the store's own", "three values"])
 @pytest.mark.parametrize("shape", SHAPES)
 def test_endless_crashes_of_clients_are_decided(spec, shape):
     after = AFTER if shape == "two values" else 0  # the default must reach the monitors too
     assert judge(spec, after, **SHAPES[shape]) == ("holds", "holds")
 
 
-@pytest.mark.slow
 def test_monitors_keep_the_rule_of_one_outcome(spec):
     client = SHAPES["two values"]["client"].replace("tx.commit", "box := some(0); tx.commit")
     forgets = "if box == none { either { rows := [k: 0 for k in 1..2] } or { skip } }"

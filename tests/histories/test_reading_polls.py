@@ -40,6 +40,7 @@ def count_unpolled_calls(monkeypatch):
     return count
 
 
+@pytest.mark.not_in_ci("awdit", "edn", "jepsen")
 @pytest.mark.parametrize("form", FORMATS)
 def test_transactions(form, tmp_path, count_unpolled_calls):
     path = tmp_path / "history"

@@ -70,7 +70,6 @@ def test_a_mirror_may_only_lag():
         assert bool(list_violated(events, ["a", "m"])) != is_allowed, text
 
 
-@pytest.mark.slow
 def test_mirrors_follow_their_definition():
     rng, lags = Random(1), 0
     for _ in range(400):

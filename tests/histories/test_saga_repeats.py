@@ -12,7 +12,6 @@ from dsmc.histories.observing.saga_repeats import SagaOnce
 LEGAL = re.compile("(cancel)*(step(compensate)?(cancel)*)?")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_delegated", [False, True])
 def test_the_observer_follows_the_definition(is_delegated):
     events = [

@@ -60,7 +60,7 @@ def decide(calls, of):
     return guarantee(STRICT).decide(record(calls), spec, Budget())
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["cas_register", "kv"])
 @pytest.mark.parametrize("name", RECORDED)
 def test_recordings_agree_with_the_definition(name):
     of, rng, outcomes = RECORDED[name], random.Random(name), set()
@@ -164,7 +164,7 @@ faults {{ {fault} }}
     assert {outcome.agrees for outcome in trial.outcomes["causes"]} == {True}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0", "1")
 @pytest.mark.parametrize("seed", range(24 if is_many_profile() else 3))
 def test_reductions_and_the_reference_interpreter_agree(spec, seed):
     rng = random.Random(seed)

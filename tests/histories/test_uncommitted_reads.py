@@ -5,7 +5,7 @@ import random
 import pytest
 
 from dsmc.checker.api import check, load
-from tests.support.common import thin_out
+from tests.support.common import is_many_profile
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -35,16 +35,15 @@ def write_history(rng):
     return f"{HEAD}role A {{ on start {{ {'; '.join(events)} }} }}\n"
 
 
-@pytest.mark.slow
 def test_the_observer_agrees_with_the_definition():
     rng = random.Random(1)
-    for _ in thin_out(range(60), 2):
+    for _ in range(60 if is_many_profile() else 30):
         text = write_history(rng)
         with open_text(text) as sample:
             assert compare(sample).agrees, text
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["h.commit-holds"])
 @pytest.mark.parametrize(
     ("recovery", "verdict"),
     [

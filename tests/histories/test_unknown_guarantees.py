@@ -12,8 +12,6 @@ from dsmc.reduce.monitors.rewrite import _list_supporting_classes
 from tests.support.definitions.event_histories import list_broadcast_guarantees
 from tests.support.definitions.recovery_histories import follow
 
-pytestmark = pytest.mark.slow
-
 HISTORIES = {
     Subject.BROADCAST: ("broadcast<bool>", "h.send(true); h.deliver(true)", "no_creation"),
     Subject.COMMIT: ("commit<P>", "h.vote(true); h.decide(true)", "atomicity"),

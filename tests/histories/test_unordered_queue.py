@@ -4,8 +4,6 @@ import json
 import random
 from collections import Counter
 
-import pytest
-
 
 def is_linearizable(rows, bag):
     ends = [row["returned"] for row in rows if "returned" in row]
@@ -21,7 +19,6 @@ def is_linearizable(rows, bag):
     return False
 
 
-@pytest.mark.slow
 def test_agrees_with_enumeration(run_dsmc):
     rng, codes = random.Random(0), set()
     for _ in range(200):

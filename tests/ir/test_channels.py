@@ -42,7 +42,6 @@ def test_the_writes_of_each_network_and_fault(network, fault, further):
     assert list_kinds_of_write(system) == {Send, Take, *further}
 
 
-@pytest.mark.slow
 def test_the_writes_of_generated_specs(spec):
     kinds = set()
     for seed in range(40 if is_many_profile() else 12):

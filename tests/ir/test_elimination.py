@@ -84,7 +84,6 @@ def test_another_quantifier_stays_as_it_is(body):
     assert restricted is fold
 
 
-@pytest.mark.slow
 def test_generated_conditions():
     seeds, count = range(2000 if is_many_profile() else 80), 0
     for rng in map(Random, seeds):

@@ -186,7 +186,6 @@ class LastMark(Flow):
         return {statement.kind}
 
 
-@pytest.mark.slow
 def test_the_paths_are_those_of_the_executions():
     for seed in range(2_000):
         code = draw_code(seed)

@@ -144,7 +144,7 @@ def search_in_c(system):
         return {search.decode(search.get_key(n)) for n in range(search.counts().states)}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["4", "8"])
 @each_batch
 def test_generated_code(batch):
     machine = PythonMachine(make_system(batch))
@@ -203,13 +203,12 @@ def group_symbolic_cases():
 SYMBOLIC_CASES = group_symbolic_cases()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["ADD", "BAG_LEN", "Field", "IMPLIES", "IN", "LT", "Let", "MUL"])
 @pytest.mark.parametrize("name", SYMBOLIC_CASES)
 def test_symbolic_searches(name):
     compare_exactly(make_system(SYMBOLIC_CASES[name], choose_unknown), max_states=100_000)
 
 
-@pytest.mark.slow
 def test_an_operator_without_a_symbolic_rule_is_declined(checked, monkeypatch):
     monkeypatch.delitem(symbolic_python._TEMPLATES, Op.NEG)
     monkeypatch.delitem(symbolic_c._RULES, Op.NEG)
@@ -261,6 +260,7 @@ def test_smt_on_constants(batch):
             assert found == expected, (e, state)
 
 
+@pytest.mark.not_in_ci(but=["1", "8"])
 @each_batch
 def test_smt_on_variables(batch):
     """Z3 finds no operands, whatever their padding, for which the encoding departs from the table."""

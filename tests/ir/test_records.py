@@ -18,7 +18,7 @@ from dsmc.ir import types as t
 from dsmc.reduce import passes
 from dsmc.reduce.interface import Goal, list_names
 from dsmc.reduce.plan import Reductions
-from tests.support.common import MODELS, jobs_of
+from tests.support.common import MODELS, VARIED_SPECS, jobs_of
 from tests.support.verify import verify_code, verify_records
 
 SPEC = """spec records
@@ -47,7 +47,6 @@ def reduce_all(system: y.System) -> tuple[passes.Reduced, ...]:
     return passes.reduce_system(system, Goal(wanted, frozenset(), Reductions()))
 
 
-@pytest.mark.required
 def test_no_source_file_searches_a_name_for_a_generated_word() -> None:
     """This knows only common spellings. `tests/traces/test_typed_text.py` is strict about `dsmc.traces`."""
     assert PARSING.search("v.name.startswith(BUDGET)")
@@ -111,7 +110,8 @@ def test_the_verifier_rejects_broken_systems(lowered) -> None:
         verify_code(replace(system, actions=(action,)), "a test")
 
 
-@pytest.mark.parametrize("path", MODELS[1::6], ids=lambda path: path.stem)
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("path", MODELS, ids=lambda path: path.stem)
 def test_every_pass_leaves_well_formed_code(path: Path) -> None:
     def verified(one):
         def run(program):

@@ -15,7 +15,7 @@ from dsmc.ir import types as t
 from dsmc.ir.scopes import NameClashError, check_names
 from dsmc.reduce.interface import Goal, list_names
 from dsmc.reduce.passes import reduce_system
-from tests.support.common import MODELS, ROOT, compile_once, jobs_of, system_of, words
+from tests.support.common import MODELS, ROOT, VARIED_SPECS, compile_once, jobs_of, system_of, words
 from tests.support.shared_names import share_names
 
 DATA = ROOT / "tests/data/names"
@@ -88,8 +88,8 @@ def test_a_pass_that_repeats_a_property_is_rejected(spec):
         lower(program_of(job), (repeat,))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("path", [*MODELS[::16], *sorted(DATA.iterdir())], ids=lambda p: p.stem)
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("path", [*MODELS, *sorted(DATA.iterdir())], ids=lambda p: p.stem)
 def test_passes_keep_equal_names_of_different_declarations_apart(path):
     job = jobs_of(path)[-1]
     system = lower(share_names(program_of(job), Random(1)))
@@ -99,8 +99,6 @@ def test_passes_keep_equal_names_of_different_declarations_apart(path):
     check_names(part.system, "all reductions")
 
 
-@pytest.mark.required
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "expected"),
     [

@@ -43,7 +43,7 @@ def test_every_standard_component_is_swept():
     assert {name for text in texts for name in re.findall(r"(?m)^component (\w+)", text)} == {*USES}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("Database", "Queue", "RemoteCall", "Store", "Topic")
 @pytest.mark.parametrize("name", USES)
 def test_the_printed_constants_give_the_same_system(name):
     for text in {USES[name].replace("BODY", body) for body in ("skip", "await true")}:
@@ -51,7 +51,7 @@ def test_the_printed_constants_give_the_same_system(name):
     apply_law(reproduce_constants, 'import "inner.dsm" as inner', {"inner.dsm": text})
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["RemoteCall"])
 @pytest.mark.parametrize("name", ["RemoteCall", "Queue", "Topic", "Database", "Store"])
 def test_no_budget_of_a_standard_component_changes_punctuality(name):
     body = "try { seen := true } catch { sleep 1 }"

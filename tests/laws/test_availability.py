@@ -2,15 +2,12 @@
 
 from random import Random
 
-import pytest
-
 from tests.support.generator.shapes.availability import write_availability
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 
 
-@pytest.mark.slow
 def test_rewrites_keep_availability():
     compared = 0
     for seed in range(8):
@@ -21,7 +18,6 @@ def test_rewrites_keep_availability():
     assert compared > 20
 
 
-@pytest.mark.slow
 def test_a_bound_on_the_search_skips_no_comparison():
     text = write_availability(Random(0)) + "var b: bool = false\nexplore while b\n"
     outcomes = run_trial(Spec("bounded", text), [LAWS["availability"]]).outcomes["availability"]

@@ -26,6 +26,7 @@ SPEC = Spec(
 )
 
 
+@pytest.mark.not_in_ci("false rest")
 @pytest.mark.parametrize(
     ("edit", "kind"),
     [
@@ -47,7 +48,6 @@ def test_a_planted_fault_is_found(edit, kind):
     assert difference.kind == kind
 
 
-@pytest.mark.slow
 def test_generated_specs():
     tally = Tally([LAW])
     for seed in range(25):

@@ -1,7 +1,5 @@
 """A cache never changes a result. `make fuzz` tries other commands and specs."""
 
-import pytest
-
 from tests.support.laws.caching import compare_pairs
 from tests.support.laws.law import AGREES
 from tests.support.laws.subject import Spec, open_subject
@@ -35,7 +33,6 @@ model ci { expect all hold }
 """
 
 
-@pytest.mark.slow
 def test_a_run_with_an_observer_is_replayed_in_another_process():
     """The channels are unbounded, so the cache has the run along which they grow."""
     pairs = [("check", "check"), ("test --strict", "check")]

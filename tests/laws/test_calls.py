@@ -5,7 +5,6 @@ from random import Random
 import pytest
 
 from dsmc.ir.faults import FAULTS
-from tests.support.common import thin_out
 from tests.support.generator.shapes.remote import write_call_loops, write_timed_calls
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
@@ -50,32 +49,27 @@ def assert_law(name, fault):
     assert sum(outcome.agrees for outcome in trial.outcomes[name]) > 3
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "fault", thin_out((name for name in FAULTS if name not in FORGING), 4, start=1)
-)
+@pytest.mark.parametrize("fault", [name for name in FAULTS if name not in FORGING])
 def test_reused_numbers_mean_fresh_ones(fault):
     assert_law("reused-numbers", fault)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "fault",
-    thin_out((name for name in FAULTS if name not in FORGING and TARGETS[name] != "asking"), 4),
+    [name for name in FAULTS if name not in FORGING and TARGETS[name] != "asking"],
 )
 def test_a_timed_call_means_its_expansion(fault):
     assert_law("expanded-calls", fault)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("fault", thin_out(FAULTS, 2, start=1))
+@pytest.mark.parametrize("fault", FAULTS)
 def test_the_interpreter_agrees(fault):
     with open_text(write_spec(fault, 0)) as sample:
         outcome = compare(sample, 10_000)
     assert outcome.agrees, str(outcome)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0", "1")
 @pytest.mark.parametrize("seed", range(3))
 def test_a_budget_of_timeouts_only_removes_runs(seed):
     text = write_call_loops(Random(seed)) + "invariant open { Holder.1.got != some(2) }"

@@ -5,7 +5,6 @@ from random import Random
 import pytest
 
 from dsmc.ir.faults import CASCADE, FAULTS
-from tests.support.common import thin_out
 from tests.support.generator.shapes.timing import write_piles
 from tests.support.laws.law import AGREES
 from tests.support.laws.subject import Spec, open_subject
@@ -38,22 +37,23 @@ def write_spec(fault, network, seed, rounds):
     return f"{text}{PROPERTIES}faults {{ {fault} {TARGETS[fault]} at most 1 }}\n"
 
 
-def list_cases(start):
-    """Yield each fault with one of the networks, in turn. The other `start` gives the other networks."""
-    for number, fault in enumerate(TARGETS, start):
-        networks = thin_out(("fifo", "unordered"), 2, start=number % 2)
-        for network in ("fifo",) if fault == "reorder" else networks:
-            is_quick = fault in ("partition", "delay")
-            yield pytest.param(fault, network, marks=() if is_quick else pytest.mark.slow)
+def list_cases():
+    """Yield each fault with each network that it applies to."""
+    for fault in TARGETS:
+        yield fault, "fifo"
+        if fault != "reorder":
+            yield fault, "unordered"
 
 
-@pytest.mark.parametrize(("fault", "network"), list(list_cases(0)))
+@pytest.mark.not_in_ci(but=["fifo"])
+@pytest.mark.parametrize(("fault", "network"), list(list_cases()))
 def test_the_capped_program_has_every_step(fault, network):
     with open_subject(Spec(fault, write_spec(fault, network, 0, ""))) as subject:
         assert list(LAWS["capped-steps"].apply(subject, None)) == [AGREES]
 
 
-@pytest.mark.parametrize(("fault", "network"), list(list_cases(1)))
+@pytest.mark.not_in_ci(but=["reorder", "unordered"])
+@pytest.mark.parametrize(("fault", "network"), list(list_cases()))
 def test_its_proofs_and_unmarked_lassos_are_true(fault, network):
     trial = run_trial(Spec(fault, write_spec(fault, network, 1, "3")), [LAWS["capped-verdicts"]])
     assert trial.list_failures() == []

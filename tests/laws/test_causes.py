@@ -86,7 +86,6 @@ def test_a_sentence_needs_a_finding():
         ("rpc.call(Server, true); if rpc.call(Server, false) == none { done := true }", 1),
     ],
 )
-@pytest.mark.slow
 def test_a_failure_that_the_code_ignores_is_no_cause(code, failures):
     _, trace = explain(CALLER % code)
     blamed = [

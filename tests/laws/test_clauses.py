@@ -10,7 +10,7 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["transactions"])
 @pytest.mark.parametrize(
     ("shape", "guarantee"),
     [

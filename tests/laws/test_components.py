@@ -13,7 +13,6 @@ from dsmc.engine.sampling import list_nearest
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import stmt as s
-from tests.support.common import thin_out
 from tests.support.laws.components import BUDGETS, compare_budgets, list_instances, set_budget
 from tests.support.laws.subject import Spec, open_subject
 from tests.support.laws.table import LAWS
@@ -55,8 +54,8 @@ def list_committed_faults(subject, budget):
     return {e.text for e in events if e.kind == s.DESCRIBE and s.is_fault_type(e.types[0])}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("budget", thin_out([0, 1], 2))
+@pytest.mark.not_in_ci(but=["0"])
+@pytest.mark.parametrize("budget", [0, 1])
 @pytest.mark.parametrize("case", CASES)
 def test_a_further_failure_keeps_every_kind_of_violation(case, budget):
     with open_subject(Spec(case, CASES[case][1] + PROPERTIES)) as subject:
@@ -66,14 +65,12 @@ def test_a_further_failure_keeps_every_kind_of_violation(case, budget):
     assert len(outcomes) >= DECIDED
 
 
-@pytest.mark.slow
 def test_the_law_applies_to_a_spec_with_a_component():
     trial = run_trial(Spec("queue", TEXTS["Queue"] + PROPERTIES), [LAWS["component-budget"]])
     assert trial.list_failures() == []
     assert any(outcome.agrees for outcome in trial.outcomes["component-budget"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("component", [*list_components()], ids=lambda one: one.name.text)
 def test_the_budget_in_the_law_governs_every_fault_of_a_component(component):
     name, faults = component.name.text, list_texts(component, "fault")

@@ -21,6 +21,7 @@ def compare(name):
         return list(compare_proofs(subject, REWRITES[name]))
 
 
+@pytest.mark.not_in_ci(but=["unsent"])
 @pytest.mark.parametrize("name", REWRITES)
 def test_a_detail_costs_no_proof(name):
     assert [str(one) if one.differences else one.rules for one in compare(name)] == [(name,)] * 3

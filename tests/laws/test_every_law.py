@@ -73,7 +73,6 @@ def list_cases():
         yield law, own if own in files else "examples/common"
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(("law", "name"), list(list_cases()))
 def test_law_holds(law, name):
     (spec,) = corpus.list_small_specs(name)

@@ -18,7 +18,7 @@ def test_the_reported_form_keeps_the_verdicts(code):
     assert sum(outcome.agrees for outcome in trial.outcomes["marked-ghosts"]) > 1
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("61")
 @pytest.mark.parametrize("seed", [11, 61])
 def test_the_law_applies_to_generated_specs(seed):
     (trial,) = try_source(seed, ["marked-ghosts"], seed)

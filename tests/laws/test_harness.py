@@ -125,7 +125,6 @@ def test_a_timed_run_goes_on_for_a_law_that_it_has_not_drawn(outcomes, further_s
     assert tally.list_shortfalls() == shortfalls
 
 
-@pytest.mark.slow
 def test_files_are_tried_in_worker_processes(tmp_path, capsys):
     flags = ["--law", "order", "--processes", "2", "--out", str(tmp_path)]
     assert main([*flags, str(corpus.list_files()[NAME])]) == 0

@@ -11,8 +11,6 @@ from tests.support.laws.invariants import paste_lemmas
 from tests.support.laws.respelling.stored import read_spec
 from tests.support.laws.subject import open_subject
 
-pytestmark = pytest.mark.slow
-
 #: The proof of `calm` needs lemmas about `x`.
 STAGES = """enum Job { idle, running(attempt: 1..2, last: option<bool>), done(ok: bool) }
 record Pair { left: option<0..2>, right: Job }
@@ -69,6 +67,7 @@ def test_every_lemma_about_a_variable_can_be_pasted(spec, monkeypatch, type, is_
     assert list_differences(text) == []
 
 
+@pytest.mark.not_in_ci(but=["network unordered delay at most 1"])
 @pytest.mark.parametrize(
     ("setting", "obstacle"),
     [

@@ -9,7 +9,7 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("call chain")
 @pytest.mark.parametrize(("shape", "seed"), [("resent stages", 0), ("call chain", 0)])
 def test_the_law_applies_and_holds(shape, seed):
     spec = Spec(shape, generate(seed, [shape]).text)

@@ -8,9 +8,8 @@ from tests.support.laws.respelling.table import REWRITES
 from tests.support.laws.respelling.warnings import compare_warnings, list_codes
 from tests.support.laws.subject import Spec, open_subject
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.not_in_ci("D865", "D871", "D884")
 @pytest.mark.parametrize("code", ["D807", "D819", "D827", "D865", "D871", "D883", "D884"])
 def test_each_rewrite_keeps_the_warning(code):
     with open_subject(Spec(code, CODES[code].wrong)) as subject:

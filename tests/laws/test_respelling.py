@@ -42,6 +42,7 @@ def plant(name, old, new):
         return [one for outcome in compare_steps(subject, steps) for one in outcome.differences]
 
 
+@pytest.mark.not_in_ci(but=["client_process", "endless_reader", "unread_version-map"])
 @pytest.mark.parametrize(
     ("name", "rewrite", "excuses"),
     [
@@ -52,7 +53,7 @@ def plant(name, old, new):
         ("silent_subscriber", "handler-to-thread", set()),
         ("unsynced_log", "record-fields", set()),
         ("unsynced_log", "map-entries", set()),
-        pytest.param("late_commit", "idle-user", set(), marks=pytest.mark.slow),
+        ("late_commit", "idle-user", set()),
         ("endless_reader", "atomic", set()),
         ("expiring_session", "emit-event", set()),
     ],
@@ -67,7 +68,7 @@ def test_a_transaction_that_is_no_longer_local_names_its_refusal():
     assert list_excuses(apply_everywhere(local, "process-to-actions")) == {"a named refusal"}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["broadcast", "dead-action", "reply"])
 @pytest.mark.parametrize("rewrite", sorted(REWRITES.keys() - {"idle-user"}))
 def test_each_rewrite_keeps_the_verdicts(rewrite):
     spec = read_spec("every_place")

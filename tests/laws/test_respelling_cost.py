@@ -60,7 +60,7 @@ def test_a_lease_keeps_its_cost(group):
         assert [outcome for _, outcome in respell(subject, GROUPS[group], Random(1))] == [AGREES]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("False")
 @pytest.mark.parametrize("has_leaps", [True, False])
 def test_longer_durations_must_keep_a_warning(monkeypatch, has_leaps):
     text = """role Holder { timer lease: 0..300 = 300; var busy: bool

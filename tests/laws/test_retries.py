@@ -28,25 +28,24 @@ def compare(feature, ways):
     assert list(compare_with_brute_force(load_text(text), ways)) == [AGREES] * len(ways), text
 
 
+@pytest.mark.not_in_ci("Client[2]", "chat", "process", "role Relay")
 @pytest.mark.parametrize("feature", SEEDS)
 def test_the_reduced_abstraction_agrees(feature):
     compare(feature, ["all reductions"])
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("Client[2]", "chat", "process", "role Relay")
 @pytest.mark.parametrize("feature", SEEDS)
 def test_the_other_ways_agree(feature):
     compare(feature, [way for way in WAYS if way not in ("all reductions", "threads")])
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_threads_agree():
     for feature in SEEDS:
         compare(feature, ["threads"])
 
 
-@pytest.mark.slow
 def test_the_corpus_has_specs_for_the_law():
     (trial,) = try_source(23, ["endless-retries"], 23)
     assert trial.outcomes["endless-retries"] == [AGREES] * 3

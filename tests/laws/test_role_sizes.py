@@ -8,8 +8,6 @@ from dsmc.checker.api import compile_job
 from tests.support.generator import generate
 from tests.support.meaning.sample import open_text
 
-pytestmark = pytest.mark.slow
-
 SIZED_ROLE = re.compile(r"(?m)^ *role (?P<name>\w+)\[(?P<size>\d)\]")
 
 
@@ -19,6 +17,7 @@ def compile_text(text, constants=()):
     return system.roles, system.variables, system.init, system.actions, system.properties
 
 
+@pytest.mark.not_in_ci(but=["40"])
 @pytest.mark.parametrize("first_seed", range(0, 160, 20))
 def test_a_given_size_replaces_the_written_one(first_seed):
     texts = (generate(seed).text for seed in range(first_seed, first_seed + 20))

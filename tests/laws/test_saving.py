@@ -82,7 +82,6 @@ def test_a_scenario_keeps_each_fault(fault):
     apply_law(recheck_scenario, write_faulty(fault))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("component", USES)
 def test_both_keep_the_failures_of_each_component(component):
     apply_law(replay_mismatches, write_user(component), runs=20)

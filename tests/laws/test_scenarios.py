@@ -9,8 +9,6 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.tally import Tally
 from tests.support.laws.trial import run_trial
 
-pytestmark = pytest.mark.slow
-
 LAW = LAWS["scenario-guide"]
 SHOP = """message Pay(cents: 1..2)
 message Paid
@@ -39,6 +37,7 @@ def run_law(name, seed=0):
     return run_trial(Spec(name, SHOP.format(network=network, faults=faults)), [LAW], seed)
 
 
+@pytest.mark.not_in_ci("parts of steps", "queues")
 @pytest.mark.parametrize("name", SETTINGS)
 def test_the_guide_agrees_with_the_player(name):
     tally, trial = Tally([LAW]), run_law(name)
@@ -46,6 +45,7 @@ def test_the_guide_agrees_with_the_player(name):
     assert (trial.list_failures(), tally.list_shortfalls()) == ([], [])
 
 
+@pytest.mark.not_in_ci("no later parts")
 @pytest.mark.parametrize(
     ("name", "edit"),
     [

@@ -244,12 +244,13 @@ def test_a_form_without_a_checker_fails_the_law(explain, name, known, new):
     assert UNCHECKED in list_kinds(confirm_sentences(job, edit(trace, known, new)))
 
 
+@pytest.mark.not_in_ci("component")
 @pytest.mark.parametrize(
     ("name", "text"),
     [
         ("sums", "i mod 2 == r"),
         ("threads", "with run"),
-        pytest.param("component", "runs `db`", marks=pytest.mark.slow),
+        ("component", "runs `db`"),
     ],
 )
 def test_code_that_means_nothing_in_its_place_is_not_quoted(explain, name, text):
@@ -318,7 +319,7 @@ SCRIPTS = {
 }  # fmt: skip
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["register<0..2> = 0"])
 @pytest.mark.parametrize("history", SCRIPTS)
 def test_the_anomalies_of_random_histories_are_true(history, tmp_path):
     (guarantees, statements), rng, outcomes = SCRIPTS[history], Random(history), []

@@ -13,7 +13,6 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 from tests.support.unknowns import Rule, find_rule
 
-pytestmark = pytest.mark.slow
 LOST_LOOP = CORRECTED["0.12.0: a reduction removes the loop at the bound"].edits
 BLOCKED_START = CORRECTED["0.12.0: a server that cannot start is only slow"].edits
 UNCOVERED_PART = CORRECTED["0.12.0: `holds` does not cover the end of a saga"].edits
@@ -39,6 +38,7 @@ def test_a_law_finds_its_fault(law, edits, kind):
     assert {difference.kind for _, difference in failures} == {kind}
 
 
+@pytest.mark.not_in_ci("pytest", "pytest --dsmc")
 @pytest.mark.parametrize("command", exit_codes.COMMANDS)
 def test_the_exit_code_of_a_stuck_saga_follows_from_its_verdicts(command):
     with open_subject(read_example("exit-code")) as subject:

@@ -3,7 +3,6 @@
 import pytest
 
 from dsmc.ir.faults import FAULTS
-from tests.support.common import thin_out
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
@@ -12,9 +11,7 @@ from tests.support.meaning.sample import open_text
 from tests.support.specs.waits import TARGETS, write_spec
 
 
-@pytest.mark.parametrize(
-    "fault", thin_out((name for name in FAULTS if TARGETS[name] != "asking"), 4)
-)
+@pytest.mark.parametrize("fault", [name for name in FAULTS if TARGETS[name] != "asking"])
 def test_the_forms_mean_their_expansion(fault):
     text = write_spec(fault, 0).replace("not punctual", "")  # the expansion is of punctual threads
     trial = run_trial(Spec(fault, text), [LAWS["expanded-waits"]])
@@ -22,7 +19,7 @@ def test_the_forms_mean_their_expansion(fault):
     assert sum(outcome.agrees for outcome in trial.outcomes["expanded-waits"]) > 3
 
 
-@pytest.mark.parametrize("fault", thin_out(FAULTS, 2, start=1))
+@pytest.mark.parametrize("fault", FAULTS)
 def test_the_interpreter_agrees(fault):
     with open_text(write_spec(fault, 1)) as sample:
         outcome = compare(sample)

@@ -2,8 +2,6 @@
 
 from random import Random
 
-import pytest
-
 from bench.planted.edits import Edit
 from bench.planted.planting import plant
 from tests.support.common import is_many_profile
@@ -56,7 +54,6 @@ def test_rest_for_lack_of_a_sampled_value_is_no_violation():
     assert [outcome.agrees for outcome in trial.outcomes[LAW.name]] == [True]
 
 
-@pytest.mark.slow
 def test_generated_specs():
     tally = Tally([LAW])
     for seed in range(12 if is_many_profile() else 5):

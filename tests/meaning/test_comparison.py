@@ -89,6 +89,7 @@ def test_the_manual_states_each_rule(rule):
     assert rule.quotation in " ".join(read_page(rule.page).split())
 
 
+@pytest.mark.not_in_ci(but=["allow more faults", "move a statement", "skip before jumps"])
 @pytest.mark.parametrize("law", LAWS, ids=lambda law: law.name)
 def test_each_law_holds_and_can_fail(law, monkeypatch):
     ((_, outcome),) = apply_laws(ECHO, [law], 0, 100)
@@ -112,7 +113,6 @@ def test_a_seed_gives_the_same_spec():
     assert generate(3) == generate(3) != generate(4)
 
 
-@pytest.mark.required
 def test_a_range_error_in_a_history_leaves_other_properties_decided():
     outcome = compare_text("""history cast: broadcast<0..1>
     role A { var n: 0..1 = 0; process { cast.send(1); cast.send(1); n := 1 } }

@@ -11,11 +11,11 @@ from tests.support.meaning.trial import INTERPRETER, run_trial
 _BATCH = 10
 
 
-def list_batches(quick, slow):
+def list_batches(quick, count):
     """Return the first seed of each batch. Up to `quick` seeds are in the quick tier."""
     return [
-        pytest.param(first, marks=[pytest.mark.quick if first < quick else pytest.mark.slow])
-        for first in range(0, slow * (100 if is_many_profile() else 1), _BATCH)
+        pytest.param(first, marks=pytest.mark.quick if first < quick else ())
+        for first in range(0, count * (50 if is_many_profile() else 1), _BATCH)
     ]
 
 
@@ -28,11 +28,13 @@ def run_batch(first, **options):
     return sum((trial.counts for trial in trials), Counter())
 
 
-@pytest.mark.parametrize("first", list_batches(30, 50))
+@pytest.mark.not_in_ci(but=["0", "10", "20"])
+@pytest.mark.parametrize("first", list_batches(30, 100))
 def test_the_interpreter_agrees(first):
     assert run_batch(first, laws=0)[INTERPRETER, "agree"] > _BATCH / 2
 
 
+@pytest.mark.not_in_ci("10")
 @pytest.mark.parametrize("first", list_batches(0, 20))
 def test_the_laws_hold(first):
     counts = run_batch(first, laws=1, interprets=False)

@@ -6,7 +6,7 @@ import pytest
 
 from dsmc.frontend.project import jobs_in
 from tests.reference import explore
-from tests.support.common import without_costly
+from tests.support.common import VARIED_SPECS
 from tests.support.manual import EXAMPLES
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample, open_text
@@ -113,6 +113,7 @@ def test_corner_cases(text, name, verdict):
         assert explore(sample.path).verdicts[name] == verdict
 
 
+@pytest.mark.not_in_ci(but=["timing_failures", "two_copies", "value_failures"])
 @pytest.mark.parametrize("text", SMALL_EXAMPLES, ids=name_example)
 def test_every_model_in_the_manual(text):
     bounded = text.replace(UNBOUNDED, f"{UNBOUNDED} explore while network.len <= 1;")
@@ -123,15 +124,8 @@ def test_every_model_in_the_manual(text):
             assert outcome.agrees, f"{job.name}: {outcome}"
 
 
-#: The interpreter needs seconds for each of these, and cheaper specs use the same components.
-COSTLY = """async_paxos async_raft commit_cleanup commit_wait_ms consumer_group etcd_read_index
-expired_leader isolation lease_renew_forever order_service outbox_sequence_gap pbft saga_barrier
-saga_publish_before_save semaphore_lost_wakeup stale_controller stale_offset_store tcc_fence_deadlock
-tendermint voting"""
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("name", without_costly(NAMES, *COSTLY.split()))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("name", NAMES)
 def test_shipped_specs(name):
     with open_shipped(name) as sample:
         outcome = compare(sample)

@@ -22,8 +22,6 @@ from dsmc.cli import main, options
 from tests.support.common import ROOT
 from tests.support.released_names import list_names
 
-pytestmark = pytest.mark.required
-
 GRID = ("grid.dsm", "-D", "N=5")
 #: Internal modules of earlier releases that no longer exist.
 REMOVED_MODULES = {
@@ -218,7 +216,6 @@ REPLACED = {
 }
 
 
-@pytest.mark.slow
 def test_released_names_remain_in_the_shipped_specs():
     released = defaultdict(set)
     for listing in ROOT.glob("tests/data/release*/names.txt"):

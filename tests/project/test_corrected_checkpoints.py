@@ -16,8 +16,6 @@ from dsmc.released.checkpoints.corrections import Scope, list_corrections
 from tests.support.common import ROOT, system_of, words
 from tests.support.results import has_note
 
-pytestmark = pytest.mark.required
-
 DATA = ROOT / "tests/data/release_c78c0539/corrected"
 OPTIONS = Options(
     engine="c",

@@ -11,7 +11,7 @@ from dsmc.checker.api import Report, check
 from dsmc.frontend.project import Job
 from dsmc.traces.render import svg
 from tests.support import catalogue, golden
-from tests.support.common import MODELS, ROOT, jobs_of, small_jobs, thin_out
+from tests.support.common import MODELS, ROOT, VARIED_SPECS, jobs_of, small_jobs
 from tests.support.geometry import find_collisions
 from tests.support.headlines import list_undeclared_names
 from tests.support.laws.causes import confirm_report
@@ -34,7 +34,6 @@ def check_once(job: Job) -> Report:
     return reports[job.name]
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("job", JOBS)
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     spec, _, name = request.node.callspec.id.partition("-")
@@ -50,7 +49,8 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     assert not changed, "run `make golden`, and look at what changed"
 
 
-@pytest.mark.parametrize("job", thin_out(JOBS, 8, start=2))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", JOBS)
 def test_pictures_and_sentences_are_true(job: Job) -> None:
     report = check_once(job)
     for result in report.results:

@@ -7,8 +7,6 @@ from tests.support.fuzz import compare
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.fuzz.results import Disagreement
 
-pytestmark = pytest.mark.required
-
 SPEC = """spec tiny
 role A[2] {
   var n: 0..3 = 0

@@ -95,7 +95,6 @@ def draw_texts(seed):
     ).text  # a text has one abstract spec
 
 
-@pytest.mark.slow
 def test_every_construct_and_fault_is_generated():
     """A new node of the syntax tree, keyword or row of `FAULTS` fails this until it is generated."""
     job = load_text(expand_every_form())
@@ -171,7 +170,7 @@ def test_faults_depend_on_variables_and_on_settings():
     assert any(condition.startswith("setting") for condition in conditions)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("epochs")
 @pytest.mark.parametrize(
     ("shape", "role", "grafts", "reductions"),
     [
@@ -189,13 +188,13 @@ def test_several_reductions_apply_at_once(shape, role, grafts, reductions):
     assert any(reductions <= find_applied(Random(seed)) for seed in range(40))
 
 
-@pytest.mark.parametrize("seed", range(1_000) if is_many_profile() else range(2, 8))
+@pytest.mark.not_in_ci(but=["4", "5", "6", "7"])
+@pytest.mark.parametrize("seed", range(1_000 if is_many_profile() else 12))
 def test_generated_specs(seed):
     trial = run_trial(seed)
     assert trial.failure is None, f"{command.COMMAND} --seed {seed} --specs 1"
 
 
-@pytest.mark.slow
 def test_an_unsupported_encoding_is_counted_as_skipped(monkeypatch):
     def refuse(*_):
         raise Unsupported("this system")
@@ -243,6 +242,7 @@ def test_an_unknown_way_is_rejected():
         Way.parse("reduced,no-such")
 
 
+@pytest.mark.not_in_ci(but=["and", "delay step: timers run while their node is down", "hand"])
 @pytest.mark.parametrize("name", PLANTED)
 def test_planted_faults_match_the_source(name):
     """After changing such a line, update `bench/planted/faults.py`."""
@@ -279,13 +279,11 @@ quiescent full { A.1.up implies A.1.n == A.1.m }
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("option", ["side", "smaller"])
 def test_checks_beside_the_search_keep_the_verdicts(option):
     assert find_failure(LATE_VIOLATION, Way("reduced", (option, "no-slices"))) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "name"),
     [
@@ -299,7 +297,7 @@ def test_a_planted_fault_beside_the_search_is_caught(option, name):
         assert find_failure(LATE_VIOLATION, way).kind == "verdict of Invariant"
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["python"])
 @pytest.mark.parametrize("option", ["solver", "unordered", "finer", "python", "full"])
 def test_the_other_options_of_a_reduced_check_can_compare_a_guarantee(option):
     text = (ROOT / "specs/guide/write_skew.dsm").read_text(encoding="utf-8")
@@ -326,7 +324,6 @@ def accept_tiny(spec):
     return None
 
 
-@pytest.mark.slow
 def test_tiny_specs_use_the_whole_language():
     """Models, imports and scenarios are included."""
     grammar = (ROOT / "dsmc/frontend/syntax/grammar.lark").read_text()
@@ -344,9 +341,8 @@ def test_tiny_specs_use_the_whole_language():
     assert not missing
 
 
-@pytest.mark.slow
 def test_tiny_specs_pair_every_two_constructs():
-    """`make test-many` covers all pairs, and `make test-slow` a sample."""
+    """The profile `many` generates specs for all pairs, and the usual one for a sample."""
     missing = {
         frozenset(pair): pair for pair in tiny.list_pairs()[:: 1 if is_many_profile() else 80]
     }

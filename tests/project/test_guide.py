@@ -4,8 +4,6 @@ import re
 import shlex
 from pathlib import Path
 
-import pytest
-
 from dsmc.cli.shipped_examples import read_groups
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks, read_page
@@ -30,7 +28,6 @@ def test_excerpts_come_from_the_specs():
     assert {line.strip() for block in excerpts for line in block.splitlines()} <= known
 
 
-@pytest.mark.slow
 def test_commands_end_as_their_comments_say(run_dsmc, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for line in "".join(find_blocks("guide", "sh")).splitlines():
@@ -49,7 +46,6 @@ def test_each_design_names_the_constant_of_its_pictured_model():
         assert f"const {constant} = {value}" in models.read_text(encoding="utf-8")
 
 
-@pytest.mark.slow
 def test_the_later_change_fails_as_shown(run_dsmc, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     run_dsmc("examples", "atomic_commit")

@@ -6,8 +6,6 @@ import pytest
 
 from tests.support.lazy_imports import list_lazy_imports, run_lazy_imports
 
-pytestmark = pytest.mark.required
-
 
 @pytest.fixture(scope="module")
 def statements():

@@ -7,8 +7,7 @@ from collections import defaultdict
 
 import pytest
 
-from bench.planted import verified
-from bench.planted.edits import Fault, Skip, StaleFault
+from bench.planted.edits import Skip, StaleFault
 from bench.planted.faults import FAULTS, RELEASED, SAMPLE
 from bench.planted.planting import edit_source
 from tests.support.common import ROOT
@@ -36,12 +35,11 @@ assert not missed, missed
 
 
 def list_groups():
-    """Yield the faults that CI always plants, and then the others by the folder of their test."""
-    first = sorted({*RELEASED, *verified.list_unverified()})
-    yield pytest.param(first, id="released or changed", marks=pytest.mark.required)
+    """Yield the faults that undo a released correction, and then the others by their test's folder."""
+    yield pytest.param(sorted(RELEASED), id="released")
 
     by_folder = defaultdict(list)
-    for name in sorted(FAULTS.keys() - first):
+    for name in sorted(FAULTS.keys() - RELEASED.keys()):
         by_folder[FAULTS[name].test.split("/")[1]].append(name)
     for folder, names in sorted(by_folder.items()):
         yield pytest.param(names, id=folder)
@@ -54,13 +52,13 @@ def run_python(*arguments):
 
 
 @needs_fork
+@pytest.mark.not_in_ci(but=["released"])
 @pytest.mark.parametrize("names", list(list_groups()))
 def test_the_named_tests_fail_with_their_faults(names):
     run_python("-c", PLANT, *names)
 
 
 @needs_fork
-@pytest.mark.slow
 def test_an_unrelated_or_missing_test_catches_nothing():
     run_python("-c", MISNAMED)
 
@@ -74,28 +72,8 @@ def test_the_benchmark_counts_the_caught_faults(tmp_path):
     assert "The named tests caught 1 of 1 faults" in page.read_text()
 
 
-def test_a_fault_is_planted_again_after_it_or_its_test_changes(tmp_path, monkeypatch):
-    (tmp_path / "tests").mkdir()
-    test_file = tmp_path / "tests/test_it.py"
-    test_file.write_text("def test_it(): ...")
-    faults = {name: Fault("test_it.py::test_it", Skip("module", name)) for name in ("a", "b")}
-    monkeypatch.setattr(verified, "FAULTS", faults)
-    monkeypatch.setattr(verified, "_ROOT", tmp_path)
-    monkeypatch.setattr(verified, "PATH", tmp_path / "verified.txt")
-    verified.PATH.touch()
-
-    verified.record(caught=["a"], missed=["b"])
-    assert verified.list_unverified() == ["b"]
-    verified.record(caught=["b"], missed=[])
-    assert verified.list_unverified() == []
-    faults["a"].edits = (Skip("module", "a", "False"),)
-    assert verified.list_unverified() == ["a"]
-    test_file.write_text("def test_it(): pass")
-    assert verified.list_unverified() == ["a", "b"]
-
-
 def test_no_fault_names_code_or_a_test_that_is_gone():
-    """Otherwise only the planting of that fault would notice, which may wait for its share."""
+    """Otherwise only the planting of that fault would notice, which CI may leave out."""
     for name, fault in FAULTS.items():
         file, _, function = fault.test.partition("[")[0].partition("::")
         assert f"def {function}(" in (ROOT / file).read_text(encoding="utf-8"), name
@@ -111,7 +89,6 @@ def test_a_skipped_method_returns_at_once():
         Skip("doors", "is_open").apply(source)
 
 
-@pytest.mark.slow
 def test_the_faults_of_the_sample_can_be_planted_together():
     """The benchmark does that, so no two of them may edit the same text."""
     edits = [edit for fault in SAMPLE.values() for edit in fault.edits]

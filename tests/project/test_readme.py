@@ -37,7 +37,6 @@ def run_command(arguments):
     return result.stdout
 
 
-@pytest.mark.slow
 def test_the_readme_shows_the_spec() -> None:
     text = README.read_text(encoding="utf-8")
     assert readme.page(text) == text
@@ -53,14 +52,12 @@ def test_the_readme_shows_a_bug_and_its_fix() -> None:
     assert "one_leader  holds" in fix
 
 
-@pytest.mark.slow
 def test_the_readme_quotes_the_class_that_cap_prints():
     text = README.read_text(encoding="utf-8")
     command, answer = re.search(r"`dsmc (cap \S+)` then answers `(.+?)`", text).groups()
     assert readme.output(command).splitlines()[-1] == answer
 
 
-@pytest.mark.slow
 def test_the_readme_quotes_what_z3_prunes():
     (block,) = re.findall(r"(?ms)^```text\n(.*?)^```$", README.read_text(encoding="utf-8"))
     command, *shown = block.splitlines()
@@ -78,7 +75,7 @@ def test_the_table_has_six_systems_and_one_of_their_pictures_is_shown():
     assert {row["picture"] for row in SYSTEMS} & set(shown)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["Causal broadcast"])
 @pytest.mark.parametrize("row", SYSTEMS, ids=lambda row: row["system"])
 def test_a_command_in_the_table_gives_its_verdict_and_picture(row, tmp_path, monkeypatch):
     """It runs outside a clone, on a copy of the example. The model `fixed` has no such bug."""
@@ -100,7 +97,6 @@ def test_the_manual_has_the_same_install_command():
     assert command in read_page("installation")
 
 
-@pytest.mark.slow
 def test_tutorial() -> None:
     """Its models pass, and its picture is current."""
     text = TUTORIAL.read_text(encoding="utf-8")
@@ -160,7 +156,7 @@ def test_commands() -> None:
     assert set(re.findall(r"`dsmc (\w+)", text)) == set(main.commands)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("analyses", "faults", "tutorial", "wide")
 @pytest.mark.parametrize("path", readme.GUIDES, ids=lambda path: path.stem)
 def test_guide_output(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

@@ -17,8 +17,6 @@ from tests.support.checkpoints import OPTIONS, restore_monotonic_reads
 from tests.support.common import ROOT, system_of, words
 from tests.support.results import has_note
 
-pytestmark = pytest.mark.required
-
 DATA = ROOT / "tests/data/reduced_checkpoints"
 RELEASED = at_once(Reductions(partial_order=False, dead_steps=False, nonblocking=True))
 BOTH = ("246d402c", "cf67bfbe")
@@ -81,7 +79,6 @@ def test_a_reduced_search_resumes(resume, spec, version, monkeypatch):
     assert words(report) == check_afresh(spec)
 
 
-@pytest.mark.slow
 def test_the_old_reductions_outlast_a_further_stop(resume):
     stopped = resume("246d402c", "terms", states=30)
     assert has_note(stopped, "continues with the reductions of the version that wrote it")
@@ -161,6 +158,5 @@ def test_the_states_of_a_corrected_observer_are_not_loaded(resume):
     assert words(report)["all_or_compensated"] == "violated"
 
 
-@pytest.mark.slow
 def test_an_unreduced_search_is_not_ignored_silently(resume):
     assert has_note(resume("plain/cf67bfbe", "observed"), "was reduced differently (none)")

@@ -16,8 +16,6 @@ from dsmc.released.checkpoints import states
 from tests.support.checkpoints import read_files, restore_monotonic_reads, summarise
 from tests.support.common import ROOT, words
 
-pytestmark = pytest.mark.required
-
 WRITTEN = Reductions(after=0, partial_order=False, dead_steps=False)
 OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=WRITTEN, handler_coverage=False)
 
@@ -55,7 +53,6 @@ def test_valid_states_are_loaded(folder, spec, count, changes):
     assert summarise(resumed) == summarise(run(spec, **changes))
 
 
-@pytest.mark.slow
 def test_dead_messages_and_quorums():
     job = next(job for job in load("../ballots.dsm") if job.name == "forgetful")
     resumed = check(job, replace(OPTIONS, checkpoint="../checkpoint", resume=True))

@@ -15,8 +15,10 @@ import pytest
 from tests.support.common import ROOT
 from tests.support.warm import serve_commands
 
-#: CI runs the commands of this release for every commit, and those of the earlier ones in shares.
+#: CI runs all commands of this release. Of earlier ones, it runs those that read stored data.
 NEWEST = "release_fe982d26"
+#: The names of the commands that read stored data from outside the folder `stored/`.
+STORED_DATA = re.compile("checkpoint|history|itf|log_|regression|scenario|stored")
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
@@ -30,11 +32,12 @@ PREPARATIONS = {
 
 def list_cases():
     for release in sorted(ROOT.glob("tests/data/release_*")):
-        marks = [pytest.mark.required] if release.name == NEWEST else []
         for line in (release / "cases.tsv").read_text().splitlines()[1:]:
             name, command, *row = line.split("\t")
             if preparation := PREPARATIONS.get((release.name, name)):
                 command = f"{preparation} && {command}"
+            is_in_ci = release.name == NEWEST or "stored/" in command or STORED_DATA.search(name)
+            marks = () if is_in_ci else pytest.mark.not_in_ci
             yield pytest.param(release, command, *row, id=f"{release.name}-{name}", marks=marks)
 
 

@@ -9,8 +9,6 @@ from dsmc.ir import types as t
 from tests.support.common import words
 from tests.support.component_uses import write_use
 
-pytestmark = [pytest.mark.required, pytest.mark.slow]
-
 LARGEST = 2**63 - 1
 #: The limit on the size of a spec allows a little more, depending on the spec's length.
 MOST_THREADS = 500_000

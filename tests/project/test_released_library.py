@@ -5,8 +5,6 @@ import pytest
 from tests.support.common import ROOT, words
 from tests.support.library_names import read_library
 
-pytestmark = pytest.mark.required
-
 #: Hidden variables of release cf67bfbe. The record `Conflicts` replaced them in the next release.
 REPLACED = {
     f"Database.{name}:Variable" for name in ("reads", "others_read", "others_wrote", "pivots_wrote")

@@ -8,7 +8,7 @@ from dsmc.analyses.cap import cap
 from dsmc.checker.api import Options, check, load
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.frontend.project import Overrides
-from tests.support.common import MODELS, ROOT, SPECS, without_costly
+from tests.support.common import MODELS, ROOT, SPECS, VARIED_SPECS
 
 
 def explored(name: str, *constants: str) -> Statistics:
@@ -56,6 +56,7 @@ def test_every_spec_has_models() -> None:
     assert specs == {path.relative_to(ROOT / "models") for path in MODELS}
 
 
+@pytest.mark.not_in_ci(but=["redo_log", "rolling_upgrade", "write_skew"])
 @pytest.mark.parametrize("path", sorted(ROOT.glob("specs/guide/*.dsm")), ids=lambda p: p.stem)
 def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
     (job,) = load(path)
@@ -87,13 +88,11 @@ _AVAILABLE_WITHOUT_FAULTS = {
     "synchronous_backup",
     "tunable_register",
 }
-#: A plain check of each takes seconds, and their models are checked anyway.
-COSTLY = """concurrent_sagas etcd_election etcd_read_index isolation order_service pbft_view_change
-redlock saga_barrier semaphore_lost_wakeup tcc_fence_deadlock tendermint transaction_manager"""
 NAMES = sorted(path.stem for path in ROOT.glob("specs/*.dsm"))
 
 
-@pytest.mark.parametrize("name", without_costly(NAMES, *COSTLY.split()))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("name", NAMES)
 def test_a_plain_check_of_a_corrected_design_passes_without_warnings(name) -> None:
     (job,) = load(ROOT / f"specs/{name}.dsm")
     report = check(job)
@@ -105,13 +104,13 @@ def test_a_plain_check_of_a_corrected_design_passes_without_warnings(name) -> No
     assert [warning.code for warning in report.warnings] == no_bridge + no_partition
 
 
-@pytest.mark.slow
 def test_the_quiescent_part_of_a_guarantee_can_be_selected() -> None:
     name = "all_or_compensated_at_rest"
     (job,) = load(ROOT / "specs/guide/order_saga.dsm", Overrides(("RETRY_COMPENSATIONS=false",)))
     assert check(job, Options(properties=(name,))).result(name).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.not_in_ci("1")
 @pytest.mark.parametrize(("size", "kind"), [(1, "AP"), (2, "CP")])
 def test_quorum_sizes_decide_between_consistency_and_availability(size, kind) -> None:
     (job,) = load(ROOT / "specs/guide/quorum_reads.dsm", Overrides((f"R={size}", f"W={size}")))

@@ -15,8 +15,6 @@ from tests.support.checkpoints import OPTIONS
 from tests.support.common import ROOT
 from tests.support.results import has_note
 
-pytestmark = pytest.mark.required
-
 DATA = ROOT / "tests/data/upgrades"
 FOLDERS = sorted(str(path.relative_to(DATA)) for path in DATA.glob("*/*-*"))
 

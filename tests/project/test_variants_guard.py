@@ -74,8 +74,6 @@ def test_a_planted_breach_is_found(breach):
     assert list_breaches(f"replace(system, properties=())\n{breach}") == [2]
 
 
-@pytest.mark.slow
-@pytest.mark.required
 def test_no_analysis_edits_a_checked_program():
     found, examined = [], 0
     for path in SOURCE.rglob("*.py"):

@@ -11,8 +11,6 @@ import pytest
 
 from tests.support.common import ROOT
 
-pytestmark = pytest.mark.slow
-
 
 def build(kind, source):
     """Build an `sdist` or a `wheel` into the folder above `source`."""

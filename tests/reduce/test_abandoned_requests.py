@@ -109,6 +109,7 @@ def count_merged(system):
     return len(before), len(after)
 
 
+@pytest.mark.not_in_ci(but=["deferred"])
 @pytest.mark.parametrize(
     "text",
     [
@@ -126,7 +127,6 @@ def test_numbers_of_a_spec_are_merged(text):
     assert "abandoned requests merged (Ask)" in assert_same_answers(system, ALONE)
 
 
-@pytest.mark.slow
 def test_each_client_has_its_own_numbers():
     text = write_requests(DEFERRED, clients=2).replace("last < 2", "last < 3 - 2 * self.index")
     before, after = count_merged(system_of(text))
@@ -189,27 +189,22 @@ def test_a_number_that_matters_is_kept(text, reason):
     assert any(one.startswith(f"`id` of `Ask` {reason}") for one in reasons)
 
 
+@pytest.mark.not_in_ci(but=["interrupted server"])
 @pytest.mark.parametrize(
     "text",
     [
-        pytest.param(write_calls(), id="plain", marks=pytest.mark.slow),
-        pytest.param(write_calls("const WORKERS = 1"), id="thread", marks=pytest.mark.slow),
-        pytest.param(
-            write_calls("const RETRIES = 1", calls=2), id="retries", marks=pytest.mark.slow
-        ),
+        pytest.param(write_calls(), id="plain"),
+        pytest.param(write_calls("const WORKERS = 1"), id="thread"),
+        pytest.param(write_calls("const RETRIES = 1", calls=2), id="retries"),
         pytest.param(write_calls("", "process ask[2]", 1), id="two callers"),
-        pytest.param(
-            write_calls("const CALLS = 3", calls=4), id="too many", marks=pytest.mark.slow
-        ),
+        pytest.param(write_calls("const CALLS = 3", calls=4), id="too many"),
         pytest.param(
             write_calls(calls=2, rest="faults { restart Client at most 1 between steps }"),
             id="restart",
-            marks=pytest.mark.slow,
         ),
         pytest.param(
             write_calls(calls=2, rest="faults { restart Server at most 1 }"),
             id="interrupted server",
-            marks=pytest.mark.slow,
         ),
     ],
 )
@@ -223,7 +218,6 @@ def test_remote_calls_keep_their_verdicts_and_lengths(spec, text):
     assert [r.steps for r in less.results] == [r.steps for r in full.results]
 
 
-@pytest.mark.slow
 def test_states_grow_with_the_square_of_the_calls(spec):
     def count(calls):
         (job,) = load(spec(write_calls(calls=calls)))
@@ -251,7 +245,6 @@ def test_the_switch_does_not_change_the_key_of_older_checkpoints():
     assert hash_reductions(Reductions(abandoned_requests=False)) != hash_reductions(Reductions())
 
 
-@pytest.mark.slow
 def test_a_symbolic_run_is_lifted(spec):
     text = """spec wide
 import "std/rpc.dsm"
@@ -274,7 +267,6 @@ invariant small { not Client.1.confirmed or Server.1.total != 2999990 }
     assert "abandoned requests merged (api.Call)" in report.statistics.reductions
 
 
-@pytest.mark.slow
 def test_generated_specs_keep_their_states():
     counts = Counter()
     for seed in range(200 if is_many_profile() else 5):
@@ -288,7 +280,6 @@ def test_generated_specs_keep_their_states():
     assert counts["merged"] > counts["too large"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("call", "is_named"), [("call", True), ("call_and_wait", False)])
 def test_an_unknown_result_names_the_timeouts(spec, monkeypatch, call, is_named):
     monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)

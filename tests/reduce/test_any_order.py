@@ -71,6 +71,7 @@ KEPT = {
 }
 
 
+@pytest.mark.not_in_ci("antecedent", "crash", "lasso", "process", "queue")
 @pytest.mark.parametrize("name", KEPT)
 def test_symmetry_is_kept(spec, name):
     report = compare(spec(KEPT[name]))
@@ -102,6 +103,7 @@ ORDERED = {
 }
 
 
+@pytest.mark.not_in_ci("guard", "liveness", "lock order", "long loop", "prefix")
 @pytest.mark.parametrize("name", ORDERED)
 def test_a_spec_that_relies_on_the_order_still_holds(spec, name):
     report = compare(spec(ORDERED[name]))
@@ -207,7 +209,7 @@ def draw(seed):
     reachable k {{ {condition()} and {condition()} }}"""
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("1")
 @pytest.mark.parametrize("seed", range(20_000 if is_many_profile() else 2))
 def test_random_specs(spec, seed):
     compare(spec(draw(seed)))

@@ -27,7 +27,7 @@ from dsmc.reduce.symmetry.permute import generators, permuted_state
 from dsmc.released.search import explore
 from tests.support import automorphisms, random_systems
 from tests.support.agreement import by_reference
-from tests.support.common import MODELS, compile_once, one_of_some_specs
+from tests.support.common import MODELS, VARIED_SPECS, compile_once, enumerable_jobs
 from tests.support.skips import NotCompared, make_counted_test
 from tests.support.symmetric_states import PAIR, STATES, S, U, values
 
@@ -89,7 +89,7 @@ def reduced(machine: PythonMachine) -> Any:
     return forms(machine, symmetry(machine.system).types)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("five", "seven")
 @pytest.mark.parametrize(("name", "states"), [("three", 80), ("five", 314), ("seven", 920)])
 def test_two_phase(name: str, states: int) -> None:
     """As many states as TLC finds with symmetry."""
@@ -132,7 +132,8 @@ def agrees(system: System, limit: int = SMALL) -> None:
         assert steps[0] == steps[1] or (error is not None and min(steps) >= error), name
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("canonical forms", SMALL))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(SMALL))
 def test_models(job: Job) -> None:
     agrees(compile_once(job))
 

@@ -44,7 +44,6 @@ def test_a_counter_that_bounds_an_unsent_rejection_is_no_tally():
 SMALL_PAXOS = (("BALLOTS = 5", "BALLOTS = 2"), ("Acceptor[3]", "Acceptor"))
 
 
-@pytest.mark.slow
 def test_an_old_grant_does_not_become_a_rejection():
     text = read_case("old_grant_becomes_refusal", *SMALL_PAXOS, ("4 and b == 4", "1 and b == 1"))
     assert {"rejections", "rounds"} <= {*reduce_violated(text, "quota_unused")}
@@ -55,14 +54,11 @@ def test_a_budget_that_selects_the_states_to_expand_is_no_dead_value():
     assert "unobserved_faults" in reduce_violated(text, "counted")
 
 
-@pytest.mark.slow
 def test_an_assertion_counts_in_the_round_in_which_its_step_ends():
     text = read_case("dry_run_assertion", *SMALL_PAXOS, ("hops == 4", "hops == 1"), ("< 4", "< 2"))
     reduce_violated(text.replace("Acceptor {", "Acceptor[3] {"), "assert_line_47")
 
 
-@pytest.mark.required
-@pytest.mark.slow
 def test_a_read_does_not_overtake_a_write_that_a_server_records_in_its_transaction():
     text = read_case("early_read_server_write", ("N = 170", "N = 1"))
     assert "monitors" in reduce_violated(text, "serializable", false_alarms=1)
@@ -93,7 +89,6 @@ invariant ordered { Sink.1.first != 2 }
 """
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("caller", ["PEER", "OTHER"])
 def test_a_local_send_does_not_overtake_one_of_a_synchronous_handler(caller):
     text = SHARED_QUEUE.replace(caller, "await ready; send Call to P.1")
@@ -134,7 +129,6 @@ invariant good { not bad }
 """
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("hook", "fault"), [("crash", "crash P.2"), ("restart", "restart P.2"), ("restart", "outage P")]
 )

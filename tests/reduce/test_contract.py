@@ -80,6 +80,7 @@ def test_every_switch_has_a_pass_and_a_spec():
     assert {switch for _, some in SPECS.values() for switch in some.split()} == FOR_SAFETY.keys()
 
 
+@pytest.mark.not_in_ci(but=["calls-unobserved_faults", "leases", "letters-symmetry", "voting-late"])
 @pytest.mark.parametrize(
     ("name", "switch"), [(name, s) for name, (_, some) in SPECS.items() for s in some.split()]
 )
@@ -93,12 +94,12 @@ def list_pairs():
     """Each reduction with every other, on a spec in which at least the first takes effect."""
     for pair in itertools.combinations(FOR_SAFETY, 2):
         fits = {name: len({*pair} & {*some.split()}) for name, (_, some) in SPECS.items()}
-        marks = () if max(fits.values()) == 2 else pytest.mark.slow
         for name, count in fits.items():
             if count == max(fits.values()):
-                yield pytest.param(name, pair, marks=marks, id="-".join((name, *pair)))
+                yield pytest.param(name, pair, id="-".join((name, *pair)))
 
 
+@pytest.mark.not_in_ci(but=["counting", "leases", "locks"])
 @pytest.mark.parametrize(("name", "pair"), list(list_pairs()))
 def test_each_pair(name, pair):
     applied, counts = check_claims(name, pair)
@@ -126,6 +127,7 @@ eventually noisy { Client.1.done and not Client.1.done }
 FOR_LIVENESS = ("symmetry", "slices", "dead_values", "dead_messages")
 
 
+@pytest.mark.not_in_ci(but=["pair5"])
 @pytest.mark.parametrize("pair", list(itertools.combinations_with_replacement(FOR_LIVENESS, 2)))
 def test_liveness(spec, pair):
     (job,) = load(spec(LIVE))

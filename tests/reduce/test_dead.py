@@ -16,7 +16,14 @@ from dsmc.reduce.dead import forgetful
 from dsmc.reduce.plan import only
 from tests.support import random_systems
 from tests.support.agreement import by_reference
-from tests.support.common import MODELS, TooLarge, compile_once, one_of_some_specs, system_of
+from tests.support.common import (
+    MODELS,
+    VARIED_SPECS,
+    TooLarge,
+    compile_once,
+    enumerable_jobs,
+    system_of,
+)
 
 SMALL = 400
 
@@ -252,7 +259,8 @@ def test_interrupted_steps(size: int, control: str, data: str, prop: str, is_dea
 # ---------------------------------------------------------------- nobody notices
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("dead values", SMALL))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(SMALL))
 def test_models(job: Job) -> None:
     assert_unnoticed(compile_once(job), 100 * SMALL)
 

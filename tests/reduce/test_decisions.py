@@ -81,7 +81,6 @@ reachable agreed { P.1.state == 1 }
     assert compare(system, part=part)["smaller"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(500 if is_many_profile() else 1))
 def test_random_protocols(batch):
     seeds = range(10 * batch, 10 * batch + 10)

@@ -90,7 +90,7 @@ def list_refusals(path, states):
     return [note for note in check(load(path)[0], options).notes if note.startswith("not reduced")]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["dead messages", "monitors"])
 @pytest.mark.parametrize("title", REFUSALS)
 def test_an_unknown_result_says_what_to_write_instead(spec, title):
     text, advice, edit = REFUSALS[title]

@@ -13,7 +13,7 @@ from dsmc.frontend.lower import lower
 from dsmc.reduce.declined import Remedy
 from dsmc.reduce.delays import step
 from tests.support import generator
-from tests.support.common import ROOT, system_of, thin_out
+from tests.support.common import ROOT, is_many_profile, system_of
 from tests.support.generator.shapes.schedules import write_alarms
 from tests.support.laws.delays import compare_with_ticks
 from tests.support.laws.law import AGREES
@@ -88,6 +88,7 @@ def count_first_delays(system):
     return len(machine.steps_from(machine.initial()[0][0], [step.find_delay(delayed)]))
 
 
+@pytest.mark.not_in_ci(but=["negative divisor", "quotient and timer", "sum of all"])
 @pytest.mark.parametrize("name", GUARDS)
 def test_no_deadline_is_skipped(name):
     assert list(compare_with_ticks(build(GUARDS[name]))) == [AGREES]
@@ -194,13 +195,12 @@ def test_a_replay_does_not_try_every_length_of_a_step():
     assert 0 < len(machine.steps_from(machine.initial()[0][0])) < 10
 
 
-@pytest.mark.slow
 def test_random_guards():
-    for text in (write_alarms(Random(seed)) for seed in thin_out(range(25), 2)):
+    for text in (write_alarms(Random(seed)) for seed in range(25 if is_many_profile() else 13)):
         assert list(compare_with_ticks(system_of(text))) == [AGREES], text
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("guide/fenced_lock", "lease_renew_forever", "redlock")
 @pytest.mark.parametrize("name", TIMED_MODELS)
 def test_shipped_models(name):
     """Those with drift have no delay step."""
@@ -208,7 +208,6 @@ def test_shipped_models(name):
     assert {outcome for system in systems for outcome in compare_with_ticks(system)} == {AGREES}
 
 
-@pytest.mark.slow
 def test_generated_specs():
     shapes = ["leases", "heartbeats", "sleepers", "piles", "overflows"]
     systems = (system_of(generator.generate(seed, shapes).text) for seed in range(8))

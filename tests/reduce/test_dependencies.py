@@ -14,7 +14,7 @@ from dsmc.reduce.interface import Goal, list_names
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
-from tests.support.common import ROOT, if_many, is_many_profile, system_of
+from tests.support.common import ROOT, is_many_profile, system_of
 from tests.support.generator.shapes.transactions import write_late_commits
 from tests.support.monitors import find_decided
 from tests.support.specs.transactions import write_sessions
@@ -35,7 +35,6 @@ def compare(text, false_alarms):
     return "violated" if name in expected else "false alarm" if name in found else "proved"
 
 
-@pytest.mark.slow
 def test_random_protocols(record_property):
     counts, wanted = Counter(), 300 if is_many_profile() else 10
     for seed in count():
@@ -108,8 +107,8 @@ guarantee serializable(h)
     assert compare(apart, 1) == "proved"
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("waits", "word"), [("true", "holds"), *if_many(("false", "violated"))])
+@pytest.mark.not_in_ci("false")
+@pytest.mark.parametrize(("waits", "word"), [("true", "holds"), ("false", "violated")])
 def test_percolator_needs_no_observer(spec, waits, word):
     text = (ROOT / "bench/ladder/production/protocols/percolator.dsm").read_text()
     text = text.partition("\nmodel")[0].replace("READS_WAIT = true", f"READS_WAIT = {waits}")

@@ -61,7 +61,6 @@ role Client { process { api.call_until_answered(Server, true) } }
     assert "call_until_answered" in text.splitlines()[refusal.line - 1]
 
 
-@pytest.mark.slow
 def test_generated_callers_lose_nothing():
     results = [compare_shape(seed, "persistent calls") for seed in range(8)]
     assert any(counts["local"] for counts in results)

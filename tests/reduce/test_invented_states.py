@@ -46,7 +46,6 @@ def test_a_witness_needs_a_real_run():
     assert words(decide(f"{REJECTIONS}reachable p {{ {UNASKED} }}")) == {"p": "unreachable"}
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(("antecedent", "unmet"), [(UNASKED, [False]), ("A.1.term == 2", [])])
 def test_an_antecedent_needs_a_real_run(antecedent, unmet):
     report = decide(f"{REJECTIONS}invariant p {{ ({antecedent}) implies B.1.term > 0 }}")
@@ -54,7 +53,6 @@ def test_an_antecedent_needs_a_real_run(antecedent, unmet):
     assert [surprise.unknown for surprise in report.surprises] == unmet
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("count", "unmet"), [(2, [True]), (1, [])])
 def test_an_antecedent_that_only_an_abstraction_reaches_is_unknown(count, unmet):
     report = decide(f"{MERGED}invariant p {{ B.1.n == {count} implies B.1.n > 0 }}", only())

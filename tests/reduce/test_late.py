@@ -59,7 +59,6 @@ PROPERTIES = (
 FAULTS = ("lose", "lose M", "lose at most 1", "lose at most 2", "lose N at most 1; duplicate")
 
 
-@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     text = data.draw(random_systems.PLAIN).text().replace("network fifo", "network unordered")

@@ -141,6 +141,7 @@ ALIVE = {
 }
 
 
+@pytest.mark.not_in_ci(but=["asks again", "lock in flight", "lock in the queue"])
 @pytest.mark.parametrize("name", DEAD)
 def test_an_unlock_is_dead_once_no_lock_can_come(name):
     assert "Unlock" in reduce_and_compare(DEAD[name])
@@ -279,8 +280,6 @@ action advance(ms in 1..END) when wall + ms <= END { wall += ms }
 invariant forward { wall + 1 != 0 or S.1.unlocked }"""
 
 
-@pytest.mark.slow
-@pytest.mark.required
 def test_a_choice_that_is_too_wide_for_the_sample_is_no_error(spec, monkeypatch):
     """The walks that judge the pass enumerate choices, which a symbolic search never does."""
     run_at_once(monkeypatch, SideWorkKind.REANALYSIS)
@@ -293,7 +292,6 @@ def test_a_choice_that_is_too_wide_for_the_sample_is_no_error(spec, monkeypatch)
     assert report.result("forward").word == "holds"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sorting", [0.0, 1e-9], ids=["at once", "in a pause"])
 def test_a_discarded_message_is_not_reported_as_declined(spec, monkeypatch, sorting):
     run_at_once(monkeypatch, SideWorkKind.REANALYSIS)
@@ -327,7 +325,6 @@ def compare_unreset_values(spec):
     return True
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(200 if is_many_profile() else 1))
 def test_random_protocols(batch):
     applied = 0

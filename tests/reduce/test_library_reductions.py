@@ -104,7 +104,6 @@ def assert_reduced(system):
     assert any(private & (steps - {first}) for first, steps in transactions)
 
 
-@pytest.mark.slow
 def test_every_documented_operation_is_listed():
     declared = set().union(*read_library(Path(library.__file__).parent).values())
     for component, row in COMPONENTS.items():
@@ -114,6 +113,7 @@ def test_every_documented_operation_is_listed():
         assert operations == {call.partition("(")[0] for call in CALLS[component]}
 
 
+@pytest.mark.not_in_ci(but=["RemoteCall", "Retry-request(Server, true)", "post(true)"])
 @pytest.mark.parametrize(
     ("component", "call"), [(component, call) for component in CALLS for call in CALLS[component]]
 )
@@ -121,7 +121,7 @@ def test_an_operation_keeps_symmetry_and_local_steps(component, call):
     assert_reduced(compile_user(component, f"it.{call}"))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("const DISCONNECTS = 1", "const ISOLATION = serializable")
 @pytest.mark.parametrize(
     ("constants", "rest"),
     [
@@ -135,7 +135,7 @@ def test_a_transaction_keeps_them(constants, rest):
     assert_reduced(compile_user("Database", code, constants, rest))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["const SNAPSHOT_LISTS = false"])
 @pytest.mark.parametrize(
     "constants",
     [
@@ -156,7 +156,7 @@ def test_a_visibility_time_keeps_them():
     )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("Database", "Queue", "RemoteCall", "Store", "Topic")
 @pytest.mark.parametrize("component", CALLS)
 def test_restarts_keep_them(component):
     faults = "faults { restart User at most 1 }"

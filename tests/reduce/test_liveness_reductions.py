@@ -84,7 +84,7 @@ def test_finitely_many_dead_messages_starve_nothing(spec):
     assert report.statistics.states == 2
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("sent")
 @pytest.mark.parametrize(
     "text",
     [
@@ -111,7 +111,7 @@ def test_a_message_that_blocks_its_queue_stays(spec):
     assert words(run(spec(text)))["p"] == "violated"
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("cap", "saga", "two_phase_commit-decided-lose at most 1")
 @pytest.mark.parametrize(
     ("name", "prop", "old", "new"),
     [
@@ -129,7 +129,6 @@ def test_a_broken_protocol_gets_its_lasso_from_the_reduced_system(spec, name, pr
     assert "dead messages" in report.statistics.reductions
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_threads_build_the_same_graph(spec):
     text = """spec dials

@@ -176,6 +176,7 @@ def continues_after_restart(action, events):
     return taken[-2:] == wanted and action.name != wanted[0]
 
 
+@pytest.mark.not_in_ci(but=["ac5, recovered", "saga effects in any order", "snapshots of a value"])
 @pytest.mark.parametrize("name", CLIENTS)
 def test_random_events_violate_no_guarantee_without_an_alarm(name):
     """Clients do anything at all. A walk avoids alarms, so that it gets deep."""
@@ -217,7 +218,7 @@ def test_random_events_violate_no_guarantee_without_an_alarm(name):
     assert alarms
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["h.write(0, self.index + 1)-holds"])
 @pytest.mark.parametrize("selection", [[], ["--property", "serializable"]])
 @pytest.mark.parametrize(
     ("operations", "verdict"),

@@ -215,7 +215,6 @@ def test_operations_keep_their_place_if_a_server_records_events():
     assert not get_rewriting(reduce_whole(shared, MOVERS)).reordered
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("reductions", [MOVERS, only("local_steps", "monitors")])
 def test_an_earlier_violation_hides_no_misuse_of_the_history(spec, reductions):
     # The second `end` comes only after a stale read, which is legal while the write is pending.

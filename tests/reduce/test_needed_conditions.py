@@ -456,6 +456,7 @@ STARVING = {
 }
 
 
+@pytest.mark.not_in_ci("endless dead messages")
 @pytest.mark.parametrize("name", STARVING)
 def test_liveness(spec, name):
     switch, text = STARVING[name]

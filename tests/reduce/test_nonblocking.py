@@ -34,6 +34,12 @@ faults {{ lose at most 1; restart C at most 1 }}
 """
 
 
+@pytest.mark.not_in_ci(
+    but=[
+        "atomic { if not done { require done } }-False",
+        "pick c in C where c != self; done := c == self",
+    ]
+)
 @pytest.mark.parametrize(
     ("body", "holds"),
     [
@@ -142,7 +148,6 @@ def test_a_node_that_does_not_run_must_be_able_to_resume(hook, fault, holds):
     assert list(compare_with_search(system)) == ([AGREES] if holds else [])
 
 
-@pytest.mark.slow
 def test_generated_proofs_agree_with_the_search():
     systems = (generate(seed, ["waits"]).system for seed in range(20))
     outcomes = [outcome for system in systems for outcome in compare_with_search(system)]

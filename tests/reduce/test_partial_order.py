@@ -220,7 +220,6 @@ def test_the_audit_finds_wrong_tables():
     )
 
 
-@pytest.mark.slow
 def test_both_engines_select_the_same_sets():
     text = (ROOT / "bench/reductions/synod.dsm").read_text(encoding="utf-8")
     wide = (
@@ -236,7 +235,6 @@ def test_both_engines_select_the_same_sets():
         assert fast.states < 10_000
 
 
-@pytest.mark.slow
 def test_a_violation_under_symmetry_has_a_shortest_trace(spec):
     text = (ROOT / "bench/reductions/synod.dsm").read_text(encoding="utf-8")
     (job,) = load(spec(text.replace("m.ballot >= promised[m.to]", "true")))
@@ -248,7 +246,6 @@ def test_a_violation_under_symmetry_has_a_shortest_trace(spec):
     assert {"symmetry", "partial_order"} <= set(found.statistics.applied)
 
 
-@pytest.mark.slow
 def test_paxos_with_consumed_messages_is_decided_by_default(spec):
     text = (ROOT / "bench/reductions/synod.dsm").read_text(encoding="utf-8")
     (job,) = load(spec(f"{text}model three {{ const BALLOTS = 3 }}"))

@@ -44,7 +44,6 @@ def outcome(report):
     return {result.name: (result.word, result.steps) for result in report.results}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_many_profile() else 1))
 def test_random_protocols(batch):
     """Each batch compares `BATCH` protocols to which a reduction applies."""
@@ -292,7 +291,6 @@ def test_expectations_keep_their_meaning(tmp_path):
 # ---------------------------------------------------------------- notifications and flags
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_many_profile() else 1))
 def test_random_notifications_and_flagged_replies(batch):
     """The first batch goes on until both reductions have applied."""
@@ -366,8 +364,8 @@ MORE_MUTANTS = [
 ]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("mutant", MUTANTS + MORE_MUTANTS * is_many_profile())
+@pytest.mark.not_in_ci(but=["mutant3"])
+@pytest.mark.parametrize("mutant", MUTANTS + MORE_MUTANTS)
 def test_mutants_of_the_ladder(tmp_path, mutant):
     name, old, new = mutant
     text = SPECS[name].read_text()

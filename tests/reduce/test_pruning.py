@@ -58,7 +58,7 @@ def compare(text, reductions):
     return pruned
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("safe_states")
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_many_profile() else 1))
 @pytest.mark.parametrize(
     ("shapes", "flag"),
@@ -138,7 +138,6 @@ faults { crash B at most 1 between steps"""
     assert not compare(f"{text}; byzantine B at most 1 from start }}", LATE)
 
 
-@pytest.mark.slow
 def test_losses_of_a_quorum_write_are_postponed():
     (job,) = load(ROOT / "bench/reductions/quorum.dsm", Overrides(("N=3",), "lose at most 1"))
     allowed = at_once(Reductions(subsystems=False))

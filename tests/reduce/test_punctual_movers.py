@@ -81,6 +81,7 @@ NEAR_MISSES = {
 }
 
 
+@pytest.mark.not_in_ci(but=["branches", "crash before a send", "late timeout", "observed channel"])
 @pytest.mark.parametrize("text", NEAR_MISSES.values(), ids=NEAR_MISSES)
 def test_only_states_within_an_instant_are_skipped(text):
     assert [*compare_with_single_steps(compile_job(load_text(text)))] == [AGREES]
@@ -119,13 +120,11 @@ def test_a_call_takes_two_steps_and_a_sleep_one(code, steps, faults):
     assert count_steps(write_caller(f"{code}; {code}", faults)) == 1 + 2 * steps
 
 
-@pytest.mark.slow
 def test_generated_specs_agree():
     systems = (generate(seed, ["punctual"]).system for seed in range(10))
     assert {outcome for one in systems for outcome in compare_with_single_steps(one)} == {AGREES}
 
 
-@pytest.mark.slow
 def test_the_symbolic_search_merges_steps_from_its_start(spec):
     text = write_caller(
         f"pick wait in 0..900; sleep wait; {CALL}; {CALL}; is_late := left == 0",

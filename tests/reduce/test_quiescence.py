@@ -124,7 +124,6 @@ def test_an_unfair_action_between_fair_ones_does_not_keep_a_run_going(spec):
     assert {"quiescence", "symmetry"} <= set(report.statistics.applied)
 
 
-@pytest.mark.required
 def test_a_crash_inside_a_step_can_leave_an_obligation_open(spec):
     """Only the ghost variable's update reads `x`, after the crash."""
     text = """message M

@@ -150,7 +150,7 @@ def test_every_edit_is_tested():
     assert {edit.remedy for edit in EDITS} | elsewhere == set(Remedy) - NO_EDITS
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["FIXED_SKEW", "FRESH_NUMBER", "ONLY_VERDICT", "SIMPLE_FORMULA"])
 @pytest.mark.parametrize("edit", EDITS, ids=lambda edit: edit.remedy.name)
 def test_the_edit_removes_the_refusal(list_refusals, edit):
     before = list_refusals(edit.text)
@@ -162,7 +162,7 @@ def test_the_edit_removes_the_refusal(list_refusals, edit):
         assert declined.remedy is not edit.remedy
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0", "1", "3")
 @pytest.mark.parametrize(
     ("text", "remedy"),
     [

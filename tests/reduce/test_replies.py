@@ -94,7 +94,6 @@ def test_a_reply_with_a_competitor_waits(text):
     assert not merges_replies(system_of(text))
 
 
-@pytest.mark.slow
 def test_random_calls(record_property):
     counts, wanted = Counter(), 300 if is_many_profile() else 5
     for seed in count():

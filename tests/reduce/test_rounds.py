@@ -104,13 +104,11 @@ def test_failures_on_a_message_of_a_later_round_are_kept(code):
     assert counts["replayed"]
 
 
-@pytest.mark.slow
 def test_a_crash_between_two_writes_keeps_the_older_value():
     counts = compare_exactly(terms(rest="faults { restart N at most 1 }"))
     assert (counts["rounds"], counts["forgotten"]) == (1, 0)
 
 
-@pytest.mark.slow
 def test_duplication_does_not_hide_the_crash_in_a_delivery():
     system = system_of(terms(rest="faults { restart N at most 1; duplicate }"))
     assert compare(system, replace(SORTED, late=True), limit=30_000)["rounds"] == 1
@@ -132,6 +130,7 @@ invariant current { forall n in N: n.got <= n.round + 1 }"""
     assert counts["rounds"] == counts["replayed"] == counts["smaller"] == 1
 
 
+@pytest.mark.not_in_ci(but=["is not the step of one node", "several nodes use top"])
 @pytest.mark.parametrize("reason", MISSES)
 def test_it_is_declined_with_a_line(reason):
     changes, line = MISSES[reason]
@@ -146,7 +145,6 @@ def load_model(path, name):
     return next(job for job in load(path) if job.name == name)
 
 
-@pytest.mark.slow
 def test_an_acceptor_that_keeps_its_old_promise_is_caught():
     """Sorted by ballot, the runs of this protocol have no violation."""
     options = Options(reductions=Reductions(after=0, sorting=0.0), threads=1, minimise=False)
@@ -158,13 +156,12 @@ def test_an_acceptor_that_keeps_its_old_promise_is_caught():
     assert line.endswith("specs/multi_paxos.dsm:54)")
 
 
-@pytest.mark.slow
 def test_one_clock_covers_all_slots():
     system = compile_job(load_model(MULTI_PAXOS, "two_slots"))
     assert get_rewriting(reduce_whole(system, SORTED)).clocks == ("Acceptor.promised",)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["styles/paxos_counter"])
 @pytest.mark.parametrize(
     ("name", "clocks"),
     [
@@ -179,7 +176,6 @@ def test_the_clocks_of_real_protocols_are_found(name, clocks):
     assert get_rewriting(reduce_whole(system, SORTED)).clocks == clocks
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(60 if is_many_profile() else 1))
 def test_five_generated_specs_to_which_it_applies(batch):
     counts = Counter()

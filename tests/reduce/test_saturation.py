@@ -85,7 +85,6 @@ def test_the_report_describes_the_proof_and_not_the_later_search_for_a_witness()
     assert "saturation" in report.statistics.applied
 
 
-@pytest.mark.required
 def test_an_invented_state_does_not_satisfy_strict():
     text = write_log(rest="invariant p { F.1.has_fallen implies F.1.seen <= L.1.log.len }")
     options = Options(reductions=at_once(SATURATED), engine="python", strict=True)
@@ -182,7 +181,6 @@ quiescent p {{ W.1.inbox == C.1.placed }}
     assert compare(system_of(text), limit=20) == decided
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("jobs", "is_record"), [(4, True), (24, False)])
 def test_a_large_outbox_that_a_step_reads_whole_stays_exact(jobs, is_record):
     text = f"""spec outbox
@@ -301,14 +299,13 @@ def compare_generated(
     return decided is not None and "no_range_error" not in decided
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(50 if is_many_profile() else 1))
 def test_six_generated_specs_that_it_could_prove(batch):
     agreeing = filter(compare_generated, range(1_000 * batch, 1_000 * (batch + 1)))
     assert len(list(itertools.islice(agreeing, 6))) == 6
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("0-resends")
 @pytest.mark.parametrize("shape", ["outbox", "resends"])
 @pytest.mark.parametrize("batch", range(25 if is_many_profile() else 1))
 def test_three_generated_specs_with_outboxes_or_bounded_retries(shape, batch):

@@ -12,7 +12,7 @@ from dsmc.reduce.plan import at_once, only
 from dsmc.reduce.slice import sliced
 from tests.support import automorphisms, random_systems
 from tests.support.agreement import by_reference
-from tests.support.common import compile_once, one_of_some_specs, system_of, words
+from tests.support.common import VARIED_SPECS, compile_once, enumerable_jobs, system_of, words
 
 SMALL = 400
 
@@ -63,7 +63,8 @@ def test_left_out(text: str) -> None:
     assert_same_answers(system)
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("slices", SMALL))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(SMALL))
 def test_models(job: Job) -> None:
     assert_same_answers(compile_once(job))
 

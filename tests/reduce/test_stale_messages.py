@@ -144,7 +144,7 @@ def is_first_answer_discarded(part):
     return True
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["ignored", "may stop", "range error", "read later", "watched point"])
 @pytest.mark.parametrize(
     ("text", "is_discarded"),
     [
@@ -206,7 +206,7 @@ def test_replay_takes_a_stale_answer_from_its_queue():
     assert counts["unreplayed"] == counts["spurious"] == 0
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("numbered", "saved rounds")
 @pytest.mark.parametrize("batch", range(500 if is_many_profile() else 1))
 @pytest.mark.parametrize(
     ("shape", "applied"),

@@ -17,7 +17,7 @@ from dsmc.reduce.symmetry.detect import explain_asymmetry, restore_symmetry, sym
 from dsmc.reduce.symmetry.permute import generators, permuted
 from dsmc.released import search as released
 from tests.support import automorphisms, random_specs, random_systems
-from tests.support.common import MODELS, compile_once, one_of_some_specs, system_of
+from tests.support.common import MODELS, VARIED_SPECS, compile_once, enumerable_jobs, system_of
 
 #: Larger systems are not looked at state by state.
 SMALL = 400
@@ -263,6 +263,7 @@ KEPT = {
 }
 
 
+@pytest.mark.not_in_ci(but=["local", "primary", "restart", "two named"])
 @pytest.mark.parametrize("name", KEPT)
 def test_lowering_keeps_symmetry(name):
     text, expected = KEPT[name]
@@ -327,7 +328,8 @@ def test_only_what_is_asked_for() -> None:
 # ---------------------------------------------------------------- they are automorphisms
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("symmetry", SMALL))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(SMALL))
 def test_models(job: Job) -> None:
     automorphisms.assert_symmetric(compile_once(job), SMALL)
 

@@ -130,7 +130,6 @@ def test_a_handler_that_another_node_can_disable_is_left_alone():
     assert not compare_exactly(text)["tallies"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(500 if is_many_profile() else 1))
 def test_random_tallies(batch):
     counts = sum((compare_shape(10 * batch + n, "tallies") for n in range(10)), Counter())

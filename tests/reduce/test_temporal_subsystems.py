@@ -51,7 +51,6 @@ def test_a_goal_that_does_not_last_is_proved_without_the_reduction(spec):
     assert words(run(spec(COUNTERS + "eventually p { forall c in C: c.n == 0 }")))["p"] == "holds"
 
 
-@pytest.mark.slow
 def test_an_unselected_guarantee_does_not_tie_retrying_orders_together():
     job = load(ROOT / "bench/growth/saga.dsm", Overrides(("ORDERS=3",)))[0]
     reductions = Reductions(after=0, partial_order=False)

@@ -63,6 +63,7 @@ def test_runs_end(spec, name):
     assert list(compare_with_graph(compile_job(*load(spec(PAIRS[name][0]))))) == [AGREES]
 
 
+@pytest.mark.not_in_ci("calls", "renewed timer", "two loops")
 @pytest.mark.parametrize("name", PAIRS)
 def test_an_endless_run_prevents_the_proof(spec, name):
     system = compile_job(*load(spec(PAIRS[name][1])))
@@ -70,7 +71,6 @@ def test_an_endless_run_prevents_the_proof(spec, name):
     assert not is_proved_to_end(system)
 
 
-@pytest.mark.slow
 def test_generated_loops():
     systems = (system_of(write_pollers(Random(seed))) for seed in range(12))
     assert {outcome for system in systems for outcome in compare_with_graph(system)} == {AGREES}

@@ -37,7 +37,7 @@ invariant behind { Client.stopped implies Server.seen >= Client.term }
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("high numbers", "requests")
 @pytest.mark.parametrize(
     ("text", "switch", "first"),
     [

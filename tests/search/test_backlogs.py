@@ -209,7 +209,6 @@ def test_next_counts_a_merged_send(spec):
     assert check_reduced(spec(text)).result("p").word == "violated"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("chatter", "word"), [("false", "holds"), ("true", "violated")])
 def test_symmetric_nodes_have_their_own_backlogs(spec, chatter, word):
     nag = f"timeout nag when {chatter} {{ send Chunk(1) to S }}"
@@ -220,7 +219,6 @@ def test_symmetric_nodes_have_their_own_backlogs(spec, chatter, word):
     assert report.result("p").word == word
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("faults", "word"), [("lose at most 1", "holds"), ("lose", "violated")])
 def test_threads_label_the_edges(spec, second_worker, faults, word):
     second_worker.is_miniature = True
@@ -246,7 +244,6 @@ def compare_with_brute_force(path):
     return word
 
 
-@pytest.mark.slow
 def test_generated_retries_agree_with_brute_force(spec):
     texts = (write_retries_with_goal(random.Random(seed)) for seed in range(12))
     assert {"holds", "violated"} <= {compare_with_brute_force(spec(text)) for text in texts}

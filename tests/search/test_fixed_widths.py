@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.fuzz.compare import Comparison, Way
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("second_worker")]
+pytestmark = pytest.mark.usefixtures("second_worker")
 
 RING = """var n: 0..69 = 0
 var b: bool
@@ -19,6 +19,7 @@ def compare(text):
     comparison.compare(Way("threads", ("0",)))
 
 
+@pytest.mark.not_in_ci("65")
 @pytest.mark.parametrize("count", [63, 65])
 def test_properties_around_one_word_of_flags(count):
     holding = [f"invariant p{i} {{ n != 99 or not b }}" for i in range(61)]
@@ -26,12 +27,14 @@ def test_properties_around_one_word_of_flags(count):
     compare(RING + "\n".join([*holding, *violated, "action last { assert n != 8 }"]))
 
 
+@pytest.mark.not_in_ci("32")
 @pytest.mark.parametrize("count", [31, 32])
 def test_predicates_around_one_word_of_facts(count):
     holding = [f"always eventually p{i} {{ n == {i} }}" for i in range(count - 1)]
     compare(RING + "\n".join([*holding, "always eventually last { b }"]))
 
 
+@pytest.mark.not_in_ci(but=["32"])
 @pytest.mark.parametrize("bits", [32, 33, 63, 64, 65, 96, 97, 128])
 def test_states_around_whole_words(bits):
     compare(f"""var s: set<1..{bits}> = {{k for k in 1..{bits}}}
@@ -42,6 +45,7 @@ def test_states_around_whole_words(bits):
     eventually always high {{ {bits} not in s }}""")
 
 
+@pytest.mark.not_in_ci("29")
 @pytest.mark.parametrize("nodes", [28, 29])
 def test_links_around_one_leaf(nodes):
     compare(f"""network fifo
@@ -57,6 +61,7 @@ def test_links_around_one_leaf(nodes):
     eventually back {{ Hub.done }}""")
 
 
+@pytest.mark.not_in_ci("unordered")
 @pytest.mark.parametrize("network", ["fifo", "unordered"])
 def test_more_than_sixteen_messages_in_flight(network):
     compare(f"""network {network}
@@ -67,6 +72,7 @@ def test_more_than_sixteen_messages_in_flight(network):
     eventually all_arrive {{ B.got == 17 }}""")
 
 
+@pytest.mark.not_in_ci("5", "7")
 @pytest.mark.parametrize("nodes", [4, 5, 7])
 def test_cycles_of_many_symmetric_nodes(nodes):
     compare(f"""var held: bool

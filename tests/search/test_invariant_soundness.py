@@ -42,6 +42,7 @@ def test_z3_rejects_a_bound_that_a_step_exceeds(text):
     assert claim(LATE + text) == {"Z3 rejected the invariant: it does not imply `no_range_error`"}
 
 
+@pytest.mark.not_in_ci("a when t == 250", "var n: option<")
 @pytest.mark.parametrize("text", EXCESSES)
 def test_a_bound_grows(text):
     assert prove(LATE + text) == ({"no_range_error"}, {"i": "a random run seems to violate it"})

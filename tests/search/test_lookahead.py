@@ -103,7 +103,6 @@ def test_a_search_whose_states_are_read_afterwards_stands_still():
     assert found.statistics.states == stored
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_slices_that_are_cut_short_lose_no_state(monkeypatch):
     alone = search(1)

@@ -21,29 +21,24 @@ SHAPES = ("hidden loops", "lock", "pipeline", "history", "amounts")
 pytestmark = pytest.mark.skipif(not shutil.which("gcc"), reason="TinyCC has no threads")
 
 
-@pytest.mark.required
 def test_every_threshold_is_lowered():
     header = (RUNTIME / "thresholds.h").read_text(encoding="utf-8")
     assert set(re.findall(r"#define (\w+) ", header)) == set(THRESHOLDS)
 
 
-@pytest.mark.slow
-@pytest.mark.required
 @pytest.mark.usefixtures("second_worker")
 def test_hidden_loops():
     for seed in range(6):
         Comparison(write_hidden_loops(Random(seed))).compare(Way("threads", (str(seed),)))
 
 
-@pytest.mark.slow
-@pytest.mark.required
 @pytest.mark.usefixtures("second_worker")
 def test_generated_specs():
     for seed, shape in enumerate(SHAPES):
         Comparison(generate(seed, [shape]).text).compare(Way("threads", (str(seed),)))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("address")
 @pytest.mark.parametrize("sanitizer", SANITIZERS)
 def test_the_sanitizers_report_nothing(sanitizer, tmp_path):
     if run_python(sanitizer, tmp_path, ["-c", "pass"]) != 0:

@@ -244,7 +244,6 @@ def act_as_release(patch):
         patch.setattr(module, "hash_package", lambda: "0.7.0")
 
 
-@pytest.mark.required
 @pytest.mark.parametrize("is_finished", [False, True], ids=["states", "proof"])
 @pytest.mark.parametrize("padding", ["", "var padding: map<0..9, 0..255>"], ids=["word", "tree"])
 def test_work_that_a_release_has_spoiled_is_rejected(spec, monkeypatch, padding, is_finished):

@@ -14,8 +14,6 @@ from dsmc.search.native.binding import search as binding
 from dsmc.search.space import LostTraceError
 from tests.support.common import system_of
 
-pytestmark = pytest.mark.slow
-
 GRID = """var at: map<1..4, 0..9>
 action move(axis in 1..4) when at[axis] < 9 { at[axis] += 1 }
 reachable arrived { forall axis in 1..4: at[axis] == 4 + axis }

@@ -146,7 +146,6 @@ def _text(actions: list[tuple[str, dict[str, int], dict[str, int]]], limits: dic
     return "\n".join(["spec steps", *lines, *asked])
 
 
-@pytest.mark.slow
 @given(
     st.lists(_ACTIONS, min_size=1, max_size=7),
     st.dictionaries(_NAMES, st.integers(1, 2), min_size=1, max_size=2),
@@ -157,7 +156,6 @@ def test_random_steps(
     assert_c_agrees(system_of(_text(actions, limits)))
 
 
-@pytest.mark.slow
 def test_many_effects() -> None:
     """Where steps change a state in more ways than are remembered, the graph is built."""
     text = """spec wide

@@ -88,7 +88,6 @@ def is_serializable(text, run):
     return False
 
 
-@pytest.mark.slow
 def test_serializable_transactions_have_a_serial_order():
     rng = random.Random(1)
     aimed = (
@@ -103,7 +102,6 @@ def test_serializable_transactions_have_a_serial_order():
     assert [text for text, run in runs if run.has_cycle or not is_serializable(text, run)] == []
 
 
-@pytest.mark.slow
 def test_the_history_has_a_cycle_whenever_no_serial_order_explains_the_answers():
     rng = random.Random(1)
     programs = [generate_program(rng, ("rc", "si"), _SERIALIZABLE) for _ in range(400)]
@@ -113,7 +111,6 @@ def test_the_history_has_a_cycle_whenever_no_serial_order_explains_the_answers()
     assert [text for text, run in anomalous if not run.has_cycle] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["write skew", "read-only anomaly"])
 def test_snapshot_isolation_has_none(name):
     rng = random.Random(1)
@@ -121,7 +118,6 @@ def test_snapshot_isolation_has_none(name):
     assert not all(is_serializable(text, walk(text, rng)) for _ in range(1000))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

@@ -11,9 +11,7 @@ import pytest
 from tests.servers.etcd import CLIENTS, TTLS, collect_runs, count_events, explain_missing
 from tests.servers.etcd_client import Request
 from tests.servers.etcd_runs import OPERATIONS, TICKS_PER_LEASE
-from tests.support.common import ROOT, thin_out
-
-pytestmark = pytest.mark.slow
+from tests.support.common import ROOT
 
 #: A piece of store.dsm, and the wrong code that replaces it.
 MISTAKES = {
@@ -76,7 +74,8 @@ def test_a_real_server():
     assert_none_missing(collect_runs(seed=7, count=12))
 
 
-@pytest.mark.parametrize("mistake", thin_out(MISTAKES, 4, start=1))
+@pytest.mark.not_in_ci(but=["no expiry"])
+@pytest.mark.parametrize("mistake", MISTAKES)
 def test_a_mistake_in_the_model_is_caught(mistake, tmp_path):
     right, wrong = MISTAKES[mistake]
     text = (ROOT / "dsmc/frontend/prelude/std/store.dsm").read_text(encoding="utf-8")

@@ -34,14 +34,12 @@ def test_recorded_runs():
     assert_none_missing(runs)
 
 
-@pytest.mark.slow
 def test_recorded_runs_with_table_scans():
     runs = [run for run in RECORDED if run["table_scans"]]
     assert_none_missing(runs)
     assert any(explain_missing(run | {"table_scans": False}) for run in runs)
 
 
-@pytest.mark.slow
 def test_a_lookup_rejects_wrong_answers_and_wrong_orders():
     def explain(*events, table):
         return explain_missing({"rows": [], "table_scans": False, "events": events, "table": table})
@@ -54,7 +52,6 @@ def test_a_lookup_rejects_wrong_answers_and_wrong_orders():
     assert explain(read, ["return", 1, "lost"], ["lose", 1], table=[]).endswith("lose 1")
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(
     not all(map(postgres.program, postgres.PROGRAMS)), reason="PostgreSQL is not installed"
 )

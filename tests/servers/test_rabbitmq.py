@@ -46,7 +46,6 @@ def test_the_model_does_not_allow_everything(is_ordered, events):
     assert explain_missing({"ordered": is_ordered, "events": events})
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not find_server(), reason="RabbitMQ is not installed")
 @pytest.mark.filterwarnings("ignore:BlockingConnection is deprecated")
 def test_a_real_server():

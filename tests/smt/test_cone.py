@@ -30,6 +30,7 @@ def list_results(machine, state, variables):
     return {tuple(machine.decode(target)[name] for name in variables) for target in targets}
 
 
+@pytest.mark.not_in_ci(but=["2", "5", "9"])
 @pytest.mark.parametrize("seed", range(12))
 def test_generated_steps_keep_their_results(seed):
     rng, system = Random(seed), generate(seed).system

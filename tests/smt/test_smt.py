@@ -9,7 +9,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.smt.values import Unsupported
 from tests.support import random_systems
-from tests.support.common import one_of_some_specs, system_of
+from tests.support.common import VARIED_SPECS, enumerable_jobs, system_of
 from tests.support.encoding import assert_same_steps, compile_without_observers
 from tests.support.skips import NotCompared, make_counted_test, skip_only
 
@@ -35,7 +35,8 @@ def _compare(system: System) -> None:
         raise NotCompared(error.what) from None
 
 
-@pytest.mark.parametrize("job", one_of_some_specs("formulas", 250))
+@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.parametrize("job", enumerable_jobs(250))
 def test_models(job: Job) -> None:
     with skip_only(job, SKIPPED):
         _compare(compile_without_observers(job))

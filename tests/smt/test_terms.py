@@ -8,7 +8,6 @@ import weakref
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import pytest
 import z3
 from hypothesis import given
 from hypothesis import strategies as st
@@ -214,7 +213,6 @@ def test_terms_may_be_deep() -> None:
     assert Replaced(Mentions(), names).of(value) == 0
 
 
-@pytest.mark.slow
 def test_terms_that_nobody_needs_are_not_kept() -> None:
     def asked() -> list[weakref.ref[t.Node]]:
         flags = [sc.flag(f"gone{n}") for n in range(5)]

@@ -68,8 +68,6 @@ def test_steps_that_are_enabled_in_different_states_are_not_equivalent():
     assert not prover.proves_equivalent(guarded, (s.Require(x.TRUE),))
 
 
-@pytest.mark.required
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("case", "violated"),
     [

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import functools
 import math
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from hashlib import sha256
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -34,31 +33,21 @@ WIDE_MODELS = {
     for spec in ("approval_threshold", "commit_wait_ms", "refund_rounding")
     for model in ("bug", "fixed")
 } | {"sharded_transfer-real_amounts"}
+#: The specs that CI keeps in a sweep over the shipped ones. They are cheap, and together they use every
+#: standard component that shipped specs import, and nearly all of their keywords.
+VARIED_SPECS = (
+    "accrual_detector", "bulkhead", "coffee_can", "dedup_before_persist", "etcd_election",
+    "eventual_store", "ewd840", "expired_leader", "grow_only_counter", "holdback_queue",
+    "last_writer_wins", "lease_renew_forever", "op_based_set_reliable", "paused_holder",
+    "predicate_locks", "redlock", "redo_log", "std_retry", "std_topic", "stuck_consumer",
+    "stuck_refund", "task_reassignment", "tendermint", "treiber_stack", "two_phase_abort",
+    "vector_clock", "voting",
+)  # fmt: skip
 
 
 def is_many_profile() -> bool:
-    """Return whether the Hypothesis profile `many` is active, as in `make test-many`."""
+    """Return whether `--hypothesis-profile=many` asks for far more random input than usual."""
     return settings.default.max_examples > settings.get_profile("dsmc").max_examples
-
-
-def thin_out(cases: Iterable[Any], step: int, start: int = 0) -> list[Any]:
-    """Return one in every `step` cases of a sweep, or all of them in `make test-many`.
-
-    Sweeps over the same cases should differ in `start`, so that each case is in one of them.
-    """
-    return list(cases) if is_many_profile() else list(cases)[start::step]
-
-
-def if_many(*cases: Any) -> tuple[Any, ...]:
-    """Return these cases only in `make test-many`, because they are costly and resemble the others."""
-    return cases if is_many_profile() else ()
-
-
-def without_costly(cases: Iterable[Any], *costly: Any) -> list[Any]:
-    """Return the cases of a sweep, but leave the named ones to `make test-many`."""
-    cases = list(cases)
-    assert all(case in cases for case in costly), "a costly case no longer exists"
-    return [case for case in cases if is_many_profile() or case not in costly]
 
 
 jobs_of = functools.cache(load)
@@ -122,14 +111,9 @@ def small_jobs(limit: float = math.inf, of: Callable[[Model], bool] = lambda _: 
     return found
 
 
-def one_of_some_specs(way: str, limit: float = math.inf) -> list[Any]:
-    """One small model of a third of the specs: others for each way to search, and always the same. All small
-    models where there is time for everything.
-    """
-    jobs = [job for job in small_jobs(limit) if job.id not in WIDE_MODELS]
-    drawn = sorted(jobs, key=lambda job: sha256(f"{way} {job.id}".encode()).digest())
-    one_of_each = list({job.id.partition("-")[0]: job for job in drawn}.values())
-    return jobs if is_many_profile() else one_of_each[::3]
+def enumerable_jobs(limit: float = math.inf) -> list[Any]:
+    """Return the models with at most `limit` states whose choices can be enumerated."""
+    return [job for job in small_jobs(limit) if job.id not in WIDE_MODELS]
 
 
 class TooLarge(Exception):

@@ -1,81 +1,43 @@
-"""Chooses the tests of `make test`, `make test-slow`, `make test-ci` and `make test-changed`.
+"""Chooses the tests of `make test`, `make test-ci` and `make test-all`, from their marks alone.
 
-The first two together run every test. Without `--tier`, pytest runs the tests that the command line
-names, or else the quick ones.
+Without `--tier`, pytest runs the tests that the command line names, or else the quick ones.
 """
 
-import functools
+import re
+from collections import defaultdict
 from pathlib import Path
-from subprocess import CalledProcessError
 
 import pytest
 
-from bench.planted.faults import FAULTS
-from tests.support.common import MODELS, ROOT, SPECS, LazyJob, is_many_profile
-from tests.support.selection import repository, rotation
-from tests.support.selection.left_out import LeftOut
-from tests.support.selection.packages import select_by_package, take_within_budget
-from tests.support.selection.times import TimeRecorder, read_times
+from tests.support.common import MODELS, SPECS, LazyJob
 
-_CHANGES = pytest.StashKey()
-_LEFT_OUT = pytest.StashKey()
 _SHIPPED = {*SPECS, *MODELS}
-_TESTS_OF_FAULTS = {fault.test for fault in FAULTS.values()}
 
 
 def pytest_addoption(parser):
     parser.addoption(
         "--tier",
-        choices=("quick", "slow", "all", "ci", "changed"),
+        choices=("quick", "ci", "all"),
         help="the tests to run (default: all that the command line names, or else the quick ones)",
-    )
-    parser.addoption(
-        "--base",
-        metavar="COMMIT",
-        help="the commit that `--tier changed` compares with (default: see tests/README.md)",
-    )
-    parser.addoption(
-        "--share",
-        type=int,
-        metavar="NUMBER",
-        help="the share of the further cases that `--tier ci` runs (default: it rotates with the commit)",
-    )
-    parser.addoption(
-        "--record-times",
-        action="store_true",
-        help="store the CPU time of each test that passes, for the budgets of the tiers",
     )
 
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "quick: runs in `make test`")
-    config.addinivalue_line("markers", "slow: never runs in `make test`, even in a quick file")
-    config.addinivalue_line("markers", "required: CI runs all its cases for every commit")
+    config.addinivalue_line("markers", "slow: an exception to the mark `quick` of its file or test")
+    config.addinivalue_line(
+        "markers", "not_in_ci(*names, but=names): only `make test-all` runs these cases"
+    )
     config.addinivalue_line("markers", "verdicts: `checked` omits warnings and fault analysis")
-    config.stash[_LEFT_OUT] = LeftOut(config, ROOT / "out/tests-left-out.txt")
-    config.pluginmanager.register(config.stash[_LEFT_OUT])
-
-    if config.option.record_times:
-        runs_everything = config.option.tier == "all" and not _names_tests(config)
-        config.pluginmanager.register(TimeRecorder(runs_everything))
-
-    try:
-        if config.getoption("tier") == "changed":
-            config.option.base = config.option.base or repository.choose_base(ROOT)
-            config.stash[_CHANGES] = repository.list_changes(ROOT, config.option.base)
-        elif config.getoption("tier") == "ci" and config.option.share is None:
-            config.option.share = repository.number_commit(ROOT)
-    except CalledProcessError as error:
-        reason = error.stderr.decode(errors="replace").strip()
-        raise pytest.UsageError(f"git cannot read the history: {reason}") from error
 
 
 def pytest_ignore_collect(collection_path, config):
     """Spare `make test` the files without quick tests, whose import would take a third of its time."""
     is_test_file = collection_path.match("test_*.py") or collection_path.suffix == ".dsm"
-    if is_test_file and _choose_tier(config) == "quick" and not _has_quick_mark(collection_path):
-        return True
-    return None
+    if not is_test_file or _choose_tier(config) != "quick":
+        return None
+    has_quick_tests = b"mark.quick" in collection_path.read_bytes()
+    return None if has_quick_tests else True
 
 
 def pytest_collection_modifyitems(config, items):
@@ -84,96 +46,54 @@ def pytest_collection_modifyitems(config, items):
     match _choose_tier(config):
         case "quick":
             chosen = [item for item in chosen if _is_quick(item)]
-        case "slow":
-            chosen = [item for item in chosen if not _is_quick(item)]
         case "ci":
-            chosen = _choose_share(chosen, config.option.share, config.stash[_LEFT_OUT])
-            chosen = [item for item in chosen if not _is_quick(item)]
-        case "changed":
-            chosen = _choose_affected(chosen, config.stash[_CHANGES], config.stash[_LEFT_OUT])
+            _require_every_function(chosen)
+            chosen = [item for item in chosen if _is_in_ci(item)]
     config.hook.pytest_deselected(items=[*set(items).difference(chosen)])
     items[:] = chosen
 
 
-def pytest_sessionstart(session):
-    """Name the changed files before the run, since one stray file can select every test."""
-    config = session.config
-    if _CHANGES in config.stash and not hasattr(config, "workerinput"):
-        paths = " ".join(config.stash[_CHANGES])
-        config.get_terminal_writer().line(f"Files that differ from {config.option.base}: {paths}")
-
-
 def _choose_tier(config):
-    return config.option.tier or ("all" if _names_tests(config) or is_many_profile() else "quick")
-
-
-def _names_tests(config):
-    """Return whether the command line selects tests: by path, name, mark or last result."""
-    options = ("file_or_dir", "keyword", "markexpr", "lf")
-    return any(config.getoption(option, default=None) for option in options)
-
-
-@functools.cache
-def _has_quick_mark(path):
-    """Return whether a file uses the mark `quick`, without importing it."""
-    return b"mark.quick" in path.read_bytes()
+    """Return the tier that was asked for. A command line that selects tests gets all of those."""
+    selectors = ("file_or_dir", "keyword", "markexpr", "lf")
+    names_tests = any(config.getoption(option, default=None) for option in selectors)
+    return config.option.tier or ("all" if names_tests else "quick")
 
 
 def _is_quick(item):
-    """Return whether `make test` runs a test. In a quick file, single tests may be marked slow."""
-    if not _has_quick_mark(item.path):
-        return False  # `make test` does not collect it, so the other tiers must run it
-    return bool(item.get_closest_marker("quick")) and not item.get_closest_marker("slow")
+    if item.get_closest_marker("slow") or not _is_in_ci(item):
+        return False
+    return item.get_closest_marker("quick") is not None
 
 
-def _is_required(item):
-    """Return whether a case may never wait for its share, as that of a planted fault or of `make test`."""
-    if _is_quick(item) or item.get_closest_marker("required"):
-        return True
-    return item.nodeid in _TESTS_OF_FAULTS or item.nodeid.partition("[")[0] in _TESTS_OF_FAULTS
+def _is_in_ci(item):
+    return not any(_leaves_out(mark, item) for mark in item.iter_markers("not_in_ci"))
 
 
-def _choose_share(items, number, left_out):
-    """Return the tests that always run, and one share of the further cases."""
-    times = read_times()
-    cases = [
-        rotation.Case(
-            nodeid=item.nodeid,
-            seconds=times.get(item.nodeid),
-            is_required=_is_required(item),
-            group=_name_swept_spec(item) or item.nodeid,
-        )
-        for item in items
-    ]
-    further = rotation.list_further_cases(cases)
-    count = rotation.count_shares(cases, further)
-    share = (number - 1) % count + 1
-
-    omitted = {
-        case.nodeid: case.seconds for case in further if rotation.find_share(case, count) != share
-    }
-    left_out.record(omitted, f"They are further cases. This run had share {share} of {count}.")
-    return [item for item in items if item.nodeid not in omitted]
+def _leaves_out(mark, item):
+    """Return whether a mark `not_in_ci` applies to a case. Without arguments, it applies to all."""
+    if mark.args:
+        return _has_name(item, mark.args)
+    return not _has_name(item, mark.kwargs.get("but", ()))
 
 
-def _choose_affected(items, changed_files, left_out):
-    """Return the quick tests, those that were never recorded, and then those nearest to a change."""
-    times = read_times()
-    chosen = []
-    others = {}
+def _has_name(item, names):
+    """Return whether a case's id contains a name as whole words: `crash` names `fifo-crash`."""
+    case_id = item.callspec.id if hasattr(item, "callspec") else ""
+    patterns = (rf"(?<!\w){re.escape(name)}(?!\w)" for name in names if name in case_id)
+    return any(re.search(pattern, case_id) for pattern in patterns)
+
+
+def _require_every_function(items):
+    """Stop the run if CI would leave out every case of some test function."""
+    cases_of = defaultdict(list)
     for item in items:
-        if _is_quick(item) or item.nodeid not in times:
-            chosen.append(item)
-        else:
-            others[item.nodeid] = item
+        function = item.nodeid.partition("[")[0]
+        cases_of[function].append(item)
 
-    affected = [test for test in select_by_package(times, changed_files) if test in others]
-    nearest = take_within_budget(times, affected)
-    omitted = {test: times[test] for test in affected[len(nearest) :]}
-    left_out.record(
-        omitted, "The change can affect them, but the budget was spent on nearer tests."
-    )
-    return chosen + [others[test] for test in nearest]
+    left_out = [function for function, cases in cases_of.items() if not any(map(_is_in_ci, cases))]
+    if left_out:
+        raise pytest.UsageError(f"`not_in_ci` leaves no case of {', '.join(left_out)}")
 
 
 def _name_swept_spec(item):

@@ -18,7 +18,7 @@ from tests.support.symbolic.cases import CASES, HEAD, assert_no_difference
 from tests.support.symbolic.compare import compare_engines, compare_handles, has_integer_choice
 from tests.support.symbolic.trial import run_trial
 
-#: The shipped files with an integer choice. `make test-many` checks that no other has one.
+#: The shipped files with an integer choice. `make test-all` checks that no other has one.
 WITH_CHOICES = """alternating_bit approval_threshold bulkhead causal_stamps chang_roberts
 circuit_breaker coffee_can collaborative_document commit_wait_ms ewd840 fifo_broadcast
 fifo_broadcast_guarantees forged_sender guide/redo_log
@@ -64,11 +64,12 @@ def test_widening_proves_only_what_holds(limit, is_violated, monkeypatch):
     assert bool(space.list_hits()) == is_violated
 
 
+@pytest.mark.not_in_ci("more")
 @pytest.mark.parametrize(
     "seeds",
     [
         range(10),
-        pytest.param(range(10, 2_000 if is_many_profile() else 50), marks=pytest.mark.slow),
+        range(10, 2_000 if is_many_profile() else 50),
     ],
     ids=["few", "more"],
 )
@@ -76,7 +77,6 @@ def test_generated_specs(seeds):
     assert_no_difference({seed: run_trial(seed) for seed in seeds})
 
 
-@pytest.mark.slow
 def test_every_history():
     seeds = enumerate(list(HISTORIES) * (20 if is_many_profile() else 2))
     texts = {seed: write_valued_history(Random(seed), history=history) for seed, history in seeds}
@@ -87,8 +87,8 @@ def test_every_history():
 DECLINED_IN_C = {"models/transaction_manager"}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", SHIPPED if is_many_profile() else sorted({*CHOOSING} - COSTLY))
+@pytest.mark.not_in_ci(but={*CHOOSING} - COSTLY)
+@pytest.mark.parametrize("name", SHIPPED)
 def test_shipped_models(name):
     compared = 0
     for spec in list_small_specs(name):

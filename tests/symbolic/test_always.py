@@ -5,10 +5,8 @@ from random import Random
 import pytest
 
 from dsmc.checker.api import Options, check, load
-from tests.support.common import thin_out, words
+from tests.support.common import words
 from tests.support.generator.shapes.timing import write_deadline_cycles
-
-pytestmark = pytest.mark.slow
 
 RENEWAL = """const SECOND = %d
 role Holder {
@@ -25,6 +23,7 @@ ltl ample { always (Holder.lease > SECOND) }
 VERDICTS = {"covered": "holds", "never_lapses": "holds", "both": "holds", "ample": "violated"}
 
 
+@pytest.mark.not_in_ci("100000000")
 @pytest.mark.parametrize(
     ("second", "options"),
     [
@@ -74,7 +73,8 @@ def test_the_cycle_takes_a_strongly_fair_step_in_the_middle_of_a_wait(spec):
     assert words(check(*load(spec(text)), Options(engine="symbolic")))["running"] == "violated"
 
 
-@pytest.mark.parametrize("seed", thin_out(range(6), 2))
+@pytest.mark.not_in_ci(but=["1-0", "1-2", "1-4", "100000-1"])
+@pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("longest", [1, 100_000])
 def test_a_formula_has_the_verdict_of_its_invariant(spec, seed, longest):
     text = write_deadline_cycles(Random(seed)).replace("Client[2]", "Client[1]")

@@ -55,7 +55,7 @@ def bounded_values(monkeypatch):
     monkeypatch.setattr(Sampling, "list_values", list_values)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("accounts", "picks", "small")
 @pytest.mark.usefixtures("bounded_values")
 @pytest.mark.parametrize("name", SPECS)
 def test_a_run_is_built_and_a_proof_is_audited(spec, name):

@@ -99,7 +99,6 @@ def test_a_sampled_run_depends_only_on_its_seed_and_number(spec):
     assert list_states(runs=20) != list_states(runs=20, seed=1)
 
 
-@pytest.mark.slow
 def test_workers_sample_the_same_runs(spec):
     job, plan = load(spec(RESIDUE))[0], Plan(runs=60, depth=2)
     alone, divided = simulate(job, plan), simulate(job, plan, parallel=Options(workers=2))
@@ -160,7 +159,6 @@ def test_an_analysis_takes_the_symbolic_engine(run_dsmc, spec, command, expected
     assert (result.exit_code, expected in result.output) == (0, True), result.output
 
 
-@pytest.mark.slow
 def test_mutants_are_killed_at_full_width(spec):
     text = f"""{MONEY}var x: Money = 0
     action a(m in Money) when m < 5000 {{ x := m }}

@@ -185,6 +185,7 @@ def unaudited(monkeypatch):
     monkeypatch.setattr("dsmc.search.handles.space.audit_by_runs", lambda *_: "")
 
 
+@pytest.mark.not_in_ci(but=["a_false_variable_ends_the_search", "one_falls_as_another_rises"])
 @pytest.mark.usefixtures("unaudited")
 @pytest.mark.parametrize("name", CASES | OWN_CASES, ids=lambda name: name.replace(" ", "_"))
 def test_case(name):
@@ -229,9 +230,10 @@ def test_an_operator_without_a_rule_is_declined(monkeypatch):
         compare_handles(compile_case("a clock"))
 
 
+@pytest.mark.not_in_ci("more")
 @pytest.mark.parametrize(
     "seeds",
-    [range(6), pytest.param(range(6, 5_000 if is_many_profile() else 16), marks=pytest.mark.slow)],
+    [range(6), range(6, 5_000 if is_many_profile() else 16)],
     ids=["few", "more"],
 )
 def test_generated_specs(seeds):
@@ -268,7 +270,6 @@ def search(threads, limits=Limits(), prepare=lambda _: None):  # noqa: B008
         return explore(space, goal, limits)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("second_worker")
 def test_threads_change_neither_counts_nor_runs():
     one, many = search(1), search(4)

@@ -44,7 +44,6 @@ def list_hunts(report):
     return [one for one in report.attempts if "wide ranges" in one.variant]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "value"),
     [
@@ -85,7 +84,6 @@ def test_a_hunt_finds_what_the_engine_gives_up_on(run, text, value):
     assert boundaries.FOUND in report_text(report)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "values"),
     [
@@ -104,14 +102,12 @@ def test_a_hunted_run_has_small_values(run, text, values):
     assert tuple(result.trace.states[-1][name] for name in "ab") == values
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("head", ["init", "action put when n == 0"])
 def test_a_range_error_at_a_small_value_loses_no_run(run, head):
     text = f"{head} {{ pick v in 0..TOP; n := 1; x := if TOP div (v - 2) == 1 then 1 else 0 }}"
     assert "violated" in words(run(text + "\ninvariant p { x == 0 }")).values()
 
 
-@pytest.mark.slow
 def test_a_hunt_finds_witnesses_and_range_errors_and_proves_nothing(run):
     text = """action add when y > 0 and n < 2 { x += y; n += 1 }
         reachable full { x == TOP }
@@ -125,7 +121,6 @@ ODD = (
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("prop", ["quiescent p { n == 1 }", "eventually p { n == 1 }"])
 def test_rest_for_lack_of_values_is_not_reported(run, prop):
     report = run(ODD + prop)
@@ -133,7 +128,6 @@ def test_rest_for_lack_of_values_is_not_reported(run, prop):
     assert cause_of(report.result("p").note) is Cause.UNSUPPORTED
 
 
-@pytest.mark.slow
 def test_rest_with_all_values_is_reported(run):
     report = run(DIVIDES + "quiescent p { y != TOP div 2 }")
     assert report.result("p").note == boundaries.FOUND
@@ -166,7 +160,6 @@ def hunts_early(monkeypatch):
     monkeypatch.setattr(schedule, "SHORTEN_WORK", 0.0)
 
 
-@pytest.mark.slow
 def test_a_hunt_ends_a_slow_search_repeatably(run, hunts_early):
     reports = [run(SLOW) for _ in range(2)]
     assert reports[0].result("p").note == boundaries.FOUND
@@ -176,7 +169,6 @@ def test_a_hunt_ends_a_slow_search_repeatably(run, hunts_early):
     assert logs[0] == logs[1]
 
 
-@pytest.mark.slow
 def test_the_search_may_still_find_the_shortest_run(run, hunts_early, monkeypatch):
     monkeypatch.setattr(schedule, "SHORTEN_WORK", 100.0)
     report = run(SLOW)
@@ -191,7 +183,6 @@ def test_ctrl_c_in_a_hunt_gives_unknown(run, hunts_early, monkeypatch):
     assert report.statistics.cause is Cause.INTERRUPTED
 
 
-@pytest.mark.slow
 def test_a_hunt_keeps_the_limit_on_states(run):
     report = run(
         DIVIDES + "action up { x += 1 }\ninvariant p { x + y < 3 * TOP div 2 }", limits=Limits(20)

@@ -35,7 +35,7 @@ def run(spec):
     return run
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("1000000000")
 @pytest.mark.parametrize(("top", "is_imported"), [(63, False), (10**9, True)])
 def test_only_a_wide_choice_imports_the_engine(spec, top, is_imported):
     text = HEAD.replace("1000000000", str(top)) + "action put(v in 0..TOP) { x := v }\n"
@@ -59,7 +59,6 @@ def test_a_moderate_range_keeps_its_explicit_counts(run, top):
     assert size(report) == (top + 2, top + 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("to_the_end", [False, True])
 def test_a_condition_on_the_first_choice_can_leave_few_combinations(run, to_the_end):
     text = """action put(v in 0..70000, w in 0..70000)
@@ -80,10 +79,7 @@ UNSUPPORTED = {
 }
 
 
-@pytest.mark.parametrize(
-    "operation",
-    [pytest.param(name, marks=[pytest.mark.slow] * ("close" in name)) for name in UNSUPPORTED],
-)
+@pytest.mark.parametrize("operation", UNSUPPORTED)
 @pytest.mark.usefixtures("early_open_loops")
 def test_an_unsupported_step_is_unknown_with_its_line(run, operation):
     report = run(UNSUPPORTED[operation] + "\ninvariant apart { x + y + n != TOP - 2 }", hunt=False)
@@ -131,7 +127,6 @@ def test_ctrl_c_gives_unknown(run, monkeypatch):
     assert report.statistics.cause is Cause.INTERRUPTED
 
 
-@pytest.mark.slow
 def test_results_are_repeatable(spec, monkeypatch):
     """Neither the hashes of a process nor what Z3 was asked before may matter."""
     text = LONG.replace("40", "4") + "invariant odd { n < 3 or (x + y) mod 1000 != 777 or x < y }"

@@ -116,7 +116,6 @@ def test_the_verdict_depends_on_a_single_tick(load_text, margin, verdict):
     assert report.statistics.states < 100
 
 
-@pytest.mark.slow
 def test_no_flag_is_needed(load_text):
     report = run(load_text(LEASE.replace("MARGIN = 0", "MARGIN = 50")), "auto")
     assert (words(report), report.statistics.engine.name) == ({"exclusive": "holds"}, "symbolic")
@@ -150,7 +149,7 @@ def test_a_saved_scenario_repeats_the_waits(load_text):
     assert reproduces(job, saved)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("auto")
 @pytest.mark.parametrize("engine", ["symbolic", "auto"])
 def test_liveness(load_text, engine):
     assert words(run(load_text(NOTICE), engine, audit_length=0))["arrives"] == "holds"
@@ -159,7 +158,6 @@ def test_liveness(load_text, engine):
     assert result.trace.needs[0].verdict == "holds"
 
 
-@pytest.mark.slow
 def test_scenarios_pass_long_waits(load_text):
     report = run(load_text(CLOCK))
     assert words(report) == {"waits": "possible", "works": "possible", "late": "holds"}
@@ -174,7 +172,6 @@ def test_counts_and_lengths_are_those_of_ticks(load_text, asked):
     assert (query.facts.has_delays, query.facts.width) == (False, 0)
 
 
-@pytest.mark.slow
 def test_ticks_take_over_if_a_timer_must_be_known(load_text):
     text = """role A {
       timer t: 0..300 = 300
@@ -194,13 +191,13 @@ def test_the_audit_withdraws_a_proof_that_lacks_a_tick(load_text):
     assert "its delay step differs from the ticks" in result.note
 
 
+@pytest.mark.not_in_ci(but=["month"])
 @pytest.mark.parametrize("name", DRAFTS)
 def test_a_draft_needs_few_states(load_text, name):
     report = check(load_text(DRAFTS[name]), Options(engine="symbolic", limits=Limits(states=50)))
     assert words(report)["p"] == "holds"
 
 
-@pytest.mark.slow
 def test_messages_that_pile_up_end_the_race(load_text):
     text = BEATS.replace("5000 }", "50000 }") + "faults { partition at most 1 }"
     report = check(load_text(text), Options(threads=1, limits=Limits(states=20_000_000)))
@@ -221,14 +218,12 @@ def test_an_unknown_result_says_why_ticks_were_kept(load_text, line, remedy):
     assert f"spec.dsm:5); {remedy}" in reductions_text(report)
 
 
-@pytest.mark.slow
 def test_unknown_liveness_names_the_step_that_repeats(load_text):
     report = run(load_text(BEATS + "always eventually p { Follower.patience > 0 }"), hunt=False)
     assert words(report)["p"] == "unknown"
     assert all(part in report.notes[-1] for part in ("`send Beat", "spec.dsm:3", "bound it by"))
 
 
-@pytest.mark.slow
 def test_an_invariant_with_a_short_period_does_not_divide_a_wait(load_text):
     text = """role A { clock now: 0..86400000; var done: bool; action go { done := true } }
     invariant p { A.now mod 10 != 7 or A.now < 80000000 }"""
@@ -236,7 +231,7 @@ def test_an_invariant_with_a_short_period_does_not_divide_a_wait(load_text):
     assert (count_ticks(result.trace), result.steps) == (80_000_007, 2)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("lose at most 1")
 @pytest.mark.parametrize(("faults", "verdict"), [("", "holds"), ("lose at most 1", "violated")])
 def test_the_race_goes_on_in_the_check_of_the_last_states(load_text, faults, verdict):
     text = f"""message Pay delay at most 60000

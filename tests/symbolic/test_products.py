@@ -31,7 +31,6 @@ def get_last_state(report, name):
     return report.result(name).trace.states[-1]
 
 
-@pytest.mark.slow
 def test_partial_refunds_stay_within_the_charge(run):
     report = run("""var price: Money = 0
         var left: Money = 0
@@ -57,7 +56,6 @@ def test_a_counterexample_has_the_smallest_factors(run, value, claim, last):
     assert get_last_state(report, "claim")["x"] == last
 
 
-@pytest.mark.slow
 def test_rounded_shares_of_a_wide_divisor(run):
     report = run("""var pot: Money = 0
         action split(p in 1..TOP, a in 1..TOP, b in 1..TOP) when n == 0 {
@@ -68,7 +66,6 @@ def test_rounded_shares_of_a_wide_divisor(run):
     assert words(report) == {"no_more": "holds", "exact": "violated"}
 
 
-@pytest.mark.slow
 def test_a_factor_with_99_values_does_not_fork_and_a_long_run_is_built(run):
     report = run("""var delay: 0..30 = 0
         action buy(a in 1..1000000, k in 1..99, b in 1..1000000, m in 1..99) when n == 0 {
@@ -81,7 +78,6 @@ def test_a_factor_with_99_values_does_not_fork_and_a_long_run_is_built(run):
     assert report.statistics.states <= 32
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("most", "word"), [(500_000_000, "holds"), (150_000_000, "violated")])
 def test_a_loop_that_adds_products_is_widened(run, most, word):
     report = run(f"""action buy(p in 1..1000000, k in 1..99) when x + p * k <= 500000000 {{ x += p * k }}
@@ -111,7 +107,6 @@ def test_an_open_query_names_the_product(run):
     assert f"Z3 left open at spec.dsm:{LINE + 1} (`a * b`)" in report.result("low").note
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("leave_products_open")
 @pytest.mark.parametrize(("guard", "starts_over"), [("a * b != 7", False), ("true", True)])
 def test_an_open_query_falls_back_to_forking(run, guard, starts_over):

@@ -92,6 +92,7 @@ def test_c_closes_a_loop_that_python_gives_up_on(run, monkeypatch):
     assert is_compiled(report)
 
 
+@pytest.mark.not_in_ci("None")
 @pytest.mark.parametrize(("states", "verdict"), [(None, "holds"), (200, "unknown")])
 def test_python_overtakes_c_on_polyhedra(spec, monkeypatch, states, verdict):
     monkeypatch.setattr(turns, "HEAD_START", 0.001)

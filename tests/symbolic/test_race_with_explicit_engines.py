@@ -171,6 +171,7 @@ def test_c_is_charged_for_a_long_step_in_a_narrowed_range(spec, balance, is_long
     assert (isinstance(first, SymbolicTurn) and first.work > 100) == is_long
 
 
+@pytest.mark.not_in_ci("a in 0..200_000", "pick a in 0")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "step",

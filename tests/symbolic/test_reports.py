@@ -88,7 +88,6 @@ action tick(ms in 1..1000) when now + ms <= TOP { now += ms }
 """
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("early_open_loops")
 def test_a_search_that_gives_up_keeps_its_reason_after_an_earlier_attempt(run):
     text = CLOCK + "invariant early { now < 900000000 }\ninvariant fits { now + now <= 2 * TOP }"
@@ -99,7 +98,6 @@ def test_a_search_that_gives_up_keeps_its_reason_after_an_earlier_attempt(run):
     assert not report.statistics.complete
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("early_open_loops")
 def test_coverage_gives_up_counting_a_wide_space(run, monkeypatch):
     monkeypatch.setattr(covering, "COUNTED_TRANSITIONS", 10_000)
@@ -109,7 +107,6 @@ def test_coverage_gives_up_counting_a_wide_space(run, monkeypatch):
     assert [count for _, count in report.coverage.counts] == [1, 1]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("early_open_loops")
 def test_coverage_enumerates_nothing_after_the_symbolic_engine_has_won(run, monkeypatch):
     monkeypatch.setattr(race, "HEAD_START", 0.0)

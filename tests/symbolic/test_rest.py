@@ -43,13 +43,13 @@ def test_the_sampled_steps_move_if_any_step_does(spec, name):
     assert bool(list(found.judge_end(lambda _: True))) != can_move
 
 
+@pytest.mark.not_in_ci("only one value changes the history", "only the history changes")
 @pytest.mark.parametrize("name", CASES)
 def test_a_simulation_reports_only_real_rest(spec, name):
     job, can_move = load_case(spec, name)
     assert ("refreshed" in list_found(run_engine(job, "simulate auto"))) != can_move
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(
     ("name", "word"), [("a variable changes", "holds"), ("nothing changes", "violated")]
 )

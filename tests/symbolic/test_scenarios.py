@@ -99,7 +99,7 @@ def write_spec(name):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["free copy", "synchronous after a gap"])
 @pytest.mark.parametrize("name", CASES)
 def test_a_line_fixes_a_wide_value(spec, name):
     path, expected = spec(write_spec(name)), {"yes": "possible", "never": "impossible"}
@@ -108,7 +108,6 @@ def test_a_line_fixes_a_wide_value(spec, name):
         assert words(check(load(path, Overrides(constants))[0], options)) == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cents", "verdict"), [(500, "possible"), (501, "impossible")])
 def test_a_copy_is_sought_among_several_kinds_of_message(spec, cents, verdict):
     text = f"""message Pay(cents: 1..1_000_000_000)
@@ -126,7 +125,6 @@ def test_a_copy_is_sought_among_several_kinds_of_message(spec, cents, verdict):
     assert words(check(load(spec(text))[0], Options(properties=("s",))))["s"] == verdict
 
 
-@pytest.mark.slow
 def test_the_line_that_no_run_takes_is_named(spec):
     text = """role A { var n: 0..1 = 0; on M { skip } }
     role B {
@@ -140,7 +138,6 @@ def test_the_line_that_no_run_takes_is_named(spec):
     assert "cannot continue with `expect A.1.n > 0`" in result.trace.reasons[0]
 
 
-@pytest.mark.slow
 def test_open_lines_do_not_multiply_the_runs(spec, monkeypatch):
     original = _Play._may_go_on
 
@@ -156,7 +153,6 @@ def test_open_lines_do_not_multiply_the_runs(spec, monkeypatch):
     assert words(check(load(spec(text))[0]))["s"] == "possible"
 
 
-@pytest.mark.slow
 def test_arguments_and_picks_are_replayed_together(spec):
     text = """type Money = 0..1000000000
     var m: map<1..5, Money> = [k: 0 for k in 1..5]

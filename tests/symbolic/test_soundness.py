@@ -225,7 +225,6 @@ def test_the_lookups_of_the_audit_follow_the_work_of_the_search(searched, lookup
     assert (done, budget.inconclusive) == (lookups, 100 - lookups)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("head_start", [0, 10], ids=["c", "python"])
 def test_the_log_reports_inconclusive_lookups(spec, monkeypatch, head_start):
     monkeypatch.setattr("dsmc.search.handles.turns.HEAD_START", head_start)

@@ -102,6 +102,7 @@ def test_a_counterexample_is_drawn_and_saved_as_a_scenario(spec):
     assert words(check(fixed)) == {"covered": "holds", "covered_regression": "holds"}
 
 
+@pytest.mark.not_in_ci(but=["expect balance == 700000"])
 @pytest.mark.parametrize(
     ("script", "verdict"),
     [
@@ -250,7 +251,7 @@ def test_a_run_of_a_smaller_instance_is_replayed_by_its_choices(spec):
     assert machine.decode(found.states[-1]) == {"x": 3, "y": 4, "z": 5}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["10000-m * m == 10000", "10000-m * m == 10001", "1000000000"])
 @pytest.mark.parametrize(
     ("top", "guard", "is_fair"),
     [
@@ -289,7 +290,6 @@ def test_an_unfair_action_is_named_although_no_sampled_value_enables_it(spec):
     assert "`finish (m = 7)` is enabled, but no fairness constraint requires it to run" in text
 
 
-@pytest.mark.slow
 def test_a_smaller_instance_finds_a_bug_behind_an_unsupported_step(spec):
     text = """const TOP = 1000000
         const SQUARES = [k: k * k for k in 0..299]

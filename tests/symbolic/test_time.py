@@ -43,7 +43,7 @@ STEPS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["unread"])
 @pytest.mark.parametrize("step", STEPS)
 @pytest.mark.parametrize(("top", "way"), [(70, "python"), (10**6, "symbolic"), (2**64, "auto")])
 def test_time_waits_while_some_amount_lets_a_step_run(spec, step, top, way):
@@ -54,7 +54,6 @@ def test_time_waits_while_some_amount_lets_a_step_run(spec, step, top, way):
     assert f"balance = {least - 1}" in report.result("too_little").trace.render("text")
 
 
-@pytest.mark.slow
 def test_a_deadline_may_choose_among_more_values_than_a_set_can_have(spec):
     (job,) = load(
         spec("""var total: 0..1000000 = 0
@@ -67,7 +66,6 @@ def test_a_deadline_may_choose_among_more_values_than_a_set_can_have(spec):
     assert set(words(run_engine(job, "c")).values()) == {"holds"}
 
 
-@pytest.mark.slow
 def test_each_node_of_a_role_can_pick_after_a_sleep(spec):
     step = "process { sleep 1; pick c in 1..TOP; await balance > 0; paid := true }"
     (job,) = load(spec(TILL.format(top=10**9, nodes=2, start="{0, 1}", step=step, least=1)))
@@ -75,7 +73,6 @@ def test_each_node_of_a_role_can_pick_after_a_sleep(spec):
     assert (verdicts["enough"], verdicts["too_little"]) == ("holds", "violated")
 
 
-@pytest.mark.slow
 def test_enabled_is_decided_and_explained(spec):
     (job,) = load(
         spec("""var balance: 0..1000000000 in 0..1000000000
@@ -90,7 +87,6 @@ def test_enabled_is_decided_and_explained(spec):
     assert "it is false for any other values too" in text
 
 
-@pytest.mark.slow
 def test_a_guard_without_test_points_does_not_stall_the_warnings(spec):
     step = "deadline pay(c in 1..TOP) when not paid and c div 3 + c div 5 < 0 { paid := true }"
     (job,) = load(spec(TILL.format(top=10**12, nodes=1, start="{0}", step=step, least=1)))
@@ -98,13 +94,11 @@ def test_a_guard_without_test_points_does_not_stall_the_warnings(spec):
     assert "a test whether a step is enabled" in result.note
 
 
-@pytest.mark.slow
 def test_generated_specs():
     seeds = range(500 if is_many_profile() else 20)
     assert_no_difference({n: run_trial(n, write_timed_amounts(Random(n))) for n in seeds})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("top", [10**9, 2**64])
 def test_the_hunt_among_boundary_values_uses_test_points(spec, top):
     """The symbolic engine cannot divide by `parts`."""

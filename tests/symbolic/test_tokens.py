@@ -66,21 +66,21 @@ def judge(spec, case, rounds, stale="false"):
     return check(load(spec(text))[0], on_smaller=None)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(
+    but=["linearizable queue<Amount>", "strong_convergence replicas<Amount, bool>"]
+)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: f"{case[1]} {case[0]}")
 def test_the_last_of_32_values_is_told_from_the_first(spec, case):
     assert words(judge(spec, case, 32))[case[1]] == "holds"
     assert words(judge(spec, case, 32, "true"))[case[1]] == "violated"
 
 
-@pytest.mark.slow
 def test_a_further_value_is_unknown(spec):
     result = judge(spec, CASES[0], 33).results[0]
     assert result.verdict.value == "unknown"
     assert "a history with more than 32 distinct wide values" in result.note
 
 
-@pytest.mark.slow
 def test_ten_writes_of_any_values(spec):
     text = """history h: register<0..1000000000> = 0
     var cell: 0..1000000000 = 0

@@ -87,7 +87,6 @@ def test_a_set_of_wide_values_can_be_read(run, lost, verdict):
     assert report.result("linearizable").verdict is verdict
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "verdict"), [("TOP", Verdict.HOLDS), (500000, Verdict.VIOLATED)])
 def test_liveness_is_decided_if_every_run_ends(run, limit, verdict):
     report = run(f"""message Pay(cents: Money)
@@ -134,7 +133,6 @@ def test_widening_proves_a_loop_of_many_rounds(run):
     assert any("widened" in note for note in report.notes)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("early_open_loops")
 def test_widening_does_not_prove_what_fails_after_many_rounds(run):
     report = run(
@@ -151,7 +149,6 @@ def test_widening_does_not_prove_what_fails_after_many_rounds(run):
     assert "exhaustive" not in report_text(report)
 
 
-@pytest.mark.slow
 def test_a_cached_run_with_an_observer_is_checked_again(spec, tmp_path):
     path = spec(
         HEAD
@@ -173,7 +170,6 @@ MILLION = """var a: 0..1000000 = 0
     invariant apart { a - b != 1000001 }"""
 
 
-@pytest.mark.slow
 def test_the_symbolic_engine_takes_over_from_a_long_search(run, monkeypatch):
     monkeypatch.setattr(race, "HEAD_START", 0.01)
     report = run(MILLION)

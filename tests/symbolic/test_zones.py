@@ -136,6 +136,7 @@ def name_case(name):
     return name.replace(" ", "_")
 
 
+@pytest.mark.not_in_ci(but=["a_guard_on_a_sum"])
 @pytest.mark.parametrize("name", CASES, ids=name_case)
 def test_case(name):
     assert compare_handles(compile_text(CASES[name])).statistics.complete
@@ -149,6 +150,7 @@ def test_a_clock_with_an_offset_stays_in_zones(wall, monkeypatch):
     assert not asked & {Question.APPLY, Question.PROJECT}
 
 
+@pytest.mark.not_in_ci(but=["few_zones:_unpinned_values_are_at_rest", "hull:_one_side_is_left_out"])
 @pytest.mark.parametrize("name", FAULTS, ids=name_case)
 def test_a_planted_fault_is_caught(name, monkeypatch):
     case, precision, *edit = FAULTS[name]
@@ -174,13 +176,12 @@ def test_the_ledger_takes_only_what_a_precision_can_give():
     assert (few.runs, few.proved, few.not_shortest) == (exact.runs, set(), exact.runs.keys())
 
 
-@pytest.mark.slow
 def test_generated_specs():
     for seed in range(6):
         assert compare_handles(compile_text(write_stamps(Random(seed)))).statistics.complete
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("guide/fenced_lock", "lease_renew_forever", "redlock")
 @pytest.mark.parametrize("name", TIMED_MODELS)
 def test_shipped_models(name):
     systems = map(compile_job, load(ROOT / "models" / f"{name}.dsm"))
@@ -282,7 +283,6 @@ quiescent q { R.n < 60 or R.x + R.x + R.x != 77001 }
 """
 
 
-@pytest.mark.slow
 def test_an_alarm_that_a_hunt_has_found_still_voids_coarse_proofs(monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
     run_at_once(monkeypatch, SideWorkKind.BOUNDARIES)

@@ -182,6 +182,7 @@ MISSING = {
 }
 
 
+@pytest.mark.not_in_ci(but=["bypassed", "send"])
 @pytest.mark.parametrize(("text", "expected"), MISSING.values(), ids=MISSING)
 def test_every_absence_has_one_style(text, expected):
     trace, _ = draw(text)

@@ -59,6 +59,7 @@ def find_circle(picture, step):
     return complex(float(circle.get("cx")), float(circle.get("cy")))
 
 
+@pytest.mark.not_in_ci(but=["backup/available", "broker/no_duplication", "broker/reliable"])
 @pytest.mark.parametrize(("path", "start"), SENTENCES.items())
 def test_every_format_opens_with_the_anomaly(path, start):
     trace = find_trace(path)

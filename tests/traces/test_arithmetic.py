@@ -213,7 +213,7 @@ invariant p { A.out < 3 or fee < 1 }
 PICKS = "pick other in 0..%(noise)s; junk := other; pick cents in 0..%(top)s; out := cents div 99"
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("300-1-thread")
 @pytest.mark.parametrize(
     ("code", "line"),
     [
@@ -236,7 +236,6 @@ def test_the_wide_choices_that_matter_are_drawn(code, line, top, noise):
         assert not find_falsehoods(trace)
 
 
-@pytest.mark.slow
 def test_a_pick_that_no_variable_keeps_has_its_own_value_in_the_equation():
     code = "action go { pick n in 1000..1000000000 where n mod 7 == 3; out := n div 1000 }"
     text = f"role A {{ var out: 0..1000000 = 0\n {code} }}\ninvariant p {{ A.out != 5 }}"
@@ -272,7 +271,7 @@ def write_expression(rng, depth):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("1", "2", "3")
 @pytest.mark.parametrize("seed", range(4))
 def test_every_equation_is_true_and_has_the_values_of_the_run(seed):
     rng, count = random.Random(seed), 0

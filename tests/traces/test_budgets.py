@@ -33,7 +33,6 @@ invariant short { Peer.last < 9 }
 """
 
 
-@pytest.mark.slow
 def test_branches_that_are_not_taken_leave_the_budget_for_the_cause(spec):
     trace = check(*load(spec(SKIPPED_SAVE)), Options(threads=1)).result("safe").trace
     assert not trace.has_untested_causes
@@ -60,7 +59,6 @@ def test_expansions_spend_the_budget_by_their_choices():
         budget.expand(machine, first)
 
 
-@pytest.mark.slow
 def test_no_smaller_values_are_proposed_for_the_only_run(spec, monkeypatch):
     passes = []
 

@@ -123,7 +123,6 @@ def test_an_incomplete_search_claims_only_could(monkeypatch):
     assert find_conclusion(explain(findings.Failure, HARMLESS)[1]) == COULD
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", [findings.Race, findings.Reversal], ids=lambda kind: kind.__name__)
 def test_a_wide_choice_that_is_only_sampled_leaves_could(kind):
     """The samples of the first choice lack the one value with which the second step goes wrong."""
@@ -140,7 +139,6 @@ def test_a_wide_choice_that_is_only_sampled_leaves_could(kind):
     assert not [sentence for sentence in trace.causes if sentence.endswith(WOULD)]
 
 
-@pytest.mark.slow
 def test_the_search_ends_at_the_first_state_whose_steps_are_only_sampled(monkeypatch):
     """Z3 finds the samples anew for each state, so the test counts the states."""
     text = """const FIXED = false

@@ -35,7 +35,7 @@ INCIDENTS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["peer_session"])
 @pytest.mark.parametrize("name", INCIDENTS)
 def test_the_picture_of_an_incident_shows_its_cause(name, checked):
     report = checked((ROOT / f"tests/data/decisions/{name}.dsm").read_text())

@@ -148,7 +148,6 @@ def test_transactions_are_named_after_their_processes(explain, tmp_path):
     assert any(outcome.differences for outcome in outcomes)
 
 
-@pytest.mark.slow
 def test_the_sessions_of_a_database_are_named_after_their_processes(explain):
     trace = explain("""import "std/database.dsm"
 use db: Database<1..1, bool>
@@ -213,7 +212,6 @@ ltl p { eventually A.n == 2 }""")
     assert "the cycle repeats" in trace.render("svg", "brief")
 
 
-@pytest.mark.slow
 def test_a_brief_picture_labels_a_deferred_event_once(explain):
     trace = explain("""import "std/database.dsm"
 use db: Database<1..1, bool>
@@ -231,7 +229,6 @@ guarantee all_or_compensated(s)""")
     assert list_labels(trace) == ["step 1", "end"]
 
 
-@pytest.mark.slow
 def test_every_label_of_a_call_names_its_request(explain):
     trace = explain("""import "std/rpc.dsm"
 enum Request { reserve_seats_for_a_group(first: 0..999, last: 0..999) }

@@ -114,7 +114,6 @@ def test_a_spent_budget_is_reported(monkeypatch):
     assert UNTESTED in build_story(trace).reasons
 
 
-@pytest.mark.slow
 def test_a_cycle_draws_each_different_step_once():
     trace, rows = draw("""var done: bool
 role Job[3] {

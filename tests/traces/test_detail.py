@@ -62,7 +62,6 @@ def run(run_dsmc):
     return partial(run_dsmc, "check", "--threads", "1")
 
 
-@pytest.mark.slow
 def test_the_crash_of_a_split_decision_has_three_lines():
     (row,) = (row for row in build_story(find_split_decision()).rows if row.number == 5)
     assert [caption.text for caption in row.captions] == [
@@ -72,7 +71,6 @@ def test_the_crash_of_a_split_decision_has_three_lines():
     ]
 
 
-@pytest.mark.slow
 def test_the_handlers_of_a_broadcast_are_successive_steps_of_the_run():
     trace = find_split_decision()
     assert [step.title for step in trace.steps[2:4]] == ["on Prepare from Coordinator"] * 2
@@ -80,7 +78,6 @@ def test_the_handlers_of_a_broadcast_are_successive_steps_of_the_run():
     assert numbers == [[1], [2, 3], [4], [5], [6], [7], [8]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("format", ["text", "svg", "dot", "mermaid"])
 def test_a_brief_trace_has_the_anomaly_and_the_fault_but_no_code(format):
     text = find_split_decision().render(format, "brief")
@@ -88,13 +85,11 @@ def test_a_brief_trace_has_the_anomaly_and_the_fault_but_no_code(format):
     assert "LOG_DECISION" not in text
 
 
-@pytest.mark.slow
 def test_a_brief_text_shows_that_time_passes():
     (trace,) = list_traces(COUNTER.replace("noise := true", "sleep 3"))
     assert re.search(r"-- t=3 --\n.*n :?= 1", trace.render("text", "brief"))
 
 
-@pytest.mark.slow
 def test_a_brief_text_says_whose_drifting_clock_it_shows():
     (trace,) = list_traces("""message M
         role A {
@@ -108,7 +103,6 @@ def test_a_brief_text_says_whose_drifting_clock_it_shows():
     assert re.findall("-- (.*) --", trace.render("text", "brief")) == ["now=2 at A", "now=1 at C"]
 
 
-@pytest.mark.slow
 def test_five_lanes_fit_into_1000_pixels_and_arrows_keep_their_clocks():
     (trace,) = list_traces(CHAIN)
     svg = trace.render("svg", "brief")
@@ -119,7 +113,6 @@ def test_five_lanes_fit_into_1000_pixels_and_arrows_keep_their_clocks():
     assert not find_falsehoods(trace)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("detail", Detail)
 def test_the_option_selects_the_level_of_every_output(run, detail, spec, tmp_path):
     page = tmp_path / "page.html"
@@ -134,14 +127,12 @@ def test_the_option_selects_the_level_of_every_output(run, detail, spec, tmp_pat
     assert [folder.name for folder in (tmp_path / "out").iterdir()] == ["counter"]
 
 
-@pytest.mark.slow
 def test_an_unknown_level_is_rejected(run, spec):
     assert run(spec(COUNTER), "--detail", "short").exit_code == 2
     with pytest.raises(ValueError, match="brief"):
         find_split_decision().render("svg", "short")
 
 
-@pytest.mark.slow
 def test_quiet_prints_only_headlines_verdicts_and_warnings(run, spec):
     path = spec(COUNTER + "model m { expect p holds }")
     result = run(path, "--quiet")
@@ -154,7 +145,6 @@ def test_quiet_prints_only_headlines_verdicts_and_warnings(run, spec):
     assert re.search("handler never ran|warning", run(spec(idle), "--quiet").output)
 
 
-@pytest.mark.slow
 def test_quiet_still_warns_that_a_checkpoint_was_not_written(run, spec, tmp_path, monkeypatch):
     path = spec("var n: 0..999\naction up when n < 999 { n += 1 }\ninvariant p { n < 900 }")
     options = ["--quiet", "--checkpoint", str(tmp_path / "saved")]
@@ -168,7 +158,6 @@ def test_quiet_still_warns_that_a_checkpoint_was_not_written(run, spec, tmp_path
     assert "the last checkpoint could not be written: No space left" in result.stdout
 
 
-@pytest.mark.slow
 def test_the_effect_of_a_synchronous_message_is_labelled_where_it_arrives():
     (job,) = (job for job in load(ROOT / "models/guide/quorum_reads.dsm") if job.name == "bug")
     trace = check(job, Options(("linearizable",), engine="python")).result("linearizable").shown

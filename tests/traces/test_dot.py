@@ -29,6 +29,7 @@ def lay_out(trace):
     return {row[1]: (float(row[2]), float(row[3])) for row in rows}
 
 
+@pytest.mark.not_in_ci(but=["in_flight"])
 @each_run
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_networkx_loads_steps_and_messages(tmp_path, text, name):

@@ -11,7 +11,6 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from tests.support import generator, readme
-from tests.support.common import is_many_profile
 from tests.support.explanations import list_traces
 from tests.support.meaning import tiny
 from tests.support.pictures.facts import Comparison, find_falsehoods
@@ -30,11 +29,11 @@ SOURCES = {
     ("source", "seeds"),
     [
         pytest.param("tiny", range(1004, 1009), marks=pytest.mark.quick),
-        pytest.param("protocol", range(20 if is_many_profile() else 8), marks=pytest.mark.slow),
-        pytest.param("timed", range(10), marks=pytest.mark.slow),
-        pytest.param(
-            "tiny", range(1009, 1100 if is_many_profile() else 1025), marks=pytest.mark.slow
-        ),
+        ("protocol", range(8)),
+        ("timed", range(10)),
+        ("tiny", range(1009, 1025)),
+        pytest.param("protocol", range(8, 20), marks=pytest.mark.not_in_ci),
+        pytest.param("tiny", range(1025, 1100), marks=pytest.mark.not_in_ci),
     ],
     ids=str,
 )

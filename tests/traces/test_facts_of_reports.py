@@ -94,7 +94,6 @@ def test_a_message_that_has_arrived_is_undelivered_and_its_buffer_is_named(repor
     assert "self == Site.1` is false" not in output
 
 
-@pytest.mark.slow
 def test_a_saga_waits_for_its_queue_after_a_crash_has_prevented_a_publication(report):
     output = report(CLEARED_OUTBOX)
     assert "; Shop waits for `results.deliver`." in output
@@ -105,7 +104,6 @@ def test_a_saga_waits_for_its_queue_after_a_crash_has_prevented_a_publication(re
     assert "cause:" not in output
 
 
-@pytest.mark.slow
 def test_the_law_confirms_a_prevented_operation():
     text = CLEARED_OUTBOX.replace("guarantee all_or_compensated(s)", "")
     text = text.replace("results.publish(1) }", "done := true }").replace(

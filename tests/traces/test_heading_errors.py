@@ -4,7 +4,6 @@ import pytest
 
 from dsmc.checker.api import load
 from dsmc.traces.formats import FORMATS
-from tests.support.common import thin_out
 from tests.support.engines import FINDERS, PROVERS, list_found, run_engine
 
 pytestmark = pytest.mark.quick
@@ -79,9 +78,10 @@ def test_every_engine_reports_it(spec, place, way):
     assert "row[" in text or "empty.first" in text
 
 
+@pytest.mark.not_in_ci(but=["domain after a success", "guard-network synchronous"])
 @pytest.mark.slow
 @pytest.mark.parametrize("setting", SETTINGS)
-@pytest.mark.parametrize("place", thin_out(MEMBERS, 2))
+@pytest.mark.parametrize("place", MEMBERS)
 def test_with_other_networks_and_faults(spec, place, setting):
     render_error(run_engine(load_member(spec, place, setting), "symbolic"))
 

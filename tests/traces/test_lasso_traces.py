@@ -19,7 +19,7 @@ from dsmc.engine.simulate import Plan
 from dsmc.frontend.project import Overrides
 from dsmc.traces.model import Trace
 from dsmc.traces.render import RENDERERS
-from tests.support.common import ROOT, thin_out, words
+from tests.support.common import ROOT, words
 from tests.support.liveness import JOBS_WITH_LASSOS, list_expected_lassos
 
 Write = Callable[[str], Path]
@@ -320,7 +320,8 @@ def test_what_an_until_waits_for() -> None:
 # ---------------------------------------------------------------- what is drawn
 
 
-@pytest.mark.parametrize("job", thin_out(JOBS_WITH_LASSOS, 2))
+@pytest.mark.not_in_ci(but=["any_number", "bound_and_a_real_cycle", "nobody_must_act-it"])
+@pytest.mark.parametrize("job", JOBS_WITH_LASSOS)
 def test_each_form_shows_where_it_goes_round(job) -> None:
     lassos = {r.name: r.trace for r in check(job).results if r.trace and r.trace.loop is not None}
     assert lassos.keys() >= list_expected_lassos(job)
@@ -448,7 +449,6 @@ def test_ctrl_c_while_the_graph_is_built(turning: Path, monkeypatch: pytest.Monk
     assert report_of(turning).result("finished").note == "interrupted"
 
 
-@pytest.mark.slow
 def test_identical_messages_share_their_sentence(spec: Write) -> None:
     twice = DOWN_AGAIN.replace("broadcast Hi to T", "broadcast Hi to T; broadcast Hi to T")
     assert told(spec(twice), "up").count("Hi from U to T.1 is never delivered") == 1

@@ -29,7 +29,6 @@ def find_violation(path):
     return job, check(job, Options(("kept",), engine="python")).result("kept")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("parts", "loss"),
     [
@@ -49,14 +48,12 @@ def test_a_forgotten_sync_is_visible_and_its_write_is_marked(spec, parts, loss):
     assert span.text == parts[1].split("; ")[-1]
 
 
-@pytest.mark.slow
 def test_a_synced_write_is_not_called_lost(spec):
     _, result = find_violation(spec(BANK % ("bool", "log := true; sync log", "not log")))
     assert any(step.is_interrupted for step in result.shown.steps)
     assert "unsynced" not in result.shown.render()
 
 
-@pytest.mark.slow
 def test_the_receiver_of_a_synchronous_message_loses_nothing(spec):
     text = """message Put synchronous
         role A { stable sent: bool; on start { send Put to B; sent := true } }
@@ -78,7 +75,6 @@ invariant kept { W.stage == 1 implies %s }
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("writes", "fault"),
     [
@@ -95,7 +91,6 @@ def test_a_write_that_survives_is_not_marked(spec, writes, fault):
     assert result.shown.render().count(" is lost") == 1
 
 
-@pytest.mark.slow
 def test_a_loss_that_nothing_reads_does_not_hide_the_one_that_matters(spec):
     text = WRITER % ("x[0] := 7; flag := true", "with torn writes", "W.flag")
     _, result = find_violation(spec(text))

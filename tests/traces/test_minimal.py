@@ -24,7 +24,7 @@ from dsmc.traces.minimal.order import rank, switches
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.runs.steps import steps_of
 from tests.support import lassos, random_systems
-from tests.support.common import ROOT, TooLarge, compile_once, thin_out
+from tests.support.common import ROOT, TooLarge, compile_once
 from tests.support.liveness import JOBS_WITH_LASSOS, list_expected_lassos, word_of
 
 PROPERTIES = (
@@ -87,7 +87,8 @@ test_random_systems = random_systems.test_of(
 )  # fmt: skip
 
 
-@pytest.mark.parametrize("job", thin_out(JOBS_WITH_LASSOS, 2))
+@pytest.mark.not_in_ci("ewd840_forgetful", "inside_a_group", "quorums", "two_phase_commit")
+@pytest.mark.parametrize("job", JOBS_WITH_LASSOS)
 def test_lassos(job: Job) -> None:
     """The way into the round may change; that it is a fair run and breaks the property does not."""
     machine = PythonMachine(compile_once(job))
@@ -171,7 +172,6 @@ def test_random_runs_need_no_crash() -> None:
     assert faults_of(machine, prop, minimal(machine, number, run).run) == 0
 
 
-@pytest.mark.slow
 def test_nodes_go_on_for_as_long_as_they_can() -> None:
     """Two processes of Peterson's algorithm: one goes to its gate, then the other passes."""
     machine = machine_of(ROOT / "models/peterson.dsm", "turn_first")

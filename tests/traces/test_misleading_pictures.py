@@ -3,14 +3,10 @@
 import re
 from functools import cache
 
-import pytest
-
 from dsmc.checker.api import Options, check
 from dsmc.traces.story.build import build_story
 from tests.support.meaning.sample import open_text
 from tests.support.pictures.facts import find_falsehoods
-
-pytestmark = pytest.mark.slow
 
 EARLY_TRUNCATION = """spec wal
 history tx: transactions<1..2, 0..1> = 0

@@ -202,7 +202,6 @@ def test_a_receipt_does_not_race_with_the_step_that_made_its_message():
     assert not [one for one in trace.findings if isinstance(one, Race) and one.late == 3]
 
 
-@pytest.mark.slow
 def test_a_statement_that_only_takes_a_snapshot_is_not_said_to_read():
     trace = explain("""import "std/database.dsm"
         use parent: Database<bool, bool> { const ISOLATION = snapshot_isolation }

@@ -108,6 +108,7 @@ def render_all(path):
     return [*map(trace.render, ("text", "svg", "dot", "json", "mermaid")), json.dumps(view)]
 
 
+@pytest.mark.not_in_ci(but=["old", "waits"])
 @pytest.mark.parametrize("case", SPECS)
 def test_renaming_changes_only_the_names(spec, case):
     names, text = SPECS[case]

@@ -107,7 +107,7 @@ def test_the_step_of_a_cause_is_not_folded():
     assert not find_falsehoods(trace)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("shared state", "timed calls")
 @pytest.mark.parametrize(
     "code",
     [

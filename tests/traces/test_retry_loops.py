@@ -65,7 +65,6 @@ def test_a_timeout_stays_if_no_answer_comes_while_another_node_keeps_working(fin
     assert {trace.lanes[step.lane].role for step in timeouts} == {"Client", "Clock"}
 
 
-@pytest.mark.required
 @pytest.mark.parametrize(("steps", "is_met"), [(5, True), (11, True), (7, False)])
 def test_a_model_may_expect_the_length_that_release_0_10_gave(spec, steps, is_met):
     (job,) = dsmc.load(spec(REFUSED + f"model m {{ expect finishes violated in {steps} steps }}"))

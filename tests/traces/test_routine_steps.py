@@ -31,7 +31,7 @@ def find_result(text):
     return check(load_text(f"spec s\n{text}"), Options(("p",), engine="python")).result("p")
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("safety")
 @pytest.mark.parametrize("text", [PERIODS, WRAPS], ids=["lasso", "safety"])
 def test_routine_steps_are_listed_but_not_explained(text, monkeypatch):
     whole = find_result(text).trace

@@ -15,7 +15,6 @@ from dsmc.ir.types import Role
 from dsmc.traces.runs.validate import validate
 from dsmc.traces.scaling import scale_up
 from dsmc.traces.scaling.groups import list_groupings
-from tests.support.common import thin_out
 from tests.support.laws.scaling import add_node
 from tests.support.laws.subject import Spec, open_subject
 
@@ -36,8 +35,8 @@ def prepare(path, nodes):
     return build_machine(system), [p.name for p in system.properties].index(trace.name), trace
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("nodes", thin_out([5, 7], 2, start=1))
+@pytest.mark.not_in_ci("election.dsm-5", "lease.dsm-5", "lock_calls.dsm", "peer_threads.dsm")
+@pytest.mark.parametrize("nodes", [5, 7])
 @pytest.mark.parametrize("name", sorted(path.name for path in FOLDER.glob("*.dsm")))
 def test_a_run_that_does_not_replay_is_scaled_up(name, nodes):
     machine, number, trace = prepare(FOLDER / name, nodes)
@@ -45,7 +44,6 @@ def test_a_run_that_does_not_replay_is_scaled_up(name, nodes):
     assert validate(machine, number, scale_up(machine, number, trace, 4)) == frozenset()
 
 
-@pytest.mark.slow
 def test_the_hunt_for_a_bug_that_needs_three_nodes_is_bounded_and_repeatable(spec):
     path = spec((FOLDER / "election.dsm").read_text().replace("> N div 2", ">= N - 1"))
     works = []

@@ -34,6 +34,7 @@ def run(run_dsmc):
     return partial(run_dsmc, catch_exceptions=False)
 
 
+@pytest.mark.not_in_ci(but=["transition"])
 @pytest.mark.parametrize(
     ("text", "fix"),
     [
@@ -91,6 +92,7 @@ def test_an_edited_scenario_is_not_overwritten(run, spec, tmp_path):
     assert (saved.read_text(), len(list(folder.iterdir()))) == ("# edited", 2)
 
 
+@pytest.mark.not_in_ci(but=["omit send Peer", "partition"])
 @pytest.mark.parametrize(
     "fault",
     "lose, duplicate, reorder, corrupt, partition, crash Peer, restart Peer, outage Peer,"

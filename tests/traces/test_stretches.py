@@ -73,6 +73,7 @@ def path(request, spec):
     return spec(TIMERS) if request.param is TIMERS else request.param
 
 
+@pytest.mark.not_in_ci(but=["sleep"])
 def test_stretches_change_no_format(path, monkeypatch):
     monkeypatch.setattr(ticks, "SHORTEST", 1000)
     plain = find_trace(path, 48, minimise=False)
@@ -85,6 +86,7 @@ def test_stretches_change_no_format(path, monkeypatch):
         assert trace.render(format) == plain.render(format), format
 
 
+@pytest.mark.not_in_ci(but=["timers"])
 def test_a_longer_wait_records_and_interprets_no_more_steps(path, monkeypatch):
     calls = []
 
@@ -100,6 +102,7 @@ def test_a_longer_wait_records_and_interprets_no_more_steps(path, monkeypatch):
     assert len(calls) == 2 * few < 200
 
 
+@pytest.mark.not_in_ci(but=["timers"])
 def test_minimisation_takes_a_long_wait_as_one_step(path, monkeypatch):
     calls, follow = [], Budget.follow
     monkeypatch.setattr(Budget, "follow", lambda budget: calls.append(1) or follow(budget))
@@ -127,7 +130,7 @@ def test_minimisation_shortens_a_long_wait(spec):
     assert minimal(machine, 0, Run(tuple(states))).run.states == tuple(states[:91])
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["Race"])
 @pytest.mark.parametrize("kind", CAUSES, ids=lambda kind: kind.__name__)
 def test_a_cause_is_found_at_the_same_cost_however_long_the_wait(kind, spec, monkeypatch):
     calls, step = [], Budget.step

@@ -76,6 +76,7 @@ def report(tmp_path_factory):
     return check(job, Options(tuple(scripts), Limits(states=3000), engine="python"))
 
 
+@pytest.mark.not_in_ci(but=["...; A.give_up", "A.add; B on M", "crash B", "light"])
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case[0])
 def test_the_reason_is_given_and_true(report, case):
     _, reason, falsification = case

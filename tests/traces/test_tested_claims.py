@@ -12,8 +12,6 @@ from tests.support.laws.causes import confirm_report
 from tests.support.laws.sentences.reading import FALSE, confirm_sentences
 from tests.support.laws.subject import Spec, Subject
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def explain(tmp_path):

@@ -6,7 +6,6 @@ import pytest
 
 from dsmc.checker.api import Options, check, load
 from dsmc.traces.story.tail import take_tail
-from tests.support.common import if_many
 from tests.support.explanations import find_trace
 from tests.support.geometry import find_collisions
 from tests.support.golden import ROOT
@@ -265,14 +264,12 @@ invariant p { Store.runs <= 1 }""")
     assert list_bars(picture).count(("Job", "timeout 3, until t=3")) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("ha_loop", "lease_election")
 @pytest.mark.parametrize(
     ("name", "bars"),
     [
-        *if_many(
-            ("ha_loop", {"ttl = 30, until t=30", "sleep 10, until t=10", "timeout 10, until t=20"}),
-            ("lease_election", {"leading = 20, due at t=20", "leading = 6"}),
-        ),
+        ("ha_loop", {"ttl = 30, until t=30", "sleep 10, until t=10", "timeout 10, until t=20"}),
+        ("lease_election", {"leading = 20, due at t=20", "leading = 6"}),
         ("etcd_lock", {"lease[Client.2] = 5, until t=5"}),
     ],
 )

@@ -90,7 +90,6 @@ def test_arrows_of_one_step_are_level(tmp_path: Path) -> None:
     assert [start.imag - end.imag for start, end in ends] == [0, 0, 0]
 
 
-@pytest.mark.slow
 def test_a_reaction_leaves_after_the_call_that_causes_it():
     job = next(job for job in load(ROOT / "models/paxos.dsm") if job.name == "forgets")
     trace = check(job, Options(("agreement",))).result("agreement").trace
@@ -188,7 +187,7 @@ def test_the_geometry_check_finds_collisions():
     assert find_collisions(picture) == ["line crosses on", "line hits (50+52j)"]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("7")
 @pytest.mark.parametrize(("nodes", "length"), [(2, 30), (4, 40), (7, 200)])
 def test_random_traffic_does_not_collide(nodes, length):
     assert not find_collisions(RENDERERS["svg"](make_random_trace(nodes, length, seed=1)))
@@ -351,7 +350,6 @@ invariant p { n == 0 }
 # ---------------------------------------------------------------- all forms
 
 
-@pytest.mark.slow
 def test_the_same_every_time(tmp_path: Path) -> None:
     """Byte for byte, whatever the order of sets in memory."""
     (tmp_path / "spec.dsm").write_text(trace_specs.SYNCHRONOUS, encoding="utf-8")

@@ -21,6 +21,9 @@ BLOCKED = "`on Job` (line 6) cannot complete: "
 REFUSED = f"{BLOCKED}Source does not accept the synchronous Ask(v: 0)"
 
 
+@pytest.mark.not_in_ci(
+    but=["its `on start` has not run: `done` is false-fifo", "on Ask(1) { k := 1 }"]
+)
 @pytest.mark.parametrize("network", ["", "fifo"])
 @pytest.mark.parametrize(
     ("source", "worker", "reason"),

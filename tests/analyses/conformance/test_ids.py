@@ -218,7 +218,6 @@ def shipments(*ids):
     return ",".join(f"Shop ordered {id}, Worker.{id % 2 + 1} shipped {id}" for id in ids)
 
 
-@pytest.mark.slow
 def test_ids_in_a_queue_and_a_database_are_checked_alone(check):
     many = shipments(*range(1, 21))
     assert count(check(OUTBOX, many, 0, True)) == (20, 0, 0, 0, 0)
@@ -231,7 +230,6 @@ def test_ids_in_a_queue_and_a_database_are_checked_alone(check):
     assert not check(OUTBOX, f"{twice}, {shipments(2, 5)}, Worker.1 repeated 5", 0, True).conforms
 
 
-@pytest.mark.slow
 def test_ids_in_a_store_are_checked_alone_unless_it_connects_its_keys(check):
     text = OUTBOX.replace("database.dsm", "store.dsm").replace("Database<", "Store<")
     text = text.replace("insert_if_absent", "put_if_absent")
@@ -334,7 +332,6 @@ TWICE = "Shop ordered {0} 1, Bank charged {0} 1, Bank charged {0} 1"
 PADDING = orders(*range(10, 80))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "lines", "verdict", "words"),
     [
@@ -581,13 +578,11 @@ def test_only_properties_of_each_id_are_checked(check):
     assert (violation.name, violation.place[-5:]) == ("never_shipped", "log:4")
 
 
-@pytest.mark.slow
 def test_verdicts_by_id_agree_with_the_whole_system(tmp_path):
     counts = sum((run_trial(seed, tmp_path) for seed in range(12)), Counter())
     assert min(counts[verdict, verdict] for verdict in ("conforms", "diverges", "unknown")) > 0
 
 
-@pytest.mark.slow
 def test_verdicts_through_a_queue_agree_with_the_whole_system(tmp_path):
     counts = sum((run_trial(seed, tmp_path, "queue") for seed in range(3)), Counter())
     assert counts["conforms", "conforms"] > 0
@@ -601,7 +596,7 @@ LOADS = """volatile loaded: set<Group>
   action load(g in Group) when g not in loaded { loaded += g; emit restarted(g, term[g]) }"""
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("together")
 @pytest.mark.parametrize("restart", [LOOP, LOADS], ids=["together", "unlogged crashes"])
 def test_long_lived_ids_guide_the_search(tmp_path, restart):
     def judge(lines):

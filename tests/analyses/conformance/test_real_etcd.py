@@ -16,7 +16,6 @@ def check_logs(run_dsmc, logs):
     return run_dsmc("log", "check", SPEC, *logs, *options)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("etcd"), reason="etcd is not on PATH: install etcd-server")
 def test_a_cluster_whose_leaders_are_killed_conforms(run_dsmc, tmp_path):
     with Cluster(tmp_path, 3) as cluster:

@@ -21,6 +21,7 @@ def machine_zone(request, monkeypatch):
     time.tzset()
 
 
+@pytest.mark.not_in_ci("CET", "CST6CDT")
 @pytest.mark.usefixtures("machine_zone")
 @pytest.mark.filterwarnings("error")  # Python warns of a date without a year before it refuses one
 def test_a_format_gives_the_same_instant_as_the_shape():
@@ -47,6 +48,7 @@ def test_a_format_gives_the_same_instant_as_the_shape():
         assert parse_time(text) == pytest.approx(parse_time(in_utc), abs=1e-4), text
 
 
+@pytest.mark.not_in_ci("CST6CDT-%Y", "UTC-%Y")
 @pytest.mark.usefixtures("machine_zone")
 @pytest.mark.parametrize("format", ["", f"{ISO} %Z"])
 def test_an_ambiguous_zone_needs_its_offset(format):
@@ -56,6 +58,7 @@ def test_an_ambiguous_zone_needs_its_offset(format):
     assert parse_time(text, format, {**ZONES, "CST": 8}) == parse_time("2025-03-04T05:06:07")
 
 
+@pytest.mark.not_in_ci(but=["2025-03-04 05:06:07 Europe/Paris"])
 @pytest.mark.parametrize(
     ("text", "format"),
     [

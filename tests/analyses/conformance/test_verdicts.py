@@ -52,7 +52,7 @@ def set_clock_forward(lines):
     return [line.replace("T11:", "T12:") for line in lines]
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["m1-<lambda>", "m2-<lambda>-m2.log:7", "m3-<lambda>-m3.log:5"])
 @pytest.mark.parametrize(
     ("file", "edit", "place", "reason"),
     [
@@ -88,14 +88,12 @@ def test_an_intact_recording_conforms(tmp_path):
     assert report.violations == report.unseen_events == ()
 
 
-@pytest.mark.slow
 def test_a_long_recording_needs_hardly_any_backtracking():
     report = compile_etcd().check(sorted(RECORDING.iterdir()), RULES, 1)
     assert report.conforms, report
     assert report.states < 2 * 2784
 
 
-@pytest.mark.slow
 def test_a_wrong_clock_or_a_truncated_file_blames_nobody(tmp_path):
     assert check_etcd(tmp_path, "m2", set_clock_forward, None).conforms
     assert "only if clocks differ" in check_etcd(tmp_path, "m2", set_clock_forward).reason
@@ -159,6 +157,7 @@ role C { var step: 0..1 = 0
 SENT = "A sent 1, A sent 2, A sent 3"
 
 
+@pytest.mark.not_in_ci("spec countdown")
 @pytest.mark.parametrize(
     ("text", "lines", "verdict", "words"),
     [
@@ -280,7 +279,6 @@ def test_the_specs_of_the_guide_validate_logs(tmp_path, name):
     assert check_lines(tmp_path, text, impossible).verdict == "diverges"
 
 
-@pytest.mark.slow
 def test_verdicts_agree_with_brute_force(tmp_path):
     counts = sum((run_trial(seed, tmp_path) for seed in range(30)), Counter())
     assert min(counts[verdict] for verdict in ("conforms", "diverges", "unknown")) > 0

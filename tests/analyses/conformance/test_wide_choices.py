@@ -32,7 +32,7 @@ def check(spec, text, lines):
     return dsmc.check_logs(spec(text), [log], complete=True)
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["parameter", "tuple"])
 @pytest.mark.parametrize("head", HEADS)
 def test_each_form_gives_the_same_verdicts(spec, head):
     for most, body, amount, urgent, verdict in [

@@ -134,7 +134,7 @@ def check_store(spec, edits):
     )
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("js")
 @LANGUAGES
 def test_a_program_may_wait_overlap_and_crash(run_drive, spec, language):
     report = drive_store(run_drive, spec, language, {})
@@ -142,7 +142,7 @@ def test_a_program_may_wait_overlap_and_crash(run_drive, spec, language):
     assert all(report["compared"][key] for key in ("messages", "events", "variables", "operations"))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("argument-js", "message-js", "parallel-py", "state-js")
 @LANGUAGES
 @BUGS
 def test_a_wrong_program_differs(run_drive, spec, language, edits, reason):
@@ -151,12 +151,11 @@ def test_a_wrong_program_differs(run_drive, spec, language, edits, reason):
     assert reason in report["trace"]["reasons"][-1]
 
 
-@pytest.mark.slow
 def test_an_object_may_wait_overlap_and_crash(spec):
     assert check_store(spec, {}).uncovered == ()
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci(but=["parallel"])
 @BUGS
 def test_a_wrong_object_differs(spec, edits, reason):
     with pytest.raises(CodeMismatch) as caught:

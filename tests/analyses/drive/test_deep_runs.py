@@ -68,7 +68,6 @@ def test_the_verdict_says_that_code_was_not_reached(drive):
     assert drive(text, "LIMIT = 999" + COUNT, "--require-coverage").exit_code == 0
 
 
-@pytest.mark.slow
 def test_each_operation_fails_in_some_run_and_most_runs_have_no_failure(check):
     endings = Counter()
 
@@ -89,7 +88,6 @@ def test_each_operation_fails_in_some_run_and_most_runs_have_no_failure(check):
     assert endings["done"] > report.runs / 2
 
 
-@pytest.mark.slow
 def test_an_event_before_the_commit_differs_and_is_replayed(check, tmp_path):
     def process(self):
         self.node.emit("placed")
@@ -101,7 +99,6 @@ def test_an_event_before_the_commit_differs_and_is_replayed(check, tmp_path):
             check(text, {"process": process}, **{option: tmp_path / "run.json"})
 
 
-@pytest.mark.slow
 def test_code_that_is_bound_to_its_thread_is_not_blamed(check):
     def process(self):
         db = self.node.stub("db")
@@ -116,7 +113,6 @@ def test_code_that_is_bound_to_its_thread_is_not_blamed(check):
         assert check(ANNOUNCE, {"process": process}, runs=5).runs == 5
 
 
-@pytest.mark.slow
 def test_an_exception_in_the_first_call_alone_is_reported(check):
     errors = [KeyError("cold cache")]
 
@@ -130,7 +126,6 @@ def test_an_exception_in_the_first_call_alone_is_reported(check):
         check(ANNOUNCE, {"process": process})
 
 
-@pytest.mark.slow
 def test_the_last_repetition_of_an_operation_fails_in_some_run(check):
     text = ANNOUNCE.partition("role A")[0] + "role A { process { for _ in 1..40 { db.read(1) } } }"
     reads = []
@@ -145,7 +140,6 @@ def test_the_last_repetition_of_an_operation_fails_in_some_run(check):
     assert {0, 39, 40} <= set(reads)
 
 
-@pytest.mark.slow
 def test_most_requests_are_valid_and_some_read_what_others_wrote(check):
     text = f"""{DATABASE}type Cents = 0..1_000_000_000
 record Deposit {{ payer: 1..4, payee: 1..4, cents: Cents }}
@@ -173,7 +167,6 @@ role A {{ on Request(d) {{
     assert seen["second"] >= 5
 
 
-@pytest.mark.slow
 def test_a_request_is_repeated_with_one_field_counted_up(check):
     text = """record Order { id: 1..30, item: 1..30 }
 role A { var n: 0..3 = 0
@@ -189,7 +182,6 @@ role A { var n: 0..3 = 0
     assert any(rest == [(id + 1, item), (id + 2, item)] for (id, item), *rest in runs)
 
 
-@pytest.mark.slow
 def test_a_run_inherits_the_branches_of_a_thread(check):
     stages = "".join(f"either {{ db.write(1, {n}) }} or {{ stop }}\n" for n in range(8))
     text = f"{DATABASE}use db: Database<1..1, 0..7>\nrole A {{ process {{ {stages} }} }}"
@@ -206,7 +198,6 @@ def test_a_run_inherits_the_branches_of_a_thread(check):
     assert len(ends) > report.runs / 10  # by chance, one of 256
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cap", ["min(2500, fee)", "if fee > 2500 then 2500 else fee"])
 @pytest.mark.parametrize("seed", range(3))
 def test_a_cap_does_not_hide_the_boundary_of_a_division(check, cap, seed):
@@ -240,7 +231,7 @@ def step(r):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("17")
 @pytest.mark.parametrize(("settings", "call"), [("", 17), ("{ const ENDLESS = false }", 3)])
 def test_a_loop_of_calls_is_not_limited_and_replays_either_numbering(
     drive, tmp_path, settings, call

@@ -36,6 +36,9 @@ def sending(**changes):
     return f"return {{'sent': [{ {'to': 'B', 'name': 'Ping', 'fields': {'n': 1}} | changes }]}}"
 
 
+@pytest.mark.not_in_ci(
+    but=["D794-repeats a key", "os.kill(os.getpid(), 9)-D792-killed by signal 9"]
+)
 @pytest.mark.parametrize(
     ("statement", "code", "text"),
     [
@@ -43,7 +46,7 @@ def sending(**changes):
         ("sys.exit(0)", "D792", "exited with code 0"),
         ("1 / 0", "D792", "| ZeroDivisionError"),
         pytest.param("os.kill(os.getpid(), 9)", "D792", "killed by signal 9", marks=posix_only),
-        pytest.param("os.close(1); input()", "D792", "closed its standard", marks=pytest.mark.slow),
+        ("os.close(1); input()", "D792", "closed its standard"),
         ("os.write(1, b'{\"id\"'); sys.exit(1)", "D792", 'output:  {"id"'),
         ("print('listening \\x07')", "D794", "output:  listening \\x07"),
         ("print()", "D794", "not valid JSON"),
@@ -78,7 +81,7 @@ def test_an_error_names_the_step_and_shows_standard_error(drive, statement, code
     assert len(result.stderr) < 3000
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("while True: os.write(2, b'flood ' * 9999)")
 @pytest.mark.parametrize(
     ("code", "option", "place"),
     [
@@ -93,7 +96,6 @@ def test_a_hang(drive, code, option, place):
     assert len(result.stderr) < 3000
 
 
-@pytest.mark.slow
 def test_a_program_that_never_reads_cannot_block_a_request(drive):
     table = "const TABLE: map<1..4000, Long> = [k: a_name_that_fills_the_pipe for k in 1..4000]"
     text = f"enum Long {{ a_name_that_fills_the_pipe }}\n{table}\n{PING}"
@@ -224,7 +226,6 @@ def read_pids(folder):
     return [int(pid) for pid in path.read_text().strip("[]").split(",")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("code", "end", "options", "exit_code"),
     [
@@ -243,7 +244,7 @@ def test_no_process_is_left_behind(drive, tmp_path, code, end, options, exit_cod
     until(lambda: not any(map(lives, pids)))
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("unknown (interrupted)", "worker")
 @pytest.mark.skipif(
     sys.platform != "linux", reason="only Linux ends the children of a killed process"
 )

@@ -49,7 +49,7 @@ def report(run_drive, *words):
     return result.exit_code, found
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("go")
 @pytest.mark.parametrize(
     "name", [pytest.param("go", marks=needs_go), pytest.param("js", marks=needs_node)]
 )
@@ -62,7 +62,7 @@ def test_two_phase_commit_conforms(run_drive, name, tmp_path):
         assert options or found["uncovered"] == []
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("go")
 @pytest.mark.parametrize(
     ("name", "line"),
     [
@@ -78,7 +78,6 @@ def test_an_unlogged_decision_is_found(run_drive, name, line, tmp_path):
     assert "code: Coordinator sends Abort() to Participant.1" in result.stdout
 
 
-@pytest.mark.slow
 @needs_go
 @needs_raft
 def test_raft_conforms_under_loss_duplication_and_restarts(run_drive, tmp_path):
@@ -88,7 +87,6 @@ def test_raft_conforms_under_loss_duplication_and_restarts(run_drive, tmp_path):
     assert [fault.split()[0] for fault in found["faults"]] == ["restart", "lose", "duplicate"]
 
 
-@pytest.mark.slow
 @needs_go
 @needs_raft
 def test_raft_differs_if_its_vote_is_not_persisted(run_drive, tmp_path):
@@ -102,7 +100,7 @@ def test_raft_differs_if_its_vote_is_not_persisted(run_drive, tmp_path):
     assert all(line in result.stdout for line in find_blocks("drive", "text")[-1].splitlines())
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("py")
 @pytest.mark.parametrize(
     ("language", "read"),
     [("py", "db.read_for_update"), pytest.param("js", "db.readForUpdate", marks=needs_node)],
@@ -139,7 +137,6 @@ def test_the_order_service_gives_the_answer_of_the_manual():
     assert json.loads(done.stdout.splitlines()[-1]) == json.loads(answer) | {"events": []}
 
 
-@pytest.mark.slow
 def test_the_python_service_of_the_manual_conforms(monkeypatch):
     monkeypatch.chdir(ROOT)
     names = {"dsmc": dsmc}

@@ -195,7 +195,6 @@ role Till {
         check_code(path, {"Till": Till}, compare=["guards"], out=path.parent)
 
 
-@pytest.mark.slow
 def test_an_action_outside_roles_is_refused_for_wide_values(drive):
     text = """var balance: 0..1000000000 = 5000
 action spend(cents in 1..1000000000) when cents <= balance { balance -= cents }"""

@@ -37,6 +37,7 @@ def report_of(result):
     return json.loads(result.stdout)[0]
 
 
+@pytest.mark.not_in_ci("chance", "steady leak")
 @pytest.mark.parametrize(
     ("code", "warning"),
     [
@@ -107,7 +108,6 @@ def test_minimisation_has_a_budget(drive):
     assert (result.exit_code, "(not fully minimised: limit of 1 run)" in result.stdout) == (1, True)
 
 
-@pytest.mark.slow
 def test_minimisation_does_not_move_a_crash_into_a_handler(drive):
     text = """import "std/database.dsm"
 import "std/queue.dsm"
@@ -127,7 +127,6 @@ def step(r):
     assert (report["verdict"], report["stopped"]) == ("differs", "")
 
 
-@pytest.mark.slow
 def test_a_saved_mismatch_fails_until_the_program_is_fixed(drive, tmp_path):
     path = tmp_path / "new" / "saved.json"
     assert drive(COUNTER, counting(), "--save", path).exit_code == 0
@@ -161,7 +160,6 @@ def make_receiver(margin):
     return {"A": A}
 
 
-@pytest.mark.slow
 def test_wide_values_are_saved_exactly(spec, tmp_path):
     path = tmp_path / "saved.json"
     with pytest.raises(CodeMismatch) as first:
@@ -215,7 +213,6 @@ DEAD = COUNTER.replace(
 )
 
 
-@pytest.mark.slow
 def test_uncovered_code_can_fail_the_command(drive, tmp_path):
     junit = tmp_path / "report.xml"
     assert drive(COUNTER, counting(), "--require-coverage").exit_code == 0

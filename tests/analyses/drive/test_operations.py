@@ -65,7 +65,6 @@ def handle(r):
 """
 
 
-@pytest.mark.slow
 def test_handlers_that_overlap_or_crash_after_a_call_conform(drive):
     text, options = SHOP + "faults { restart Shop at most 1 }", ["--role", "Shop", "--runs", 80]
     end = "assert {'resume', ('crash', 'db.write')} <= seen"
@@ -75,7 +74,7 @@ def test_handlers_that_overlap_or_crash_after_a_call_conform(drive):
     assert report["not_compared"] == {"components": [], "cancellations": [], "guards": []}
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("retry")
 @pytest.mark.parametrize(
     ("old", "new", "reason"),
     [
@@ -100,7 +99,6 @@ def test_a_mismatch_names_the_operation(drive, old, new, reason):
     assert reason in "\n".join(report["trace"]["reasons"])
 
 
-@pytest.mark.slow
 def test_a_program_that_has_not_asked_gets_the_outcomes_and_no_false_mismatch(drive):
     told = """
 def step(r):
@@ -141,7 +139,7 @@ def handle(r):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.not_in_ci("ack", "for ever", "missing")
 @pytest.mark.parametrize(
     ("old", "new", "exit_code", "text"),
     [
@@ -226,7 +224,6 @@ def check_store(path, bug):
     return check_code(path, roles, state=state, **options)
 
 
-@pytest.mark.slow
 def test_objects_overlap_and_crash_in_an_operation(spec):
     path, threads = spec(COUNTER), threading.enumerate()
     report = check_store(path, "")
@@ -265,7 +262,6 @@ class Relay:
             self.node.emit("stored", item)
 
 
-@pytest.mark.slow
 def test_a_process_and_a_consumer_need_no_labels(spec):
     path = spec(RELAY)
 
@@ -282,7 +278,6 @@ def test_a_process_and_a_consumer_need_no_labels(spec):
         check(1, ())
 
 
-@pytest.mark.slow
 def test_cancellations_are_left_out_and_named(drive):
     text = f"""{IMPORTS}
 use api: RemoteCall<Client, Shop, bool, bool> {{ const CANCELLATIONS = 1 }}
@@ -293,7 +288,6 @@ role Shop {{ var seen: bool; on api.serve(_, order) {{ seen := order; return see
     assert "conforms (not compared: the cancellations of api)" in result.stdout
 
 
-@pytest.mark.slow
 def test_a_program_with_its_own_remote_calls_is_told_when_to_retry(drive):
     text = f"""{IMPORTS}
 use bank: RemoteCall<Shop, Bank, bool, bool> {{ const RETRIES = 1 }}

@@ -178,6 +178,7 @@ def step(r):
     assert "not fully minimised: D792" in result.stdout
 
 
+@pytest.mark.not_in_ci("fifo-duplicate")
 @pytest.mark.parametrize(
     ("network", "faults"),
     [
@@ -237,7 +238,6 @@ role B { on Ask { pick x in 0..3; emit chose(x) } }"""
     assert (result.exit_code, "probe" in result.stdout) == (1, False)
 
 
-@pytest.mark.slow
 def test_wide_ranges_are_sampled_exactly(drive):
     text = """type Id = 0..4000000000000000000
 event paid(id: Id, cents: 0..2000000000)
@@ -253,6 +253,7 @@ def step(r):
     assert drive(text, rounded, "--depth", 9).exit_code == 1
 
 
+@pytest.mark.not_in_ci("0..2")
 @pytest.mark.parametrize(
     ("member", "of", "value", "answer"),
     [
@@ -287,7 +288,6 @@ role Worker { on jobs.deliver(n) { either { throw } or { skip } } }
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "role", "right", "reason"),
     [

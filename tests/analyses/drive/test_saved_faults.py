@@ -35,6 +35,7 @@ def check_worker(path, key, **options):
     return check_code(path, roles, compare=["operations"], out=path.parent, **options)
 
 
+@pytest.mark.not_in_ci("UNKNOWN_OUTCOMES")
 @pytest.mark.parametrize("budget", ["UNKNOWN_OUTCOMES", "STALE_READS"])
 def test_a_saved_fault_is_replayed(spec, tmp_path, budget):
     path, file = spec(SPEC.format(f"{budget} = 1")), tmp_path / "run.json"

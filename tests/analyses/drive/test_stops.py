@@ -11,8 +11,6 @@ from dsmc import CodeMismatch, check_code
 from tests.support.common import ROOT
 from tests.support.drivers import make_class, needs_node
 
-pytestmark = pytest.mark.slow
-
 SAVE = """import "std/database.dsm"
 use db: Database<1..2, bool>
 message Save
@@ -50,6 +48,7 @@ def write_blocking(reaction):
     return BLOCKING.replace("MISSING", REACTIONS[reaction])
 
 
+@pytest.mark.not_in_ci(but=["handles the error"])
 @EACH_REACTION
 def test_a_blocking_program_conforms_but_lacks_coverage(drive, reaction):
     result = drive(SAVE, write_blocking(reaction), "--role=Store", "--require-coverage", "--json")
@@ -58,6 +57,7 @@ def test_a_blocking_program_conforms_but_lacks_coverage(drive, reaction):
     assert (report["not_compared"]["order"], report["calls"]) == (["Store"], 10)
 
 
+@pytest.mark.not_in_ci(but=["handles the error"])
 @EACH_REACTION
 def test_the_real_bug_of_a_blocking_program_is_reported(drive, reaction):
     result = drive(SAVE, write_blocking(reaction).replace('"saved"', '"lost"'), "--role=Store")
@@ -66,6 +66,7 @@ def test_the_real_bug_of_a_blocking_program_is_reported(drive, reaction):
     assert "resume" not in result.stdout
 
 
+@pytest.mark.not_in_ci("True", "no-2")
 @pytest.mark.parametrize(
     ("value", "exit_code", "text"),
     [
@@ -87,6 +88,7 @@ def test_handlers_that_overlap_need_resume(drive, reaction, exit_code):
     assert "wait for `resume`" in result.output
 
 
+@pytest.mark.not_in_ci("0", "2", "3")
 @pytest.mark.parametrize("seed", range(4))
 def test_a_blocking_program_may_treat_a_missing_outcome_like_a_real_one(drive, seed):
     text = """import "std/rpc.dsm"
@@ -106,6 +108,7 @@ def step(r):
     assert "conforms (not compared: the order" in result.output
 
 
+@pytest.mark.not_in_ci("await write")
 @needs_node
 @pytest.mark.parametrize(
     ("body", "reason"),

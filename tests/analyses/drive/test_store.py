@@ -65,7 +65,6 @@ class StubbornWatcher(Watcher):
         self.kv.watch(1)
 
 
-@pytest.mark.slow
 def test_results_errors_and_notifications_reach_the_code(spec):
     path = spec(SPEC)
 

@@ -40,6 +40,7 @@ def step(r):
 """
 
 
+@pytest.mark.not_in_ci("A,B-action", "A,B-callback", "A-callback", "A-handler")
 @pytest.mark.parametrize("sender", SENDERS)
 @pytest.mark.parametrize("roles", ["A", "B", "A,B"])
 def test_code_that_waits_sends_a_synchronous_message(drive, sender, roles):

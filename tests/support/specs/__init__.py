@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from tests.support.common import is_many_profile
-
 SKEW = """spec skew
 history tx: transactions<0..1, 0..2> = 0
 var store: map<0..1, 0..2> = [0: 0, 1: 0]
@@ -25,8 +23,8 @@ no write_skew(tx)
 no lost_update(tx)
 """
 
-#: Larger models take the reference too long to be compared in every run.
-LARGE = 20_000 if is_many_profile() else 4_000
+#: Larger models take the reference too long to be compared.
+LARGE = 20_000
 #: What is easily done wrong in C.
 HARD = {
     "the content of `none`": """symbols S[3]

@@ -11,10 +11,6 @@ import tempfile
 from contextlib import contextmanager
 from pathlib import Path
 
-import psutil
-
-from tests.support.selection import times
-
 _SOURCES = Path(__file__).parent
 
 
@@ -29,10 +25,8 @@ def serve_commands():
 
         command = [sys.executable, "-P", _SOURCES / "server.py", f"{program}.socket"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as server:
-            times.SERVERS.append(psutil.Process(server.pid))
             try:
                 assert server.stdout.readline() == b"ready\n"
                 yield folder
             finally:
-                times.SERVERS.pop()
                 server.kill()
