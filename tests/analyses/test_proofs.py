@@ -25,7 +25,7 @@ from dsmc.smt.proving import Prover
 from dsmc.smt.solving import Clock
 from dsmc.traces.render.text import render
 from tests.support import oracle, random_systems
-from tests.support.common import ROOT, VARIED_SPECS, small_jobs
+from tests.support.common import ROOT, small_jobs
 from tests.support.encoding import CountedClock, compile_without_observers, limit_solver
 from tests.support.invariants import exhaust_memory_share
 from tests.support.results import get_notes as notes
@@ -74,7 +74,7 @@ SKIPPED = (
 )
 
 
-@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.not_in_ci(but=["consensus", "heartbeat", "peterson", "saga", "write_skew"])
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     """With candidates of a sample of few states, so that many of them are wrong."""

@@ -24,7 +24,7 @@ from dsmc.smt.bounded import Bounded
 from dsmc.smt.interrupts import heeded
 from dsmc.smt.solving import Clock, GaveUp, Solver, give_up
 from tests.support import agreement, oracle, random_systems
-from tests.support.common import ROOT, VARIED_SPECS, small_jobs
+from tests.support.common import ROOT, small_jobs
 from tests.support.encoding import CountedClock, compile_without_observers, limit_solver
 from tests.support.interrupts import interrupted
 from tests.support.skips import NotCompared, make_counted_test, skip_only
@@ -69,7 +69,7 @@ SKIPPED = (
 )
 
 
-@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.not_in_ci(but=["consensus", "heartbeat", "peterson", "saga", "write_skew"])
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     system = compile_without_observers(job)

@@ -10,7 +10,7 @@ from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.api import learn_invariant
 from dsmc.search.invariants.atoms import Test as AtomTest
 from dsmc.search.invariants.confirmation import RejectedError
-from tests.support.common import VARIED_SPECS, compile_once, small_jobs, system_of
+from tests.support.common import compile_once, small_jobs, system_of
 from tests.support.invariants import (
     confirm_again,
     learn,
@@ -193,7 +193,7 @@ def test_z3_rejects_lemmas_that_imply_too_little():
 # ---------------------------------------------------------------- shipped models
 
 
-@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.not_in_ci(but=["consensus", "heartbeat", "peterson", "saga", "write_skew"])
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_small_models(job):
     system = compile_once(job)
