@@ -76,6 +76,10 @@ CORRECTED = {
             "if True:",
         ),
     ),
+    "0.13.0: a standby that is named a server is a client": Fault(
+        "frontend/test_declared_servers.py::test_a_named_server_is_cut_off",
+        Edit("frontend.lower.topology", "|= program.declared_servers.named", "|= set()"),
+    ),
     "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
         "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
         Edit("checker.plan.variants", "if not combined.may_hide_range_error():", "if True:"),

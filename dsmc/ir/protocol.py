@@ -284,6 +284,13 @@ class QuorumClient(Frozen):
     requests: frozenset[str] = frozenset()
 
 
+class DeclaredServers(Frozen):
+    """The roles that are servers by declaration, and those that are not, by name. Others are inferred."""
+
+    named: frozenset[str] = frozenset()
+    ruled_out: frozenset[str] = frozenset()
+
+
 class ServerSplit(Frozen):
     """The roles that `partition servers` divides into two sides. All other nodes reach both sides."""
 
@@ -506,6 +513,7 @@ class Program(Frozen):
     #: False to abstract unbounded channels without the rule for backlogs, for checkpoints up to 0.9.0.
     drains_backlogs: bool = True
     call_instances: tuple[CallInstance, ...] = ()
+    declared_servers: DeclaredServers = DeclaredServers()
     #: The names of the shortcuts that are switched off, to compare with the plain meaning.
     disabled_shortcuts: frozenset[str] = frozenset()
     #: What `list_features` has found at the start of lowering.

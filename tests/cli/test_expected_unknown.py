@@ -17,7 +17,7 @@ history s: saga<1..1>
 role Api {
   var x: 0..60 = 0
   on start { s[self].step(1) }
-  action count when x < 60 { x += 1; if x == 60 { s[self].end } }
+  timeout count when x < 60 { x += 1; if x == 60 { s[self].end } }
 }
 guarantee all_or_compensated(s)
 model ci { explore at most 20 states; expect all_or_compensated unknown; expect all hold }

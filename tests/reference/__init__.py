@@ -19,7 +19,7 @@ It raises `Unsupported` for:
   enumerated and is not the key type of a map argument;
 * enumerating a type with more than 100,000 values;
 * a quorum inside `atomic`, a callback with a guard, and synchronous sends nested more than 12 deep;
-* `partition servers`, unless the spec has one role, two nodes, or one role of servers and its clients;
+* `partition servers`, unless the spec has one role, two nodes, or evident servers and clients;
 * the causal models and session guarantees of queues, sets and locks.
 
 It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that retransmissions fill, and

@@ -44,6 +44,7 @@ class Spec:
         self.actions, self.inits, self.properties, self.finals = [], [], [], []
         self.fault_blocks, self.constraints, self.assumptions, self.uses = [], [], [], []
         self.fault_handlers = []
+        self.named_servers = []
         self.detector = "unreliable"
         self.model_network = None
         #: The expression and scope that override each constant, by its full name.
@@ -262,6 +263,7 @@ def collect_in(name):
     return lambda node, scope: getattr(scope.spec, name).append(scope.locate(node))
 
 
+DECLARATIONS(ast.Servers)(collect_in("named_servers"))
 DECLARATIONS(ast.Assume)(collect_in("assumptions"))
 DECLARATIONS(ast.Init)(collect_in("inits"))
 DECLARATIONS(ast.Faults)(collect_in("fault_blocks"))

@@ -1,7 +1,8 @@
 """The splits of the fault `partition servers`.
 
 dsmc infers the servers of any spec. This covers those in which they are evident: a spec with one role
-or two nodes, and a store whose one role of servers answers clients that record operations.
+or two nodes, and a store whose servers answer clients that record operations. Such a store either has one
+role of servers, or names them with `servers`.
 """
 
 import re
@@ -19,7 +20,17 @@ def list_splits(spec):
         servers = frozenset(spec.nodes)
     members = servers | quorum_clients
     splits = [[side, members - side] for side in list_subsets(members)]
-    return [sides for sides in splits if all(side & servers for side in sides)]
+    return [sides for sides in splits if all(_is_served(side, servers) for side in sides)]
+
+
+def _is_served(side, servers):
+    """Does a side have a server, and for each client on it a node of a role that its code names?"""
+    for client in side - servers:
+        words = {name.text for name in _find(client.group, ast.Ident)}
+        asked = {server for server in servers if repr(server).split(".")[0] in words}
+        if asked and not asked & side:
+            return False
+    return bool(side & servers)
 
 
 def is_cut(run, sender, receiver):
@@ -30,6 +41,8 @@ def is_cut(run, sender, receiver):
     if not all("servers" in clause.modifiers for clause in clauses) or len(run.spec.roles) == 1:
         return True
     for client, server in ((sender, receiver), (receiver, sender)):
+        if client.group in _list_named_servers(run.spec):
+            continue
         if len(server.group.values) > 1 and _find_first_choice(client.group) == repr(server):
             records = [recorder.get(run.state) for recorder in run.spec.recorders.values()]
             return not any(node is client for record in records for (node, _), _ in record.pending)
@@ -56,10 +69,11 @@ def _sort_nodes(spec):
     """Return the servers, and the clients that may ask several of them."""
     if len(spec.roles) == 1 or len(spec.nodes) == 2:
         return frozenset(spec.nodes), frozenset()
-    clients = [role for role in spec.roles if _is_client(role)]
-    others = [role for role in spec.roles if role not in clients]
-    if len(others) != 1 or _find(others[0], ast.Event) or not _find(others[0], ast.Reply):
-        raise Unsupported("the servers of `partition servers` are not evident")
+    server_roles = _list_named_servers(spec) or [_find_evident_server(spec)]
+    servers = frozenset(node for role in server_roles for node in role.values)
+    clients = [role for role in spec.roles if role not in server_roles]
+    if len(servers) > 1 and not all(map(_is_client, clients)):
+        raise Unsupported("it is not evident whether a role that is no server is a client")
 
     quorum_clients = set()
     for role in clients:
@@ -70,7 +84,18 @@ def _sort_nodes(spec):
         in_loops = [part for loop in _find(role, ast.ForStatement) for part in walk(loop)]
         if _find(role, ast.Broadcast) or any(isinstance(part, ast.Send) for part in in_loops):
             quorum_clients.update(role.values)
-    return frozenset(others[0].values), frozenset(quorum_clients)
+    return servers, frozenset(quorum_clients)
+
+
+def _list_named_servers(spec):
+    return [line.scope.find(name.text) for line in spec.named_servers for name in line.node.roles]
+
+
+def _find_evident_server(spec):
+    others = [role for role in spec.roles if not _is_client(role)]
+    if len(others) != 1 or _find(others[0], ast.Event) or not _find(others[0], ast.Reply):
+        raise Unsupported("the servers of `partition servers` are not evident")
+    return others[0]
 
 
 def _awaits_several_greetings(role):

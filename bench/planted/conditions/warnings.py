@@ -30,6 +30,7 @@ _CHECKS = {
     "D854": ("aborts", "check_aborts"),
     "D857": ("rollbacks", "check_rollbacks"),
     "D858": ("shared_steps", "check_node_use"),
+    "D893": ("clients", "check_clients"),
     "D866": ("rows", "check_missing_rows"),
     "D867": ("databases", "check_direct_writes"),
     "D868": ("rows", "_check_guarantee"),

@@ -19,6 +19,7 @@ from dsmc.checker.review.availability import find_failed_request
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.pitfalls import warn_of_guarantees
+from dsmc.frontend.pitfalls.clients import check_partitioned_clients
 from dsmc.frontend.project import Job
 from dsmc.ir.history import Promise
 
@@ -109,7 +110,9 @@ class Table(Frozen):
         """Return the warnings about the guarantees that hold, which the spec need not declare."""
         holding = self.classification.list_holding()
         holding += [kept.promise for kept in self.keeps]
-        return tuple(warn_of_guarantees(program_of(self.job), holding, is_partitioned=True))
+        program = program_of(self.job)
+        of_guarantees = warn_of_guarantees(program, holding, is_partitioned=True)
+        return (*of_guarantees, *check_partitioned_clients(program))
 
     @property
     def verdict(self) -> str:

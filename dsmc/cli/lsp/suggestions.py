@@ -130,7 +130,17 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
             return map(Suggestion, ("process", "on", "timeout", "action", "fair", "strong"))
         case ["on" | "send" | "broadcast" | "reply"] | [*_, "punctual", "on"]:
             visible = [*select("Event"), *visible]
-    words = ("bool", "enabled", "partial_map", "punctual", "signed", "sleep", "suspects", *BUILT_IN)
+    words = (
+        "bool",
+        "enabled",
+        "partial_map",
+        "punctual",
+        "servers",
+        "signed",
+        "sleep",
+        "suspects",
+        *BUILT_IN,
+    )
     return [*visible, *_list_operators(names), *map(Suggestion, (*words, *sorted(keywords())))]
 
 

@@ -1,7 +1,7 @@
 """Decides which nodes the fault `partition servers` separates.
 
 No design can answer a client that reaches no server, so the CAP theorem is about partitions between
-servers. A spec does not declare which roles those are: `topology.py` infers them from the code behind the
+servers. Unless a spec names those, `topology.py` infers them from the code behind the
 properties that decide the CAP class. `check` and `cap` both ask this module, so they cut the same links.
 
 Example: with a `Client` that asks one of three `Replica`s, only the replicas are split. A client that

@@ -4,9 +4,12 @@ Example: a `User` begins reads and waits for a `Replica`, which also reports to 
 client, since it invokes operations that others serve. No event depends on the logger, so it is a
 bystander. The remaining role is the server.
 
-These rules infer the author's intent, so reports list the result. A client that waits for answers may
-reach both sides of a partition only if `contacts.py` proves that it needs one server for each operation.
-Any other is on one side, and keeps only the links of `faults/kept_links.py`.
+These rules infer the author's intent, so reports list the result, and a spec can override it with a line
+`servers A, B`. Of the roles that this rules out, those that affect the verdict are clients.
+
+A client that waits for answers may reach both sides of a partition only if `contacts.py` proves that it
+needs one server for each operation. Any other is on one side, and keeps only the links of
+`faults/kept_links.py`.
 """
 
 from __future__ import annotations
@@ -98,8 +101,12 @@ def find_topology(
     relevant = routines.find_influences(seeds)
     roles = _Roles(routines, relevant, histories, memories, only_whole_roles=as_in_0_8)
     involved = [role for role in program.roles if roles.list_routines(role)]
-    clients = roles.find_clients(involved)
-    servers = tuple(role for role in involved if role not in clients)
+    inferred_clients = roles.find_clients(involved)
+    server_names = {role.name for role in involved if role not in inferred_clients}
+    server_names -= program.declared_servers.ruled_out
+    server_names |= program.declared_servers.named
+    servers = tuple(role for role in program.roles if role.name in server_names)
+    clients = [role for role in involved if role not in servers]
 
     quorum_clients = []
     for client in clients:
@@ -113,7 +120,7 @@ def find_topology(
         if used:
             ordered = tuple(sorted(used, key=servers.index))
             quorum_clients.append(QuorumClient(client, ordered, requests))
-    bystanders = tuple(role for role in program.roles if role not in involved)
+    bystanders = tuple(role for role in program.roles if role not in (*servers, *clients))
     return Topology(servers, tuple(clients), bystanders, tuple(quorum_clients))
 
 

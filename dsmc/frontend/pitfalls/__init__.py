@@ -77,6 +77,10 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
         from dsmc.frontend.pitfalls import aborts
 
         yield from map(Suspect, aborts.check_aborts(inlined, inlined.promises))
+    if has_partition(inlined) or inlined.promises:
+        from dsmc.frontend.pitfalls import clients
+
+        yield from map(Suspect, clients.check_clients(written))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
         yield from map(Suspect, shared_steps.check_node_use(inlined, code))

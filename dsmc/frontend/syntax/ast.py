@@ -944,6 +944,12 @@ class Detector(Node):
     kind: str
 
 
+class Servers(Node):
+    """`servers A, B`: the roles that are servers, in place of those that dsmc would infer."""
+
+    roles: tuple[Ident, ...]
+
+
 class Word(Node):
     """A word of a fault; in `Replica.2`, with the number of a node."""
 
@@ -1140,7 +1146,7 @@ Declaration: TypeAlias = (
     " | Function | Procedure | Variable | History | Object | Init | Action | Process | Role"
     " | Detector | Network | Faults | Formula | Final | Law | LeadsTo | Witness | WitnessAction | Scenario"
     " | NoDeadlock | NoAnomaly | Guarantee | Explore | Refines | Component | Model | EventDeclaration"
-    " | Use | FaultHandler | Assumption"
+    " | Use | FaultHandler | Assumption | Servers"
     " | Broken"
 )
 

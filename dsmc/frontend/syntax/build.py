@@ -251,6 +251,7 @@ _MAKERS: dict[str, Maker] = {
     "network": ast.Network,
     "detector": ast.Detector,
     "detector_kind": _words,
+    "servers": _listing(ast.Servers),
     # faults
     "faults": _listing(ast.Faults),
     "fault_clause": lambda *parts: ast.FaultClause(parts[:-1], parts[-1]),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pygments.lexer import RegexLexer, words
 from pygments.token import Comment, Keyword, Name, Number, Operator, Punctuation, String, Text
 
-from dsmc.frontend.syntax.layout import NEVER_STUCK, PUNCTUAL, TIMED_WAIT
+from dsmc.frontend.syntax.layout import NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
 from dsmc.frontend.syntax.literals import NUMBER
 from dsmc.frontend.syntax.parser import keywords
 
@@ -29,6 +29,7 @@ class DsmLexer(RegexLexer):
             (r"on +commit\b(?= *(\{|of\b))", Keyword),
             (TIMED_WAIT, Keyword),
             (PUNCTUAL, Keyword),
+            (SERVERS, Keyword),
             (NEVER_STUCK, Keyword),
             (words(_CONSTANTS, suffix=r"\b"), Keyword.Constant),
             (words(_TYPES, suffix=r"\b"), Keyword.Type),

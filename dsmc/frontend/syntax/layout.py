@@ -59,6 +59,8 @@ TIMED_WAIT = r"\b(?:sleep|timeout +after)(?= +(?!(?:and|in|of|or|then|else|when|
 #: The words that can follow the modifier `punctual`, and its pattern for highlighting.
 _ROUTINES = ("action", "deadline", "fair", "on", "process", "strong", "timeout")
 PUNCTUAL = rf"\bpunctual(?= +(?:{'|'.join(_ROUTINES)})\b)"
+#: For highlighting: `servers` before the name of a role.
+SERVERS = r"^servers(?= +[A-Za-z_])"
 #: For highlighting: each of these words alone is a name.
 NEVER_STUCK = r"\bnever +stuck\b"
 #: Keywords only at the beginning of a declaration, a role member or a line of a model.
@@ -133,6 +135,8 @@ class Layout:
                     token = Token.new_borrow_pos("_AFTER", token.value, token)
                 elif token.value == "punctual" and self._is_modifier(_find_next(told, position)):
                     token = Token.new_borrow_pos("_PUNCTUAL", token.value, token)
+                elif token.value == "servers" and self._names_roles(_find_next(told, position)):
+                    token = Token.new_borrow_pos("_SERVERS", token.value, token)
                 elif token.value == "never" and self._is_never_stuck(_find_next(told, position)):
                     token = Token.new_borrow_pos("NEVER", token.value, token)
                 elif self._previous == "NEVER":
@@ -185,6 +189,10 @@ class Layout:
         """Does `punctual` or `not punctual` begin a declaration, with code after it?"""
         begins = self._previous in ("_SEP", "_LBRACE") or (self._head, self._length) == ("NOT", 1)
         return begins and self._open[-1:] in ([], ["members"]) and following.value in _ROUTINES
+
+    def _names_roles(self, following: Token) -> bool:
+        """Does `servers` begin a top-level declaration, with a name after it?"""
+        return self._previous == "_SEP" and not self._open and following.type == "NAME"
 
     def _is_never_stuck(self, following: Token) -> bool:
         """Does `never stuck` begin a declaration, or follow the arguments of a guarantee?"""

@@ -24,7 +24,7 @@ _SHOWN = {
     "_RSET": "`}`", "NAME": "a name", "INT": "a number", "STRING": "a file name in quotes",
     END: "the end of the file", "BROKEN": "", "_ELSE_VALUE": "`else`", "_ON_COMMIT": "",
     "_SLEEP": "", "_PUNCTUAL": "`punctual`", "_AFTER": "`after`",
-    "NEVER": "`never stuck`", "STUCK": "`stuck`",
+    "NEVER": "`never stuck`", "STUCK": "`stuck`", "_SERVERS": "`servers`",
 }  # fmt: skip
 
 

@@ -198,6 +198,12 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         ),
         declared=declared, label_tests=frozenset(scope.label_tests),
     )  # fmt: skip
+    if lines := [node for node, _ in declared_as(items, ast.Servers)]:
+        from dsmc.frontend.typecheck.servers import check_servers
+
+        role_nodes = [node for node, _ in declared_as(items, ast.Role)]
+        servers = check_servers(scope, lines, role_nodes, main_file=items[-1][1].source)
+        program = replace(program, declared_servers=servers)
     if not scope.problems:
         program = histories.note_servers(program)
     check_modifiers(scope, program)

@@ -21,6 +21,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.pitfalls import warn_of_guarantees
+from dsmc.frontend.pitfalls.clients import check_partitioned_clients
 from dsmc.frontend.typecheck.models import ExpectClass
 
 _LOG_LABEL = "cap"
@@ -55,6 +56,7 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
     warnings += warn_of_guarantees(
         program_of(report.job), found.list_holding(), is_partitioned=True
     )
+    warnings += check_partitioned_clients(program_of(report.job))
     report = replace(
         report,
         attempts=(*report.attempts, entry),

@@ -240,6 +240,8 @@ class Renamer:
                 return {"word": word}
             case ast.Network(kind):
                 return {"kind": kind}
+            case ast.Servers(roles):
+                return {"roles": tuple(self._qualify(role, kinds(ast.Role)) for role in roles)}
             case ast.Mapped(variable):
                 return {"variable": variable}
             case ast.Hide(variables):

@@ -8,6 +8,8 @@ _FAULTS = (
     "partition servers asymmetric at most 1",
     "flap servers at most 1",
 )
+#: Most stores leave their servers to be inferred. The last line makes a server of what looks like a client.
+_NAMED_SERVERS = ("", "", "", "servers Replica\n", "servers Replica, Reader\n")
 _TO_ALL = (
     "broadcast {request} to Replica",
     "let targets = Replica; broadcast {request} to targets",
@@ -38,7 +40,7 @@ def write_store(rng):
         text = write_faultless_store(rng, has_fallback=kind < 0.3)
     else:
         text = write_greeting_store(rng.choice(list(AFTER_GREETING)), greeters=rng.randint(1, 2))
-    return f"{text}faults {{ {rng.choice(_FAULTS)} }}\n"
+    return f"{text}faults {{ {rng.choice(_FAULTS)} }}\n{rng.choice(_NAMED_SERVERS)}"
 
 
 def write_greeting_store(reaction, greeters):
