@@ -102,6 +102,13 @@ CORNERS = [
         "t",
         "holds",
     ),
+    (
+        """history tx: transactions<0..1, 0..1> = 0
+        role A { process { tx.begin; tx.commit; tx.commit } }
+        no long_fork(tx)""",
+        "no_range_error",
+        "violated",
+    ),
 ]
 
 

@@ -185,6 +185,9 @@ class Claim:
 
         events = [event for step in before_crash for event in step.events]
         code = {one.span for step in before_crash for one in s.walk(step.action.body)}
+        if loss.step_title:
+            # The sentence names a whole step, such as an `atomic` block, which must end before the crash.
+            code |= {step.action.origin.span for step in before_crash[:-1]}
         require(not loss.unsent or loss.unsent in events, "the message is not sent")
         require(not loss.code.text or loss.code in code, "the code does not run")
 

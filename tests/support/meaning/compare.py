@@ -69,7 +69,7 @@ def _recheck_without_guarantees(behaviour, verdicts, path, explore):
     if not names or behaviour.verdicts.get("no_range_error") != "violated":
         return behaviour
     text = path.read_text(encoding="utf-8")
-    dropped = find_nodes(parse_text(text), ast.Guarantee | ast.Refines)
+    dropped = find_nodes(parse_text(text), ast.Guarantee | ast.NoAnomaly | ast.Refines)
     # The names of assertions have their lines in them.
     edits = [replace_node(one, "\n" * one.span.text.count("\n")) for one in dropped]
     rechecked = explore(text=edit_text(text, edits)).verdicts
