@@ -587,8 +587,15 @@ def test_lower(counter: Path) -> None:
 
 
 def test_explain() -> None:
-    assert run("explain", "D201").exit_code == 0
-    assert run("explain", "201").stdout == run("explain", "d201").stdout
+    page = run("explain", "D201")
+    assert page.exit_code == 0
+    assert page.stdout.startswith("D201: unknown name\n\nNo declaration of this name is in scope.")
+    wrong, right = page.stdout.split("This version does not:")
+    assert "invariant small { y < 3 }" in wrong
+    assert "invariant small { x < 4 }" in right
+    assert run("explain", "201").stdout == page.stdout
+    assert run("explain", "d201").stdout == page.stdout
+
     result = run("explain", "D999")
     assert result.exit_code == 2
     assert "D999" in result.stderr

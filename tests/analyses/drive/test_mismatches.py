@@ -124,7 +124,14 @@ def step(r):
     return r["op"] == "callback" and {"events": [{"name": "done", "fields": {"is_new": True}}]}
 """
     report = report_of(drive(text, code, "--role", "Worker", "--runs", 300, "--json"))
-    assert (report["verdict"], report["stopped"]) == ("differs", "")
+    assert (report["verdict"], report["stopped"], report["confirmed"]) == ("differs", "", True)
+    assert report["trace"]["reasons"] == [
+        "spec: Worker emits done(is_new=false)",
+        "code: Worker emits done(is_new=true)",
+    ]
+    steps = report["trace"]["steps"]
+    (crash,) = [step["number"] for step in steps if step["crashed"]]
+    assert steps[crash - 1]["emits"] == ["done(true)"], "the handler has not ended before the crash"
 
 
 def test_a_saved_mismatch_fails_until_the_program_is_fixed(drive, tmp_path):
