@@ -125,6 +125,7 @@ role A {
     assert not test(text, fill=lambda _: None, hit=lambda _: None).uncovered
 
 
+@pytest.mark.not_in_ci("MOST")
 @pytest.mark.parametrize(
     "action",
     [

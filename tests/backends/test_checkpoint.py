@@ -89,7 +89,6 @@ def model(file: str, name: str) -> System:
 # ---------------------------------------------------------------- stopped
 
 
-@pytest.mark.not_in_ci("causal_broadcast.dsm", "wal.dsm")
 @pytest.mark.parametrize(
     ("file", "name"),
     [
@@ -260,7 +259,6 @@ def refused(system: System, folder: Path, **rest: Any) -> str:
     return caught.value.diagnostics[0].code
 
 
-@pytest.mark.not_in_ci("levels", "nodes", "states")
 @pytest.mark.parametrize("name", ["states", "levels", "nodes", "checkpoint.json"])
 def test_damage(kept: Path, name: str) -> None:
     """A file that is cut off, changed or missing is noticed."""

@@ -42,6 +42,7 @@ REMEDIES = {
 }
 
 
+@pytest.mark.not_in_ci("abd", "presumed_commit", "random_retry")
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.dsm")), ids=lambda path: path.stem)
 def test_the_report_is_clean(run_dsmc, spec, path):
     text = path.read_text()

@@ -25,7 +25,6 @@ def load_expecting(spec):
     return lambda *lines: load(spec(SPEC.replace("LINES", "; ".join(lines))))[0]
 
 
-@pytest.mark.not_in_ci(but=["expect two reachable in {} steps"])
 @pytest.mark.parametrize(
     ("line", "present", "earlier"),
     [

@@ -493,7 +493,7 @@ def test_the_models_of_the_guide_pass(run, name, monkeypatch):
 CHANGES = sorted(path.stem for path in DATA.glob("checkout/changes/*"))
 
 
-@pytest.mark.not_in_ci(but=["harmless_counter", "vacuous"])
+@pytest.mark.not_in_ci(but=["harmless_counter"])
 @pytest.mark.skipif(not shutil.which("git"), reason="git applies the changes")
 @pytest.mark.parametrize("name", CHANGES)
 def test_only_harmless_changes_to_a_checkout_design_pass(run, name):

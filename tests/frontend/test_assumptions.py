@@ -16,19 +16,16 @@ from tests.support.reduced import EAGER, assert_same_answers
 pytestmark = pytest.mark.verdicts
 
 
-@pytest.mark.not_in_ci(but=["late start, lose", "one node", "unordered corrupt"])
 @pytest.mark.parametrize("name", CASES)
 def test_lowering_agrees_with_the_oracles(name):
     assert assert_agree(system_of(CASES[name].text)).states == count_states(CASES[name])
 
 
-@pytest.mark.not_in_ci(but=["equal values", "late start, pause", "unordered delay"])
 @pytest.mark.parametrize("name", CASES)
 def test_c_engine_agrees(name):
     assert_c_agrees(system_of(CASES[name].text))
 
 
-@pytest.mark.not_in_ci(but=["eventually perfect", "fifo duplicate", "late start, lose"])
 @pytest.mark.parametrize("name", CASES)
 def test_reductions_agree(name):
     assert_same_answers(system_of(CASES[name].text), EAGER)

@@ -212,7 +212,6 @@ role R[2] {
 TARGETS = {Takes.ROLE: "R", Takes.LABEL: "asking", Takes.CONSTANT: "N in 1..2", Takes.CODE: "call"}
 
 
-@pytest.mark.not_in_ci(but=["lose reply of", "omit receive"])
 @pytest.mark.parametrize("name", FAULTS)
 def test_every_step_was_enabled_unless_it_ignored_its_guard(checked, name):
     clause = f"{name} {TARGETS.get(FAULTS[name].takes, '')} {'over 0' * (name == 'cascade')}"

@@ -274,7 +274,6 @@ AIMED = {
 }
 
 
-@pytest.mark.not_in_ci(but=["cascade", "fail", "misconfigure", "mutate", "slow"])
 @pytest.mark.parametrize("fault", AIMED)
 def test_two_imports_have_independent_faults(tmp_path, fault):
     library = f"""const LIMIT: 0..1 = 1

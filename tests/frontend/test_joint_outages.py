@@ -72,7 +72,6 @@ def test_it_interrupts_a_step_of_each_role(spec):
     }
 
 
-@pytest.mark.not_in_ci(but=["between steps"])
 @pytest.mark.parametrize(
     "rest",
     ["", "between steps", "with torn writes", "when A.n == 1", "; outage B at most 1", "; crash A"],

@@ -33,7 +33,6 @@ def receiver(rng):
         """ + "".join(f"invariant i{i} {{ B.1.log != {list(log)} }}\n" for i, log in logs)
 
 
-@pytest.mark.not_in_ci(but=["duplicate-corrupt at most 1-0", "partition heals-reorder at most 1-0"])
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize(
     ("fault", "other"),

@@ -116,7 +116,6 @@ def test_the_budget_limits_the_timeouts(checked, more, budget, failures):
     assert count_failures(checked, f"const SLOW_TIMEOUTS = {budget}; {more}") == failures
 
 
-@pytest.mark.not_in_ci(but=["duplicate-0", "lose rpc.Reply-1", "pause Server-2"])
 @pytest.mark.parametrize(
     ("fault", "failures"),
     [
@@ -155,9 +154,6 @@ def test_a_fault_may_hold_up_any_wait(checked, wait):
     assert report.result("fails").word == "reachable"
 
 
-@pytest.mark.not_in_ci(
-    but=["byzantine Backup at most 1 from start", "partition {Server} | {Backup} at most 1 heals"]
-)
 @pytest.mark.parametrize(
     "fault",
     [
@@ -266,9 +262,6 @@ def test_smaller_instances_lower_the_budget(spec, constants, values):
     assert [d.values for d in list_dimensions(job) if d.name == "rpc.SLOW_TIMEOUTS"] == values
 
 
-@pytest.mark.not_in_ci(
-    but=["slow handler-0-omit receive Server at most 1", "until answered-1-lose at most 1"]
-)
 @pytest.mark.parametrize(
     ("form", "budget", "faults"),
     [

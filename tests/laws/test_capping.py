@@ -45,7 +45,7 @@ def list_cases():
             yield fault, "unordered"
 
 
-@pytest.mark.not_in_ci(but=["fifo"])
+@pytest.mark.not_in_ci(but=["reorder", "unordered"])
 @pytest.mark.parametrize(("fault", "network"), list(list_cases()))
 def test_the_capped_program_has_every_step(fault, network):
     with open_subject(Spec(fault, write_spec(fault, network, 0, ""))) as subject:

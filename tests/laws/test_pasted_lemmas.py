@@ -67,7 +67,6 @@ def test_every_lemma_about_a_variable_can_be_pasted(spec, monkeypatch, type, is_
     assert list_differences(text) == []
 
 
-@pytest.mark.not_in_ci(but=["network unordered delay at most 1"])
 @pytest.mark.parametrize(
     ("setting", "obstacle"),
     [

@@ -132,6 +132,7 @@ def test_every_model_in_the_manual(text):
 
 
 @pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.not_in_ci("expired_leader", "lease_renew_forever", "tendermint", "voting")
 @pytest.mark.parametrize("name", NAMES)
 def test_shipped_specs(name):
     with open_shipped(name) as sample:

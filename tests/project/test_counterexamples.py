@@ -50,6 +50,7 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
 
 
 @pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.not_in_ci("lease_renew_forever")
 @pytest.mark.parametrize("job", JOBS)
 def test_pictures_and_sentences_are_true(job: Job) -> None:
     report = check_once(job)

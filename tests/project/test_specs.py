@@ -92,6 +92,7 @@ NAMES = sorted(path.stem for path in ROOT.glob("specs/*.dsm"))
 
 
 @pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.not_in_ci("redlock", "tendermint")
 @pytest.mark.parametrize("name", NAMES)
 def test_a_plain_check_of_a_corrected_design_passes_without_warnings(name) -> None:
     (job,) = load(ROOT / f"specs/{name}.dsm")

@@ -263,7 +263,6 @@ KEPT = {
 }
 
 
-@pytest.mark.not_in_ci(but=["local", "primary", "restart", "two named"])
 @pytest.mark.parametrize("name", KEPT)
 def test_lowering_keeps_symmetry(name):
     text, expected = KEPT[name]

@@ -34,14 +34,13 @@ WIDE_MODELS = {
     for model in ("bug", "fixed")
 } | {"sharded_transfer-real_amounts"}
 #: The specs that CI keeps in a sweep over the shipped ones. They are cheap, and together they use every
-#: standard component that shipped specs import, and nearly all of their keywords.
+#: standard component that shipped specs import, and most of their keywords.
 VARIED_SPECS = (
-    "accrual_detector", "bulkhead", "coffee_can", "dedup_before_persist", "etcd_election",
-    "eventual_store", "ewd840", "expired_leader", "grow_only_counter", "holdback_queue",
-    "last_writer_wins", "lease_renew_forever", "op_based_set_reliable", "paused_holder",
-    "predicate_locks", "redlock", "redo_log", "std_retry", "std_topic", "stuck_consumer",
-    "stuck_refund", "task_reassignment", "tendermint", "treiber_stack", "two_phase_abort",
-    "vector_clock", "voting",
+    "bulkhead", "coffee_can", "dedup_before_persist", "eventual_store", "ewd840", "expired_leader",
+    "grow_only_counter", "holdback_queue", "last_writer_wins", "lease_renew_forever",
+    "op_based_set_reliable", "paused_holder", "predicate_locks", "redlock", "redo_log", "std_retry",
+    "std_topic", "stuck_consumer", "stuck_refund", "task_reassignment", "tendermint",
+    "treiber_stack", "two_phase_abort", "voting",
 )  # fmt: skip
 
 

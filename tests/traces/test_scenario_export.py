@@ -92,7 +92,6 @@ def test_an_edited_scenario_is_not_overwritten(run, spec, tmp_path):
     assert (saved.read_text(), len(list(folder.iterdir()))) == ("# edited", 2)
 
 
-@pytest.mark.not_in_ci(but=["omit send Peer", "partition"])
 @pytest.mark.parametrize(
     "fault",
     "lose, duplicate, reorder, corrupt, partition, crash Peer, restart Peer, outage Peer,"
