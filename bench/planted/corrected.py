@@ -80,6 +80,10 @@ CORRECTED = {
         "frontend/test_declared_servers.py::test_a_named_server_is_cut_off",
         Edit("frontend.lower.topology", "|= program.declared_servers.named", "|= set()"),
     ),
+    "0.13.0: a check with a checkpoint does not start again": Fault(
+        "checker/test_endless_checkpoints.py::test_a_check_with_a_checkpoint_starts_again",
+        Edit("checker.api", "known.inspect = partial(restart_if_exceeded, job)", "pass"),
+    ),
     "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
         "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
         Edit("checker.plan.variants", "if not combined.may_hide_range_error():", "if True:"),

@@ -96,17 +96,6 @@ def test_the_check_starts_again_before_the_search_ends_without_a_listener(spec, 
     assert max(counts) < options.limits.states / 2
 
 
-@pytest.mark.parametrize("was_inferred", [False, True])
-def test_a_checkpoint_keeps_its_numbering(spec, tmp_path, monkeypatch, was_inferred):
-    (job,) = load(spec(write(LOOP)))
-    options = replace(OPTIONS, checkpoint=str(tmp_path / "saved"))
-    with monkeypatch.context() as patch:
-        if not was_inferred:
-            patch.setattr(api, "infer_endless_calls", lambda job, _: job)
-        check(job, replace(options, limits=Limits(states=5)))
-    assert is_endless(check(job, replace(options, resume=True)).job) == was_inferred
-
-
 def test_a_capacity_that_is_set_is_reported_once(spec):
     text = write(f"process {{ loop {{ {WAIT}\n{WAIT} }} }}", "const CALLS = 2")
     report = check(*load(spec(text)), OPTIONS)

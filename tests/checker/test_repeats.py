@@ -8,7 +8,6 @@ from dsmc.checker import api
 from dsmc.checker.api import program_of
 from dsmc.checker.explanations.smaller import trials
 from dsmc.checker.explanations.smaller.dimensions import list_dimensions
-from dsmc.checker.inputs import endless_calls
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.engine.stop import Cause
 from dsmc.frontend.repetition import list_resent_kinds
@@ -150,24 +149,6 @@ def test_the_program_alone_makes_no_call_endless(spec):
 def test_an_expected_count_keeps_its_numbering(spec):
     (job,) = load(spec(CHAIN + "model m { expect states 1 }"))
     assert list_endless(infer_endless_calls(job)) == {"api"}
-
-
-def test_a_checkpoint_with_fewer_endless_instances_is_resumed(spec, tmp_path, monkeypatch):
-    (job,) = load(spec(CHAIN))
-    options = Options(threads=1, handler_coverage=False, checkpoint=str(tmp_path / "saved"))
-    with monkeypatch.context() as patch:
-        patch.setattr(endless_calls, "list_repeated_kinds", lambda _, known: known)
-        check(job, replace(options, limits=Limits(states=5)))
-    assert list_endless(check(job, replace(options, resume=True)).job) == {"api"}
-
-
-def test_resuming_does_not_compile_each_subset_of_the_instances(spec, tmp_path, monkeypatch):
-    (job,) = load(spec(CHAIN))
-    system = api.compile_job(job)
-    monkeypatch.setattr("dsmc.frontend.compile.lower", None)
-    options = Options(checkpoint=str(tmp_path / "saved"), resume=True)
-    with pytest.raises(endless_calls.CallsExceeded):
-        api._watch_calls(job, system, options, known=None)
 
 
 @pytest.mark.parametrize("fault", ["restart Back at most 1", "partition at most 1 heals"])

@@ -36,6 +36,7 @@ from dsmc.checker.checkpoints.journal import read_entry, read_outcome, write_ent
 from dsmc.checker.checkpoints.request_keys import hash_reductions, hash_request, hash_task
 from dsmc.checker.checkpoints.saved_library import (
     list_texts,
+    locate_restart,
     replace_library,
     uses_library,
     write_library,
@@ -93,19 +94,6 @@ class Engine(Protocol):
         """Return what the search finds."""
 
 
-def has_begun(job: Job, system: System, options: Options) -> bool:
-    """Return whether the checkpoint folder has work for these inputs, with the library text that it used.
-
-    `system` may lack the job's `ENDLESS` settings, since it only shows which parts of the library are used.
-    Raises `Mistakes` for a damaged checkpoint.
-    """
-    try:
-        work = SavedWork(_choose_folder(Path(options.checkpoint), job))
-    except OSError:  # `open_folder` reports it
-        return False
-    return work.find_library(identify_inputs(job, options), job, system) is not None
-
-
 def restore_library(job: Job, system: System, options: Options) -> Job:
     """Return the job with the standard library that its checkpoint began with, if that must be used.
 
@@ -117,7 +105,7 @@ def restore_library(job: Job, system: System, options: Options) -> Job:
     if not uses_library(job, system):
         return job
     try:
-        work = SavedWork(_choose_folder(Path(options.checkpoint), job))
+        work = SavedWork(_locate_work(job, options))
     except OSError:  # `open_folder` reports it
         return job
     library = work.find_library(identify_inputs(job, options), job, system)
@@ -151,28 +139,36 @@ def open_folder(
     """
     root = Path(options.checkpoint)
     make_folder(root)
-    path = _choose_folder(root, job)
+    home = choose_folder(root, job)
+    path = _locate_work(job, options)
     inputs = identify_inputs(job, options)
     if is_derived:
         inputs = hash_text(inputs + hash_system(system))
 
     try:
-        lock = filelock.FileLock(_locate_beside(path, "lock")).acquire(blocking=False)
+        lock = filelock.FileLock(_locate_beside(home, "lock")).acquire(blocking=False)
     except filelock.Timeout:
-        message = f"another check is using the checkpoint in `{path}`"
+        message = f"another check is using the checkpoint in `{home}`"
         raise make_error("D755", message, "wait for it, or choose another directory") from None
     with lock:
         path.mkdir(exist_ok=True)
         folder = CheckFolder(path, inputs, job, system, options)
         relative = os.fsencode(relate_path(job.path.resolve(), root.resolve()))
         with suppress(OSError):  # a full disk does not stop the check
-            write_file(_locate_beside(path, "owner"), _OWNER + relative)
+            write_file(_locate_beside(home, "owner"), _OWNER + relative)
             if uses_library(job, system):
                 write_library(path, inputs, job)
         yield folder
 
 
-def _choose_folder(root: Path, job: Job) -> Path:
+def _locate_work(job: Job, options: Options) -> Path:
+    """Return the folder with the work of a check: that of its spec, unless the check has started again."""
+    home = choose_folder(Path(options.checkpoint), job)
+    restarted = locate_restart(home, identify_inputs(job, options))
+    return restarted if restarted.is_dir() else home
+
+
+def choose_folder(root: Path, job: Job) -> Path:
     """Return the folder that the spec used before, or else the first free one of `name`, `name-2`, …"""
     name = "-".join(filter(None, (job.path.stem, job.name)))
     spec = job.path.resolve()
@@ -220,6 +216,7 @@ class CheckFolder:
         `inputs` is the hash of the user's sources and settings.
         """
         self.path = path
+        self._directory = Path(options.checkpoint)
         self._resume = options.resume
         self._hash_system = functools.cache(hash_system)
         self._work = work = SavedWork(path, with_results=options.resume)
@@ -557,7 +554,7 @@ class CheckFolder:
         if self._resume and self._is_new:
             notes.append("there was no checkpoint")
         if is_resumable and self._work.has_progress():
-            where = shlex.quote(str(self.path.parent))
+            where = shlex.quote(str(self._directory))
             notes.append(f"to resume: dsmc check … --checkpoint {where} --resume")
         return replace(report, notes=tuple(dict.fromkeys((*report.notes, *notes))))
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from dsmc.base.frozen import Node
 from dsmc.checker.options import Options
@@ -22,6 +22,14 @@ _TOKEN = re.compile(r'#.*|("[^"\n]*"|\w+|\S|\n)')
 
 def identify_inputs(job: Job, options: Options) -> str:
     """Return a hash of the user's sources, of what the model and the flags set, and of the selection."""
+    return prepare_identifier(job, options)(())
+
+
+def prepare_identifier(job: Job, options: Options) -> Callable[[Iterable[tuple[str, str]]], str]:
+    """Return a function that quickly gives `identify_inputs` for the job with further constants.
+
+    Each of those is a name and the text of its value.
+    """
     sources = ["".join(_cut_models(parsed)) for parsed in list_own_files(job)]
     constants = [(name.text, _quote(value)) for name, value in job.instance.constants]
     given = {
@@ -31,7 +39,11 @@ def identify_inputs(job: Job, options: Options) -> str:
         "properties": sorted(set(options.properties)),
         "all": options.to_the_end,
     }
-    return hash_text(json.dumps(given))
+
+    def identify(further: Iterable[tuple[str, str]]) -> str:
+        return hash_text(json.dumps(given | {"constants": sorted([*constants, *further])}))
+
+    return identify
 
 
 def list_own_files(job: Job) -> list[Parsed]:

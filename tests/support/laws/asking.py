@@ -84,6 +84,13 @@ def _count_states(subject):
     return subject.report.statistics.states
 
 
+def save_checkpoint(subject, _rng):
+    with tempfile.TemporaryDirectory(dir=subject.folder) as folder:
+        options = replace(ORDINARY, checkpoint=folder)
+        report = check(strip_model(subject.job), options, on_smaller=None)
+    yield from _confirm_report(subject, report, "with a checkpoint")
+
+
 def resume_checkpoint(subject, rng):
     """The first search stops at some point before the ordinary one would end."""
     states = subject.ordinary_report.statistics.states
@@ -162,6 +169,12 @@ LAWS = (
         "Checking groups of properties on the side changes no verdict.",
         force_side_checks,
         rate=0.04,
+    ),
+    Law(
+        "checkpoint",
+        "Saving checkpoints changes no verdict.",
+        save_checkpoint,
+        rate=0.02,
     ),
     Law(
         "resume",
