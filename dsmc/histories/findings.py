@@ -64,10 +64,15 @@ def strongest(findings: Iterable[Finding], weaker: Weaker) -> tuple[str, ...]:
 
 
 def refuted_next(findings: Iterable[Finding], weaker: Weaker) -> Finding | None:
-    """The weakest that is violated."""
+    """The weakest that is violated, among those that one sentence explains if there are any."""
     broken = [f for f in findings if isinstance(f.verdict, Violated) and not f.by]
+    broken = list(filter(_has_sentence, broken)) or broken
     lowest = [f for f in broken if not any(o.guarantee in weaker(f.guarantee) for o in broken)]
     return lowest[0] if lowest else None
+
+
+def _has_sentence(finding: Finding) -> bool:
+    return isinstance(finding.verdict, Violated) and bool(finding.verdict.explanation.sentence)
 
 
 def undecided(findings: Iterable[Finding]) -> tuple[str, ...]:

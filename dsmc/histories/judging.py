@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -41,6 +41,7 @@ from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.model import Operations, Status, Transactions
 from dsmc.histories.naming.recorded import explain_operations, explain_transactions
 from dsmc.histories.objects import Specification
+from dsmc.histories.recording_hints import advise_on_operations, advise_on_transactions
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 
 _OPTIONS = _OBJECT, _INITIAL, _KEYED = "--object", "--initial", "--keyed"
@@ -73,6 +74,10 @@ def decide(history: Transactions, level: str, budget: float | None = 60.0) -> Ve
     # The workload's name makes `causal` mean the isolation level.
     (finding,) = Recorded(path, object="rw_register", record=record).judged(level, budget)
     return finding.verdict
+
+
+def _add_sentences(verdict: Violated, sentences: Iterable[str]) -> Violated:
+    return replace(verdict, sentences=(*verdict.sentences, *sentences))
 
 
 def _refuse_vain(message: str, options: Sequence[str]) -> None:
@@ -200,11 +205,16 @@ class Recorded:
             return finding
         if self.are_asked(word):
             verdict = explain_transactions(self.transactions, verdict)
+            if isinstance(self._record, Calls):  # the formats of other checkers have no `info`
+                verdict = _add_sentences(
+                    verdict, advise_on_transactions(self.transactions, verdict)
+                )
             suggest = partial(suggest_for_transactions, self.transactions)
             return Finding(name, self._add_initial_hint(verdict, suggest))
         spec = self._spec if isinstance(check.named(name), check.Guarantee) else None
         budget = Budget(min(_KEYS_SECONDS, (seconds or inf) / 3))
         verdict = explain_operations(self.operations, name, spec, verdict, budget)
+        verdict = _add_sentences(verdict, advise_on_operations(self.operations, verdict))
         if spec is not None:
             suggest = partial(suggest_for_operations, self.operations, spec)
             verdict = self._add_initial_hint(verdict, suggest)
@@ -215,7 +225,7 @@ class Recorded:
     ) -> Violated:
         if self._initial is None:
             with suppress(*LIMITS):  # a hint must not cost the verdict
-                return replace(verdict, sentences=(*verdict.sentences, *suggest()))
+                return _add_sentences(verdict, suggest())
         return verdict
 
     def _is_trivially_linearizable(self, word: str) -> bool:

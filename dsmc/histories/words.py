@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from decimal import Decimal
@@ -40,9 +40,29 @@ def use_spec_notation() -> Iterator[None]:
 
 
 def value(one: Any) -> str:
-    """A value as a client would write it; of a long text the end, where what is new stands."""
+    """A value as a client would write it; of a long text the end, where what is new stands.
+
+    A long set keeps both ends, which show the range of its elements.
+    """
     text = _value(one)
-    return text if len(text) <= _LONGEST else f"…{text[1 - _LONGEST :]}"
+    if len(text) <= _LONGEST:
+        return text
+    if isinstance(one, frozenset):
+        start, _, _ = text[: _LONGEST // 2].rpartition(" ")
+        _, _, end = text[-_LONGEST // 2 :].partition(" ")
+        if start and end:
+            return f"{start} … {end}"
+    return f"…{text[1 - _LONGEST :]}"
+
+
+def sort_values(values: Iterable[Any]) -> list[Any]:
+    """Return the numbers in ascending order, and then the other values in the order of their texts."""
+    numbers = []
+    others = []
+    for one in values:
+        is_number = isinstance(one, int | float | Fraction) and not isinstance(one, bool)
+        (numbers if is_number else others).append(one)
+    return [*sorted(numbers), *sorted(others, key=_value)]
 
 
 def _value(one: Any) -> str:
@@ -57,7 +77,7 @@ def _value(one: Any) -> str:
         case tuple():
             return f"[{separator.join(map(_value, one))}]"
         case frozenset():
-            return f"{{{separator.join(sorted(map(_value, one)))}}}"
+            return f"{{{separator.join(map(_value, sort_values(one)))}}}"
         case dict():
             return f"{{{', '.join(f'{_value(k)} {_value(v)}' for k, v in one.items())}}}"
         case Fraction():

@@ -27,6 +27,7 @@ _STALE_REPLICA = (
     "A history cannot tell this from writes that are applied in order and a session that moves to a"
     " lagging replica."
 )
+_NO_ORDER = "No order of the writes explains the reads."
 _Lane = tuple[int, ...]
 
 
@@ -37,6 +38,8 @@ class _Edge(NamedTuple):
     after: int
     kind: str
     because: str
+    #: The read that shows this order, if the order does not follow from the writes alone.
+    read: int | None = None
 
 
 def read_your_writes(
@@ -97,8 +100,9 @@ def _check_sessions(
     """
     write_order = Relation(len(seen.operations))
     _add_edges(seen, write_order, _list_overwrites(seen))
-    if is_timed and (cycle := _add_edges(seen, write_order, _list_real_time_order(seen))):
-        return _report(seen, anomaly, "No order of the writes explains the reads.", cycle)
+    timed_edges = list(_list_real_time_order(seen)) if is_timed else []
+    if cycle := _add_edges(seen, write_order, timed_edges):
+        return _report(seen, anomaly, _NO_ORDER, cycle, timed_edges)
 
     for lane in seen.lanes:
         budget.spend()
@@ -106,7 +110,7 @@ def _check_sessions(
         if edges and (cycle := _add_edges(seen, write_order.copy(), edges)):
             session = words.value(seen.operations[lane[0]].session)
             summary = f"No order of the writes explains the reads of session {session}."
-            return _report(seen, anomaly, summary, cycle)
+            return _report(seen, anomaly, summary, cycle, [*timed_edges, *edges])
     return Holds()
 
 
@@ -132,7 +136,7 @@ def _list_real_time_order(seen: Seen) -> Iterator[_Edge]:
             yield _Edge(first, second, "real time", "it ended before the other began")
         elif (source := seen.source.get(first)) is not None:
             because = f"{_name(seen, first)} saw it before the other began"
-            yield _Edge(source, second, "real time", because)
+            yield _Edge(source, second, "real time", because, first)
 
 
 def _list_own_writes(seen: Seen, lane: _Lane) -> Iterator[_Edge]:
@@ -160,7 +164,7 @@ def _require_visible(seen: Seen, write: int, read: int, kind: str, verb: str) ->
     source = seen.source[read]
     if source != write:
         because = f"the session {verb} {_name(seen, write)} before it invoked {_name(seen, read)}"
-        yield _Edge(write, read if source is None else source, kind, because)
+        yield _Edge(write, read if source is None else source, kind, because, read)
 
 
 # ---------------------------------------------------------------- how writes propagate
@@ -172,7 +176,7 @@ def _check_dependencies(
     """Check that replicas which apply each write after its dependencies explain all reads."""
     dependencies = Relation(len(seen.operations))
     if cycle := _add_edges(seen, dependencies, list_edges(seen)):
-        return _report(seen, anomaly, "No order of the writes explains the reads.", cycle)
+        return _report(seen, anomaly, _NO_ORDER, cycle, list_edges(seen))
     views = [view for lane in seen.lanes for view in _split_views(seen, lane) if len(view) > 1]
     verdict = check_views(seen, dependencies, views, budget, anomaly)
     if isinstance(verdict, Violated):
@@ -216,7 +220,7 @@ def _list_read_dependencies(seen: Seen) -> Iterator[_Edge]:
             if seen.is_write(number):
                 for source, read in first_reads.items():
                     because = f"{_name(seen, read)} saw it before its session wrote"
-                    yield _Edge(source, number, "wfr", f"{because} {_name(seen, number)}")
+                    yield _Edge(source, number, "wfr", f"{because} {_name(seen, number)}", read)
             elif (observed := seen.source.get(number)) is not None:
                 first_reads.setdefault(observed, number)
 
@@ -247,7 +251,10 @@ def _name(seen: Seen, number: int) -> str:
     return words.named(seen.operations[number])
 
 
-def _report(seen: Seen, anomaly: str, summary: str, cycle: tuple[Reason, ...]) -> Violated:
+def _report(
+    seen: Seen, anomaly: str, summary: str, cycle: tuple[Reason, ...], edges: Iterable[_Edge]
+) -> Violated:
+    """Explain a cycle. It cites the reads behind its `edges` too, since one of them is at fault."""
     names: dict[object, str] = {one.id: words.named(one) for one in seen.operations}
     steps = [
         f"{names[r.before]} comes before {names[r.after]}, because {r.because}." for r in cycle
@@ -256,4 +263,14 @@ def _report(seen: Seen, anomaly: str, summary: str, cycle: tuple[Reason, ...]) -
     if cycle[0].before != cycle[-1].after:
         end = f"But {names[cycle[-1].after]} returned the initial value."
     involved = dict.fromkeys(number for r in cycle for number in (r.before, r.after))
+    involved |= dict.fromkeys(_list_reads_behind(seen, cycle, edges))
     return Violated(anomaly, (summary, *steps, end), cycle, tuple(involved))
+
+
+def _list_reads_behind(
+    seen: Seen, cycle: tuple[Reason, ...], edges: Iterable[_Edge]
+) -> Iterator[int]:
+    explanations = {reason.because for reason in cycle}
+    for edge in edges:
+        if edge.read is not None and edge.because in explanations:
+            yield seen.operations[edge.read].id

@@ -116,7 +116,7 @@ def no_lost_adds(history: Operations) -> Verdict:
         for o in adds
         if o.arg not in found and o.returned is not None and o.returned < last.invoked
     ]
-    strange = sorted(found - {o.arg for o in adds if o.invoked <= last.deadline}, key=repr)
+    strange = words.sort_values(found - {o.arg for o in adds if o.invoked <= last.deadline})
     if lost:
         names = ", ".join(words.value(o.arg) for o in lost)
         says = f"{_last(last)} lacks acknowledged elements: {names}."
