@@ -82,6 +82,10 @@ def _list_entries(body: Drawing, story: Story) -> Iterator[_Entry]:
         if kind in kinds:
             yield _Entry(kind, [Box(_SAMPLE - 7, -7, 7, 14, fill, outline)])
 
+    if story.has_marked_order:
+        # A replay shows only that another order avoids the violation. The design may have to tolerate both.
+        yield _Entry("a marked order may be harmless", ())
+
 
 def _dot(colour: str) -> list[Shape]:
     return [Circle(_SAMPLE - 6, 0, 6, colour)]

@@ -244,6 +244,8 @@ class Story(Frozen):
     has_chain: bool
     #: What is left out, and the values of constants.
     notes: tuple[str, ...] = ()
+    #: Whether it marks a race or a message that is missing.
+    has_marked_order: bool = False
 
     @property
     def has_nodes(self) -> bool:

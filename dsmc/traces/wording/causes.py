@@ -102,10 +102,12 @@ def list_all_claims(trace: TraceData) -> list[str]:
 def label_claim(trace: TraceData, claim: str) -> str:
     """Return a claim after the word that says what it is.
 
-    A race is no cause, since the design may have to tolerate both orders. Nor is the point of no
-    return, which is often only the last chance to hide earlier damage.
+    A race or a missing message is no cause, since the design may have to tolerate both orders. Nor is
+    the point of no return, which is often only the last chance to hide earlier damage.
     """
     for finding in trace.findings:
+        if isinstance(finding, Missed) and claim == write_sentence(trace, finding):
+            return Phrase("order: ", claim)
         if isinstance(finding, Race) and claim == write_sentence(trace, finding):
             return claim  # it begins with `race on`
         if isinstance(finding, Unfinished) and claim == write_sentence(trace, finding):
