@@ -15,7 +15,7 @@ from dsmc.checker.coverage.annotate import as_data as coverage_data
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.expectations import list_unmentioned
-from dsmc.checker.options import Explosion, Growth, SmallerInstance
+from dsmc.checker.options import Explosion, Growth, SmallerInstance, SmallerModel
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Engine, Verdict
@@ -91,7 +91,12 @@ def _explosion(found: Explosion) -> dict[str, Any]:
         "steps": found.steps,
         "faults": dict(found.faults),
         "advice": list(found.advice),
+        "model": found.model and _model(found.model),
     }
+
+
+def _model(model: SmallerModel) -> dict[str, Any]:
+    return {"text": "\n".join(model.lines), "leaves_out": list(model.omissions)}
 
 
 def _smaller(instance: SmallerInstance) -> dict[str, Any]:

@@ -147,7 +147,8 @@ def test_unknown_says_what_was_verified_and_what_to_try(spec):
         f"within {report.statistics.complete_depth - 1} steps",
     )
     assert report.explosion.values[0][0] == "A.n"
-    assert report.explosion.advice[1].endswith("one value at a time: -D A=3")
+    assert "  const A = 3" in report.explosion.model.lines
+    assert report.explosion.model.omissions == ("that need more than 3 nodes of A",)
     assert report.explosion.advice[0].startswith("make A symmetric: `A.1` is named")
 
 

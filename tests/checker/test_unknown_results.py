@@ -81,18 +81,18 @@ def test_there_is_one_hint_of_each_kind(advise):
 
 def test_the_hints_follow_what_took_the_time(advise):
     stop = time_limit(60)
-    assert "--no-hunt" in advise(stop, other="invariant")[0]
     assert "--engine symbolic" in advise(stop, "symbolic", other="initial")[0]
     assert "--engine symbolic" not in advise(stop, "symbolic")[0]
     assert "dsmc prove" in advise(stop, other="random")[-1]
 
 
-def test_no_proof_is_advised_for_never_stuck(spec):
+def test_no_command_is_advised_for_never_stuck(spec):
     text = COUNTERS.splitlines()[0] + "\nnever stuck full { A.1.n == 9 }"
     report = check(*load(spec(text)), Options(limits=Limits(5)))
     random_runs = LogEntry("random", "", "", 30.0, None)
     hints = list_next_steps(replace(report, attempts=(random_runs,)), Options())
-    assert "dsmc simulate" in hints[-1]
+    assert hints
+    assert not any("dsmc " in hint for hint in hints)
 
 
 def test_fingerprints_are_advised_only_where_they_would_change_something(advise):

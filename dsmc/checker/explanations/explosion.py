@@ -10,6 +10,7 @@ from dsmc.backends.python.wide import build_machine
 from dsmc.base.aliases import forward
 from dsmc.base.limits import LimitReached
 from dsmc.checker.explanations.advice.next_steps import is_symbolic, list_next_steps
+from dsmc.checker.explanations.smaller.model import write_smaller_model
 from dsmc.checker.explanations.state_parts import StatePart, count_values
 from dsmc.checker.options import Explosion, Options, Report
 from dsmc.checker.review.walks import walk_by_action
@@ -59,12 +60,14 @@ def explain_explosion(report: Report, options: Options = Options()) -> Explosion
     faults = {
         growth.fault: round(growth.factor, 1) for growth in reversed(report.growth) if growth.fault
     }
+    model = write_smaller_model(report, options)
     return Explosion(
         sample=len(sample),
         values=tuple((part.label, part.values) for part in parts),
         steps=0,
         faults=tuple(reversed(faults.items())),
-        advice=list_next_steps(report, options, parts),
+        advice=list_next_steps(report, options, parts, has_model=model is not None),
+        model=model,
     )
 
 

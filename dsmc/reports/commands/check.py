@@ -22,6 +22,7 @@ from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.details.configuration import Configuration, read_configuration
 from dsmc.checker.expectations import is_ruled_out, list_undecided_parts, list_unmentioned
 from dsmc.checker.inputs.unused import describe_unused
+from dsmc.checker.options import SmallerModel
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
 from dsmc.engine.stop import Cause
@@ -69,6 +70,7 @@ _STRENGTHEN = (
 )
 _SKIPPED_RANGE_ERRORS = "did not look for later range errors; `--property no_range_error` does"
 _ALL_DECIDED = "all properties are decided"
+_NOTHING_LEFT = "this search could decide nothing more"
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
 #: The text names this many of the activities that took the time. JSON has all.
@@ -255,12 +257,22 @@ def _explosion(report: Report) -> list[str]:
         f"distinct values in {found.sample:,} sampled states": [
             f"{count:>6,}  {label}" for label, count in found.values
         ],
-        "to try next": list(found.advice),
+        "to try next": [*_describe_model(found.model), *found.advice],
     }
     notes = [""]
     for head, lines in sections.items():
         notes += [f"{head}:", *(f"  {line}" for line in lines)] if lines else []
     return notes
+
+
+def _describe_model(model: SmallerModel | None) -> list[str]:
+    if model is None:
+        return []
+    return [
+        "for CI, paste this model of the largest instance that was decided:",
+        *(f"  {line}" for line in model.lines),
+        *(f"  it leaves out the runs {omission}" for omission in model.omissions),
+    ]
 
 
 def is_counterexample(job: Job, result: Result) -> bool:
@@ -701,7 +713,8 @@ def _covered(report: Report) -> str:
     if statistics.complete:
         how = "cached" if cached else f"in {seconds}"
         return f"{counts}, depth {statistics.depth}; exhaustive, {how}"
-    why = statistics.stopped or _ALL_DECIDED
+    is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
+    why = statistics.stopped or (_NOTHING_LEFT if is_unknown else _ALL_DECIDED)
     if not statistics.states and statistics.stopped and any(r.steps for r in report.results):
         return f"stopped: {why}"  # the search that found the runs left no counts
     # The bound of each property counts steps, not levels, and may come from another search.

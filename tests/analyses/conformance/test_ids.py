@@ -277,7 +277,8 @@ def test_a_thread_works_for_one_id_at_a_time(check):
 def test_what_ids_share_through_components(code, reason):
     job = load_text(OUTBOX.replace("jobs.publish(o)", code))
     of = next(list_id_types(job))
-    sharing = Sharing(*finding._lower_footprints(job, of, complete=False))
+    lowered = finding._lower_footprints(job, of, complete=False)
+    sharing = Sharing(lowered.system, lowered.id_type)
     with pytest.raises(SharingError, match=reason) if reason else nullcontext():
         sharing.prove_independence()
 

@@ -35,24 +35,28 @@ _LARGE_SHARE = 1 / 3
 _LEAST_GAIN = 1.2
 #: The gain of a symmetry of more names is not worth stating.
 _MOST_NAMES = 8
+#: Some bugs of real designs show only after tens of thousands of random runs.
+_ADVISED_RUNS = 100_000
 
 
 def list_next_steps(
-    report: Report, options: Options, parts: Sequence[StatePart] = ()
+    report: Report, options: Options, parts: Sequence[StatePart] = (), *, has_model: bool = False
 ) -> tuple[str, ...]:
     """Return a few hints on what to try after a limit has left a property unknown.
 
     There are three kinds: check the same instance more cheaply, make it smaller, or use another command. The
     first kind leads, because a smaller instance may lack the bug. Before all of them comes a line that keeps
-    messages from piling up. `parts` are the parts of the state that vary most.
+    messages from piling up. `parts` are the parts of the state that vary most. If the report
+    `has_model` for a decided instance, it needs no guesses on how to find one.
     """
     repeats: list[str] = []
     durations: list[str] = []
-    constants = report.unmeasured
+    constants = () if has_model else report.unmeasured
     with suppress(LimitReached, MemoryError):
         timeouts = list(advise_on_timeouts(report))
         repeats += [*timeouts, *advise_on_links(report, parts)]
-        durations += advise_on_durations(report.job)
+        if not has_model:
+            durations += advise_on_durations(report.job)
         if timeouts:  # the requests pile up with the number of calls, whatever their contents
             bounds = find_bounds(report.job)
             constants = tuple(name for name in constants if name in bounds)
@@ -67,15 +71,16 @@ def list_next_steps(
     lowering = _advise_lowering(report, constants)
     # Only an explicit search takes a step for each tick.
     smaller_instance = [*lowering, *durations] if is_symbolic(report) else [*durations, *lowering]
-    if not lowering:
+    if not (lowering or has_model):
         smaller_instance.append(_advise_starting_small(report))
     return _choose_hints([same_instance, smaller_instance, list(_advise_on_commands(report))])
 
 
 def _advise_starting_small(report: Report) -> str:
     """Return how to get a smaller instance if no single value is known to help."""
-    if decided := next((instance for instance in report.smaller if instance.is_decided), None):
-        return f"start from a decided instance, and raise one value at a time: {decided.flags}"
+    if violations := report.list_smaller_violations():
+        _, instance = violations[0]
+        return f"fix the counterexample of the smaller instance first: {instance.flags}"
     remedy = "fewer operations" if is_symbolic(report) else "smaller ranges"
     return f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
 
@@ -96,8 +101,6 @@ def _advise_on_options(report: Report, options: Options) -> Iterator[str]:
     if report.statistics.cause is not Cause.TIME_LIMIT:
         return
 
-    if _took_long(report, _is_failed_proof):
-        yield "an unfinished proof took much of the time: raise --max-time, or skip it with --no-hunt"
     if is_symbolic(report) and _took_long(report, _is_explicit_search):
         yield "give all the time to the engine that got further: --engine symbolic"
 
@@ -106,10 +109,6 @@ def _took_long(report: Report, is_selected: Callable[[LogEntry], bool]) -> bool:
     """Return whether some of the attempts took a large share of the time of all."""
     selected = sum(entry.seconds for entry in report.attempts if is_selected(entry))
     return selected > _LARGE_SHARE * sum(entry.seconds for entry in report.attempts)
-
-
-def _is_failed_proof(entry: LogEntry) -> bool:
-    return entry.reason == "invariant" and not entry.decided
 
 
 def _is_explicit_search(entry: LogEntry) -> bool:
@@ -134,19 +133,19 @@ def _advise_on_commands(report: Report) -> Iterator[str]:
     system = report.system
     unknown = _list_unknown(report)
     declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
-    if all(isinstance(p, y.APART) for p in declared):
-        return  # only laws, scenarios and temporal properties are left
+    if all(isinstance(p, y.APART) or y.is_never_stuck(p) for p in declared):
+        return  # neither command checks laws, scenarios, temporal properties or stuck states
     if measure_longest_wait(system) > NARROW:
         return  # proofs and random runs take single ticks
 
     tried = {entry.reason for entry in report.attempts}
     seems_correct = "random" in tried and not report.list_smaller_violations()
     may_be_proved = not ("invariant" in tried or system.observers or list_wide_choices(system))
-    has_provable = not all(isinstance(p, y.APART) or y.is_never_stuck(p) for p in declared)
-    if seems_correct and may_be_proved and has_provable:
+    if seems_correct and may_be_proved:
         yield f"try a proof without a search: dsmc prove {_format_job(report.job)}"
     else:
-        yield f"look for bugs only: dsmc simulate {_format_job(report.job)} --scheduler swarm"
+        flags = f"--scheduler swarm --runs {_ADVISED_RUNS}"
+        yield f"look for bugs only: dsmc simulate {_format_job(report.job)} {flags}"
 
 
 def _list_unknown(report: Report) -> list[y.Property]:
@@ -156,8 +155,8 @@ def _list_unknown(report: Report) -> list[y.Property]:
 def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
     """Yield a hint for each role or type whose members the spec treats unequally, which prevents symmetry.
 
-    It names the first place that does so. There is none if a standard component also does, since the user
-    cannot change that.
+    There is a hint only if a single line does so, since editing one of several would gain nothing. There
+    is none if a standard component also does, since the user cannot change that.
     """
     standard = {instance.name for instance in unchosen(job).instances if instance.is_standard}
 
@@ -182,6 +181,9 @@ def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
     ]
     first_by_type = {reason.type.name: reason for reason in reversed(fixable)}
     for name, reason in first_by_type.items():
+        places = {(r.span.source.name, r.span.line) for r in fixable if r.type.name == name}
+        if len(places) > 1:
+            continue
         line = f" (line {reason.span.line})" if reason.span.source.name else ""
         size = reason.type.size
         gain = (

@@ -46,9 +46,15 @@ def explain_refusals(report: Report) -> list[str]:
 
 
 def advise_on_refusals(report: Report) -> Iterator[str]:
-    """Yield the edits that would allow a reduction, and keep the nodes and constants as they are."""
+    """Yield the edits that would allow a reduction, and keep the nodes and constants as they are.
+
+    An edit is advised only if it removes every known obstacle to its reduction.
+    """
+    obstacles = list_declined(report)
     for declined in _rank_refusals(report):
-        if declined.remedy not in (*_OTHER_CHECKS, Remedy.NONE):
+        remedies = {other.remedy for other in obstacles if other.switch == declined.switch}
+        is_last_obstacle = remedies == {declined.remedy}
+        if is_last_obstacle and declined.remedy not in (*_OTHER_CHECKS, Remedy.NONE):
             place = f", see {declined.file}:{declined.line}" if declined.file else ""
             yield f"to reduce by {SWITCHES[declined.switch].title}{place}: {declined.remedy.value}"
 

@@ -1,0 +1,93 @@
+"""An unknown result gives a model to paste, and only advice that can work."""
+
+import json
+import re
+import textwrap
+
+import pytest
+
+from dsmc.checker.api import compile_job, load
+from dsmc.checker.explanations.advice.next_steps import advise_on_symmetry
+
+#: It has 5 ** DIGITS states, and only the last of them violates `deep`.
+DIGITS = """spec digits
+const DIGITS: 1..9 = 5
+var digits: map<1..DIGITS, 0..4>
+action raise(d in 1..DIGITS) when digits[d] < 4 { digits[d] += 1 }
+invariant deep { sum(digits[d] for d in 1..DIGITS) < 20 }
+"""
+PINGS = """spec pings
+message Ping(n: 0..3)
+role Peer[2] {
+  var sent: 0..3 = 0
+  var highest: 0..3 = 0
+  action ping when sent < 3 { sent += 1; broadcast Ping(sent) to others }
+  on Ping(n) { highest := max(highest, n) }
+}
+invariant honest { Peer.1.highest <= Peer.2.sent }
+"""
+LIMIT = ("--max-states", "1000", "--engine", "python", "--no-cache")
+
+
+def find_model(output):
+    return textwrap.dedent(re.search(r"(?ms)^ +model .*?^ +}$", output)[0])
+
+
+def test_the_printed_model_passes_a_strict_test(run_dsmc, spec):
+    output = run_dsmc("check", spec(DIGITS), *LIMIT).stdout
+    model = find_model(output)
+    assert model == "model ci {\n  const DIGITS = 4\n  expect all hold\n}"
+    assert "it leaves out the runs that need DIGITS above 4" in output
+    assert "the gain was not measured" not in output
+    assert run_dsmc("test", spec(DIGITS + model), "--strict").exit_code == 0
+
+
+def test_the_model_stands_beside_the_requested_one(run_dsmc, tmp_path):
+    (tmp_path / "pings.dsm").write_text(PINGS)
+    models = tmp_path / "models.dsm"
+    requested = """model full of "pings.dsm" {
+      faults { lose at most 2; duplicate at most 2 }
+      explore while Peer.1.sent <= 3
+    }
+    model full_ci of "pings.dsm" {}
+    """
+    models.write_text(requested)
+    output = run_dsmc("check", str(models), "-m", "full", *LIMIT).stdout
+    model = find_model(output)
+    assert model.startswith('model full_ci_smaller of "pings.dsm" {\n  faults {')
+    assert "explore while Peer.1.sent <= 3" in model
+    assert "it leaves out the runs that need all the faults of `" in output
+
+    models.write_text(requested + model)
+    assert run_dsmc("test", str(models), "-m", "full_ci_smaller").exit_code == 0
+
+
+def test_a_violated_property_is_not_expected_in_the_smaller_instance(run_dsmc, spec):
+    text = DIGITS + "invariant shallow { DIGITS < 5 }\n"
+    (report,) = json.loads(run_dsmc("check", spec(text), *LIMIT, "--json").stdout)
+    assert report["explosion"]["model"] == {
+        "text": "model ci {\n  const DIGITS = 4\n  expect deep holds\n}",
+        "leaves_out": ["that need DIGITS above 4"],
+    }
+
+
+def test_no_model_hides_a_counterexample_of_a_smaller_instance(run_dsmc, spec):
+    text = DIGITS.replace("< 20", "< 4 * DIGITS or DIGITS == 1")
+    output = run_dsmc("check", spec(text), *LIMIT, "--no-hunt").stdout
+    assert "model ci" not in output
+
+
+def test_simulation_is_advised_with_many_runs_and_not_for_stuck_states(run_dsmc, spec):
+    assert "--scheduler swarm --runs 100000" in run_dsmc("check", spec(DIGITS), *LIMIT).stdout
+
+    stuck = DIGITS.replace("invariant deep", "never stuck deep").replace("< 20", ">= 0")
+    output = run_dsmc("check", spec(stuck.replace(">= 0", "== 4 * DIGITS")), *LIMIT).stdout
+    assert "to try next" in output
+    assert "dsmc simulate" not in output
+
+
+@pytest.mark.parametrize(("named", "is_advised"), [(1, True), (2, False)])
+def test_symmetry_is_advised_only_for_its_last_obstacle(spec, named, is_advised):
+    lines = [f"invariant calm_{n} {{ not Peer.{n}.busy }}" for n in range(1, named + 1)]
+    (job,) = load(spec("\n".join(["role Peer[3] { var busy: bool = false }", *lines])))
+    assert bool(list(advise_on_symmetry(job, compile_job(job)))) == is_advised
