@@ -58,6 +58,8 @@ class World:
         self.old = old or {}
         self.observe = observe
         self.depth = 0
+        #: If not None, the results of the calls so far. The state must then stay as it is.
+        self.results: dict[tuple[str, tuple[Value, ...]], Value] | None = None
 
 
 NOTHING = World()
@@ -153,15 +155,23 @@ def field(value: Value, case: int, index: int) -> Value:
 
 def _call(function: str, args: list[Value], world: World) -> Value:
     spend()
+    if world.results and (function, tuple(args)) in world.results:
+        return world.results[function, tuple(args)]
     definition = world.functions[function]
     if world.depth >= MAX_DEPTH:
+        world.results = (
+            None  # or the results of the inner calls would let this one succeed next time
+        )
         raise CallDepthError(f"calls nested deeper than {MAX_DEPTH}")
     world.depth += 1
     try:
         names = {name: arg for (name, _), arg in zip(definition.parameters, args, strict=True)}
-        return _value(definition.body, world, names)
+        result = _value(definition.body, world, names)
     finally:
         world.depth -= 1
+    if world.results is not None:
+        world.results[function, tuple(args)] = result
+    return result
 
 
 # ---------------------------------------------------------------- folds

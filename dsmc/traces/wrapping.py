@@ -9,8 +9,10 @@ import click
 
 #: No line of a counterexample is longer, even where no terminal limits the width.
 LONGEST_LINE = 160
-#: A word with the spaces before it. Short quoted code, a short bracket and `1 → 2` count as one word.
-_WORD = re.compile(r" *(?:`[^`]{1,30}`|\[[^][\x1b]{1,20}\]| → |[^ ])+")
+#: Text that is never split. Short quoted code and a short bracket may have spaces in them.
+_UNBROKEN = r"(?:`[^`]{1,30}`|\[[^][\x1b]{1,20}\]|[^ ])+"
+#: A word with the spaces before it. `1 → 2` counts as one word, but a longer chain does not.
+_WORD = re.compile(f" *{_UNBROKEN}(?: → {_UNBROKEN})?")
 #: A comma or semicolon after a word, unless the next bracket is a closing one.
 _CLAUSE_END = re.compile(r"[;,](?= |$)(?![^([{]*[)\]}])")
 _HANG = 2
@@ -29,12 +31,12 @@ def _wrap_line(line: str, width: int) -> Iterator[str]:
     indent = " " * (max((gap.end() for gap in gaps), default=0) + _HANG)
     piece = ""
     for word in _WORD.findall(line):
-        if piece and len(click.unstyle(piece + word)) > width:
+        # After a break at a clause, the rest of that line may still leave no room for the word.
+        while piece.strip() and len(click.unstyle(piece + word)) > width:
             end = _find_break(piece, width)
             yield piece[:end]
-            piece = indent + (piece[end:] + word).lstrip()
-        else:
-            piece += word
+            piece = indent + piece[end:].lstrip()
+        piece += word.lstrip() if piece == indent else word
     yield piece
 
 

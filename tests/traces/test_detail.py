@@ -176,6 +176,15 @@ def test_a_long_line_hangs_below_its_last_column():
     assert wrap_lines(clauses, 28) == "it skips the write,\n  because LOG is false"
 
 
+def test_no_wrapped_line_is_too_long():
+    chain = "total: " + " → ".join(map(str, range(60)))
+    after_comma = "one two three four five, six seven " + "x" * 28
+    for line in (chain, after_comma):
+        wrapped = wrap_lines(line, 34)
+        assert wrapped.split() == line.split()
+        assert max(map(len, wrapped.splitlines())) <= 34
+
+
 def test_colours_take_no_room_and_no_word_is_split():
     line = f"  p  {click.style('violated', fg='red')} in 4 steps\n"
     assert wrap_lines(line, 24) == line

@@ -1,9 +1,11 @@
 """A report shows the facts that bear on a violation, and claims nothing that it has not tested."""
 
 import re
+from unittest.mock import Mock
 
 import pytest
 
+from dsmc.ir import evaluate
 from dsmc.traces.page.names import name_shared_budget
 from dsmc.traces.wrapping import LONGEST_LINE
 from tests.support.explanations import draw, explain, list_differences
@@ -126,15 +128,42 @@ def test_a_race_is_no_cause(report):
         ("n := 1; n := 0", "n: 0 → 1 → 0"),
         ("n := 1; n := 2", "n: 0 → 1 → 2"),
         ("for _ in 1..3 { n += 1 }", "n: 0 → 1 → 2 → 3"),
+        ("for i in 1..6 { n := i mod 4 }", "n: 0 → 2"),
+        ("for i in 1..8 { n := i mod 4 }", "n: 0 → 1 → … → 3 → 0"),
         ("n := 2; n := 2", "n: 0 → 2"),
     ],
 )
-def test_a_step_shows_each_value_of_a_variable(code, line):
+def test_a_step_shows_the_values_of_a_variable_if_they_are_few(code, line):
     _, trace = explain(f"""role A {{ var n: 0..3 = 0
   var done: bool = false
   on start {{ {code}; done := true }} }}
 invariant p {{ not A.done }}""")
     assert f" {line}\n" in trace.render()
+
+
+@pytest.mark.parametrize(
+    ("result", "body"),
+    [
+        ("0..2000", "if n == 0 then 0 else f(n - 1) + 1"),
+        ("0..2000", "if n == 0 then 0 else (f(n - 1) + n) mod 1001"),
+        ("bool", "n == 0 or (f(n - 1) and n div 7 < 999)"),
+    ],
+    ids=["sum", "remainder", "condition"],
+)
+def test_explaining_nested_calls_takes_linear_work(monkeypatch, result, body):
+    calls = Mock(side_effect=evaluate._call)
+    monkeypatch.setattr(evaluate, "_call", calls)
+
+    def count_calls(depth):
+        calls.reset_mock()
+        explain(f"""fun f(n: 0..2000): {result} = {body}
+var x: 0..2000 = {depth}
+var y: option<{result}> = none
+action a when y == none {{ y := some(f(x)); x := 0 }}
+invariant p {{ y == none }}""")
+        return calls.call_count
+
+    assert count_calls(60) < 2.5 * count_calls(30)
 
 
 def test_an_entry_shows_its_last_value_before_its_whole_map_is_assigned():

@@ -2,6 +2,9 @@
 
 Example: `redo := some(entry); apply()` leaves `redo` empty if `apply` clears it. A comparison of states shows
 no change, although the second write may be the bug.
+
+A loop may assign hundreds of values. Of those, only the net change is shown. If there is none, the first and
+the last value show that the step has undone its own writes.
 """
 
 from __future__ import annotations
@@ -17,6 +20,9 @@ from dsmc.traces.record.accesses import Access, Location, Values
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.data import AnyTrace, RepeatedWrite
 from dsmc.traces.record.locations import describe_location
+
+#: With more values between the old and the new one, a line becomes hard to read.
+_MOST_BETWEEN = 3
 
 
 def add_repeated_writes(trace: AnyTrace, accesses: Sequence[Sequence[Access]]) -> AnyTrace:
@@ -54,6 +60,10 @@ def _list_repeated(
         states = [before, *(a.evaluation.state for a in overlapping if a.evaluation), after]
         values = [describe_location(variable, target.keys, state, state).now for state in states]
         distinct = [value for value, _ in groupby(values)]
-        if between := distinct[1:-1]:
+        between = distinct[1:-1]
+        if len(between) > _MOST_BETWEEN:
+            is_undone = distinct[0] == distinct[-1]
+            between = [between[0], "…", between[-1]] if is_undone else []
+        if between:
             change = describe_location(variable, target.keys, before, after)
             yield RepeatedWrite(change, tuple(between))

@@ -58,7 +58,10 @@ class Change(Frozen):
 
 
 class RepeatedWrite(Frozen):
-    """A variable that one step assigns several times: its net `change`, and its values `between`."""
+    """A variable that one step assigns several times: its net `change`, and its values `between`.
+
+    Of many values, `between` has the first, an ellipsis and the last.
+    """
 
     change: Change
     between: tuple[str, ...]

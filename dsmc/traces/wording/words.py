@@ -117,7 +117,7 @@ def change(trace: TraceData, one: Change, lane: int | None) -> str:
 
 
 def describe_repeated_write(trace: TraceData, write: RepeatedWrite, lane: int | None) -> str:
-    """Return all the values that a variable has in a step: `redo: none → some(1) → none`."""
+    """Return the values that a variable has in a step: `redo: none → some(1) → none`."""
     values = [write.change.was, *write.between, write.change.now]
     return fill("{}: {}", name_change(trace, write.change, lane), join(f" {ARROW} ", values))
 
