@@ -335,6 +335,7 @@ MOVED = {
     "reductions.searching": "checker.plan.searches",
     "reductions.together": "checker.plan.totals",
     "reference": "cli.docgen",
+    "reports.wrapping": "traces.wrapping",
     "results": "checker.results",
     "selfcheck": "analyses.selfcheck",
     "session": "checker.api",

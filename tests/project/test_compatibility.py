@@ -26,7 +26,6 @@ GRID = ("grid.dsm", "-D", "N=5")
 #: Internal modules of earlier releases that no longer exist.
 REMOVED_MODULES = {
     "dsmc.reports.fixes",
-    "dsmc.reports.wrapping",
     "dsmc.traces.explanation.outdated",
     "dsmc.traces.explanation.resends",
     "dsmc.base.background",
