@@ -37,14 +37,14 @@ CORRECTED = {
     ),
     "0.12.0: a reduction removes the loop at the bound": Fault(
         "checker/test_never_stuck.py::test_with_reductions[unread loop at the bound]",
-        Edit("checker.strategies.stuck.search", "and found.may_lack_loops", "and False"),
+        Edit("checker.strategies.stuck.state_graph", "and found.may_lack_loops", "and False"),
     ),
     "0.13.0: fresh messages ignore copies that are merged in a queue": Fault(
         "checker/test_fresh_messages.py::test_a_stuck_design_is_not_proved[copies merge in a queue]",
         Edit(
-            "checker.strategies.stuck.search",
-            "if not Abstraction(self._question.program, self._question.system).can_ignore_copies():",
-            "if False:",
+            "checker.strategies.stuck.methods",
+            "if method.needs(Condition.HARMLESS_COPIES) and",
+            "if method.needs(Condition.HOLDS_AT_REST) and",
         ),
     ),
     "0.12.0: a server that cannot start is only slow": Fault(

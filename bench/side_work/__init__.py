@@ -241,13 +241,13 @@ MECHANISMS = (
     ),
     Mechanism(
         "fresh messages",
-        {"dsmc.checker.strategies.stuck.fresh.may_apply": lambda *_: False},
+        {"dsmc.checker.strategies.stuck.fresh.FreshMessages.examine": lambda *_: None},
         Case("matrix_clock", _BENCH / "side_work/matrix_clock.dsm", body="expect all hold"),
         states=150_000,
     ),
     Mechanism(
         "a part of the graph after a failed proof",
-        {"dsmc.checker.strategies.stuck.search._Search._search_first_part": lambda _: None},
+        {"dsmc.checker.strategies.stuck.search.StuckSearch._search_first_part": lambda _: None},
         Case(
             "forgetful_counter",
             _BENCH / "side_work/forgetful_counter.dsm",

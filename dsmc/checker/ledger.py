@@ -28,7 +28,7 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
    them, and that they imply the property. It also shows that no step exceeds a bound of the encoding.
    Only `search.invariants` issues these certificates, and `run.invariants` audits them first.
 10. `record_fresh_proof`: in a complete graph without range errors, fresh messages lead from every saturated
-    state to the goals of a `never stuck` property (`stuck.fresh`). `stuck.search` audits that first.
+    state to the goals of a `never stuck` property (`stuck.fresh`). `stuck.driver` audits that first.
 
 A proof that was made earlier, or for another system, arrives in three ways:
 

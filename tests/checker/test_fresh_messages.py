@@ -10,7 +10,7 @@ from dsmc.checker.review import antecedents
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import Reductions, at_once
 from tests.support.common import ROOT
-from tests.support.laws.fresh_messages import WAYS, prove
+from tests.support.laws.stuck_methods import WAYS, prove
 
 GOSSIP = """message State(version: 0..2)
 var writes: 0..2 = 0
@@ -115,14 +115,13 @@ def job(spec):
 
 
 def list_proved(job, options=IN_PYTHON):
-    found = prove(job, options)
-    return set(found.proved) if found else set()
+    return prove(job, options)
 
 
 @pytest.mark.parametrize("way", WAYS)
 def test_gossip_is_proved_and_passes_the_audit(job, way):
     found = prove(job(GOSSIP + "faults { lose at most 1 }"), WAYS[way], is_audited=True)
-    assert found.proved == {"agree"}
+    assert found == {"agree"}
 
 
 @pytest.mark.parametrize("name", STUCK)

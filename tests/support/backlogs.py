@@ -4,7 +4,8 @@ It shares neither the abstraction nor the search for fair cycles with dsmc. Two 
 the real runs:
 
 * `build_upper` has them all. A message stands for one or more copies, so a step that takes it may leave
-  it there. A cycle counts only if each message whose count falls on it also rises on it.
+  it there. A cycle counts only if each message whose count falls on it also rises on it. A channel whose
+  messages never pile up may stay `exact`.
 * `build_lower` has only real runs. It counts copies, and never takes a message that has piled up.
 """
 
@@ -64,10 +65,17 @@ def applies(system):
     return has_bags and not system.watched and system.within == x.TRUE
 
 
-def build_upper(system, limit):
-    """Return a graph with a fair run for each real one. Raises `TooLarge`."""
+def build_upper(system, limit, exact=frozenset()):
+    """Return a graph with a fair run for each real one. Raises `TooLarge`.
 
-    def list_counts(before, after):
+    It counts the copies in the `exact` channels, which are given by their positions in a state.
+    """
+
+    def list_counts(bag, before, after):
+        if bag in exact:
+            if after >= _PLENTY:
+                raise TooLarge
+            return (after,)
         if after == before - 1:
             return (0, _PLENTY)
         return (_PLENTY if after else 0,)
@@ -81,10 +89,19 @@ def build_upper(system, limit):
 def build_lower(system, limit):
     """Return a graph whose fair runs are real. It expands at most `limit` states."""
 
-    def list_counts(before, after):
+    def list_counts(_bag, before, after):
         return () if before == _PILE > after else (min(after, _PILE),)
 
     return _explore(system, limit, list_counts)
+
+
+def list_bounded(lower):
+    """Return the positions of the channels in which no message has piled up, in a lower graph."""
+    system = lower.oracle.system
+    bags = {n for n, variable in enumerate(system.variables) if variable.name in system.channels}
+    for state in lower.states:
+        bags = {bag for bag in bags if max(Counter(state[bag]).values(), default=0) < _PILE}
+    return frozenset(bags)
 
 
 def _unmerge(block):
@@ -99,7 +116,7 @@ def _unmerge(block):
 
 
 def _explore(system, limit, list_counts):
-    """`list_counts(before, after)` gives the counts to store when a step changes that of a message."""
+    """`list_counts(bag, before, after)` gives the counts to store when a step changes that of a message."""
     actions = tuple(replace(action, body=_unmerge(action.body)) for action in system.actions)
     graph = Graph(Oracle(replace(system, actions=actions, init=_unmerge(system.init))))
     bags = [n for n, variable in enumerate(system.variables) if variable.name in system.channels]
@@ -111,7 +128,8 @@ def _explore(system, limit, list_counts):
     def add_states(target, before):
         after = count_messages(target)
         messages = sorted(before | after)
-        for counts in product(*(list_counts(before[m], after[m]) for m in messages)):
+        choices = (list_counts(bag, before[bag, m], after[bag, m]) for bag, m in messages)
+        for counts in product(*choices):
             values = [() if n in bags else value for n, value in enumerate(target)]
             for (bag, message), count in zip(messages, counts, strict=True):
                 values[bag] += (message,) * count

@@ -38,21 +38,28 @@ FAULTS = {
         Edit(_PHASES, "return forget", "return ()"),
     ),
     "fresh messages: every goal has a way out": Fault(
-        f"{_STUCK}[one node has no way out]", Edit(_PROOF, "all(_can_leave(", "any(_can_leave(")
+        f"{_STUCK}[one node has no way out]",
+        Edit(_PROOF, "if not any(trapped):", "if not all(trapped):"),
     ),
     "fresh messages: the graph is complete": Fault(
-        f"{_HIDDEN}[a range error]", Edit(_PROOF, "if stopped:", "if False:")
+        f"{_HIDDEN}[a range error]",
+        Edit(_PROOF, "stopped = graphs.explain_stop(built.paths.graph)", 'stopped = ""'),
     ),
     "fresh messages: the reductions keep range errors": Fault(
         f"{_HIDDEN}[a range error]",
-        Edit("checker.strategies.stuck.search", "keeps_errors=True", "keeps_errors=False"),
+        Edit(_PROOF, "keeps_errors=True", "keeps_errors=False"),
     ),
     "fresh messages: there is no bound": Fault(
-        f"{_HIDDEN}[a bound]", Edit(_PROOF, " and not is_bounded", "")
+        f"{_HIDDEN}[a bound]",
+        Edit(
+            "checker.strategies.stuck.methods",
+            "if method.needs(Condition.NO_BOUND) and",
+            "if False and",
+        ),
     ),
     "fresh messages: a proof without a search at rest has no failed assertion": Fault(
         f"{_TESTS}test_it_does_not_stand_alone[an assertion]",
-        Edit("checker.strategies.stuck.verdicts", " or proof.fails_assertion", ""),
+        Edit("checker.strategies.stuck.verdicts", "proof.findings.fails_assertion or ", ""),
     ),
     "fresh messages: a proof without a search at rest has no observer": Fault(
         f"{_TESTS}test_it_does_not_stand_alone[an observer]",

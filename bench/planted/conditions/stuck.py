@@ -7,7 +7,8 @@ _DEFINITION = f"{_TESTS}test_the_definition"
 _REDUCED = f"{_TESTS}test_with_reductions"
 _SUBSYSTEMS = "checker/test_stuck_subsystems.py::"
 _ABSTRACTION = "checker.strategies.stuck.abstraction"
-_SEARCH = "checker.strategies.stuck.search"
+_METHODS = "checker.strategies.stuck.methods"
+_GRAPH = "checker.strategies.stuck.state_graph"
 _MERGING = "reduce.protocol.stuck"
 _MERGING_TESTS = "checker/test_stuck_merging.py::"
 _SAME_WAYS_OUT = f"{_MERGING_TESTS}test_the_graphs_have_the_same_ways_out"
@@ -42,10 +43,10 @@ FAULTS = {
     ),
     "stuck: a proof needs the whole graph": Fault(
         f"{_TESTS}test_a_partial_graph_proves_nothing",
-        Edit(_SEARCH, "if found.statistics.stopped:", "if False:"),
+        Edit(_METHODS, "if findings.graph.stopped:", "if False:"),
     ),
     "stuck: a loop has a way out within the bound": Fault(
-        f"{_DEFINITION}[loop at the bound]", Edit(_SEARCH, "if shown.has_hopeless_loop", "if False")
+        f"{_DEFINITION}[loop at the bound]", Edit(_GRAPH, "if shown.has_hopeless_loop", "if False")
     ),
     "stuck: a subsystem keeps its part true": Fault(
         f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[in turn]",
@@ -57,7 +58,7 @@ FAULTS = {
     ),
     "stuck: a subsystem needs its whole graph": Fault(
         f"{_SUBSYSTEMS}test_a_partial_graph_proves_nothing",
-        Edit(_SEARCH, "found.statistics.complete and can_settle", "can_settle"),
+        Edit(_METHODS, "if method.needs(Condition.COMPLETE_GRAPH):", "if method.is_general:"),
     ),
     "stuck: loops keep their order": Fault(
         f"{_REDUCED}[fixed order]",
@@ -90,7 +91,7 @@ FAULTS = {
     ),
     "stuck: no steps are merged where loops are reported": Fault(
         f"{_MERGING_TESTS}test_the_stricter_reading_still_sees_a_local_loop",
-        Edit(_SEARCH, "if reports_loops or ", "if "),
+        Edit("checker.strategies.stuck.driver", "if question.reports_loops or ", "if "),
     ),
     "stuck: a counterexample is a run without merging": Fault(
         f"{_DEFINITION}[beyond the budget]", Skip(_ABSTRACTION, "Abstraction.is_real")

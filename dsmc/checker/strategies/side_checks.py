@@ -6,12 +6,15 @@ checked without them, as `--property` would.
 
 Hunts. The runs of an over-approximation may be spurious, so its hunts look in the original program and in
 an under-approximation.
+
+Stuck states. `never stuck` is searched only at rest, and the methods for its other states may end far sooner.
 """
 
 from __future__ import annotations
 
 import math
 from collections.abc import Callable, Collection, Iterable
+from typing import TYPE_CHECKING
 
 from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
@@ -35,6 +38,9 @@ from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced, list_names, list_switches
 
+if TYPE_CHECKING:
+    from dsmc.checker.strategies.stuck.verdicts import NeverStuck
+
 #: Every so many hunts, one searches the under-approximation.
 _HUNTS_PER_SEARCH = 3
 #: Every search checks these kinds of property.
@@ -50,11 +56,13 @@ class SideChecks:
         system: y.System,
         query: Query,
         decide: Callable[[PlannedVariant], CombinedEvidence],
+        never_stuck: Callable[[], NeverStuck] | None = None,
     ) -> None:
         self._variant = variant
         self._system = system
         self._query = query
         self._decide = decide
+        self._never_stuck = never_stuck
         #: The system that was searched last, once there is one.
         self._searched_part: Reduced | None = None
         #: The groups of properties that need no further turn.
@@ -70,6 +78,7 @@ class SideChecks:
         self.stop: str | None = None
         self.tasks = (
             DirectTask(SideWorkKind.VARIANT_HUNTS, self._list_hunts, self._hunt),
+            DirectTask(SideWorkKind.STUCK_STATES, self._offer_never_stuck, self._seek_stuck_states),
             DirectTask(SideWorkKind.FEWER_PROPERTIES, self._offer_groups, self._take_turn),
         )
 
@@ -194,6 +203,28 @@ class SideChecks:
             self._real_sources.update(
                 e.source for e in new.entries.values() if isinstance(e, Transferred)
             )
+        return self._make_gain()
+
+    def _list_never_stuck(self, paused: PausedSearch) -> tuple[str, ...]:
+        properties = (self._system.properties[n] for n in sorted(self._list_open(paused)))
+        return tuple(prop.name for prop in properties if y.is_never_stuck(prop))
+
+    def _offer_never_stuck(self, paused: PausedSearch) -> list[SideWorkKind]:
+        """Offer a turn at stuck states, if that may decide a property that is open at rest."""
+        names = self._list_never_stuck(paused)
+        if names and self._never_stuck and self._never_stuck().can_use_turn(names):
+            return [SideWorkKind.STUCK_STATES]
+        return []
+
+    def _seek_stuck_states(self, paused: PausedSearch, turn: Turn) -> TurnFindings:
+        """Give the search for stuck states a turn. Its counterexamples are runs of the original program."""
+        assert self._never_stuck is not None
+        names = self._list_never_stuck(paused)
+        for found in self._never_stuck().take_turn(names, self._variant.growing, turn.work):
+            same = VariantRelation.SAME_PROGRAM
+            violation = found.ledger.transfer(same, found.evidence, self._system)
+            self._ledger = Ledger({**violation.entries, **self._ledger.entries})
+            self._real_sources.add(found.evidence)
         return self._make_gain()
 
     def _offer_groups(self, paused: PausedSearch) -> list[frozenset[str]]:

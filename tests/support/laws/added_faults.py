@@ -8,8 +8,8 @@ from dsmc.ir import types as t
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.system import Temporal, is_never_stuck
 from tests.support.laws.faults import join_lines, list_lines
-from tests.support.laws.fresh_messages import WAYS, prove
 from tests.support.laws.law import AGREES, Law, differ, skip
+from tests.support.laws.stuck_methods import WAYS, prove
 from tests.support.laws.subject import get_verdict, identify
 from tests.support.meaning.outcome import describe_rejection
 
@@ -60,11 +60,11 @@ def add_copies_to_stuck_design(subject):
     for message in queued:
         faults = join_lines((*declared, f"duplicate {message.kind.name}"))
         try:
-            found = prove(subject.load(faults=faults), WAYS["in Python"])
+            proved = prove(subject.load(faults=faults), WAYS["in Python"])
         except Mistakes as mistakes:
             yield skip(describe_rejection(mistakes))
             continue
-        if found and not set(stuck).isdisjoint(found.proved):
+        if proved.intersection(stuck):
             yield differ("a fault hides a stuck state", f'with --faults "{faults}"')
         else:
             yield AGREES

@@ -51,6 +51,12 @@ def decide_by_interpreter(path):
     return properties.decide(Graph(roles.prepare(spec), max_states=_MOST_STATES))
 
 
+def has_backlogs(system, text):
+    """Return whether a spec is of a shape with unbounded channels, which `decide_by_backlogs` understands."""
+    is_unbounded = system.name in ("endless_retries", "sent_once")
+    return is_unbounded and backlogs.applies(system) and "fail" not in text
+
+
 def decide_by_backlogs(system):
     """Return the verdicts that the upper and the lower graph agree on. Raises `TooLarge`."""
 
@@ -59,19 +65,27 @@ def decide_by_backlogs(system):
         return replace(action, fairness=fairness, key=())
 
     labelled = replace(system, actions=tuple(map(label, system.actions)))
-    upper = backlogs.build_upper(labelled, 5 * _MOST_STATES)
     lower = backlogs.build_lower(labelled, _MOST_STATES)
+    # An invented copy of a message that is sent once would leave a correct design undecided.
+    exact = backlogs.list_bounded(lower)
+    try:
+        upper = backlogs.build_upper(labelled, 5 * _MOST_STATES, exact)
+    except TooLarge:  # invented copies of the other kinds make these pile up
+        exact = frozenset()
+        upper = backlogs.build_upper(labelled, 5 * _MOST_STATES)
     bags = {n for n, variable in enumerate(system.variables) if variable.name in system.channels}
+    merged = bags - exact
 
     def forget_counts(state):
-        return tuple(frozenset(value) if n in bags else value for n, value in enumerate(state))
+        return tuple(frozenset(value) if n in merged else value for n, value in enumerate(state))
 
     work = [edge for edges in upper.edges for edge in edges if edge.constraint]
-    without_copies = [
-        edge
-        for edge in work
-        if not any(message in upper.states[edge.target][bag] for bag, message in edge.falls)
-    ]
+
+    def leaves_copy(edge):
+        target = upper.states[edge.target]
+        return any(bag in merged and message in target[bag] for bag, message in edge.falls)
+
+    without_copies = [edge for edge in work if not leaves_copy(edge)]
 
     def may_get_stuck(goal):
         return len(_find_ancestors(goal, without_copies)) < len(upper.states)
@@ -113,11 +127,12 @@ def check_stuck_states(subject, _rng):
     job = subject.load(text)
     system = compile_job(job)
     try:
-        if system.name == "endless_retries" and backlogs.applies(system) and "fail" not in text:
+        if has_backlogs(system, text):
             expected = decide_by_backlogs(system)
         else:
             expected = decide_by_interpreter(subject.write(text))
     except (TooLarge, reference.TooLarge, reference.Unsupported):
+        check_program(strip_model(job), program_of(job), _QUICK)  # it must not fail internally
         yield skip("too large for brute force")
     else:
         yield from compare_verdicts(job, expected)

@@ -11,6 +11,7 @@ from dsmc.checker.coverage.vacuity import Probed
 from dsmc.checker.expectations import list_expected_lengths
 from dsmc.checker.options import Options
 from dsmc.checker.strategies.stuck.abstraction import Abstraction
+from dsmc.checker.strategies.stuck.methods import Suspect
 from dsmc.checker.subject import Subject
 from dsmc.checker.verdicts import Evidence, collect_evidence
 from dsmc.engine.machine import State
@@ -18,7 +19,7 @@ from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.runs.steps import ReplayError, steps_of
-from dsmc.traces.runs.stuck import UndecidedError, get_work_explorer
+from dsmc.traces.runs.stuck import UndecidedError, WorkExplorer, get_work_explorer
 from dsmc.traces.runs.validate import validate
 
 
@@ -31,6 +32,8 @@ class Counterexample(NamedTuple):
     run: Run
     #: The path to a stuck state, with which the run begins.
     stem: Sequence[State]
+    #: Whether a breadth-first search has found that path.
+    is_shortest: bool = True
 
     def accepts(self, run: Run) -> bool:
         """Return whether a run violates the same property, and is possible without the abstraction."""
@@ -56,7 +59,7 @@ class Counterexample(NamedTuple):
             longer = self._minimise(earlier.run, options) if earlier else run
             if longer.length in lengths:
                 run = longer
-        return collect_evidence(job, machine, self.number, run, options)
+        return collect_evidence(job, machine, self.number, run, options, shortest=self.is_shortest)
 
     def add_loop(self, *, with_all_timeouts: bool) -> Counterexample | None:
         """Continue the stem into a loop. Return None unless the validator confirms that it is stuck."""
@@ -94,16 +97,26 @@ def select_goals(system: y.System, names: Collection[str]) -> y.System:
     return replace(system, properties=tuple(properties))
 
 
-def confirm_stuck(
-    abstraction: Abstraction, subject: Subject, prop: y.Quiescent, stem: Sequence[State]
-) -> Counterexample | None:
+def list_goals(system: y.System) -> list[y.Quiescent]:
+    """Return the properties that `select_goals` has kept."""
+    return [prop for prop in system.properties if isinstance(prop, y.Quiescent)]
+
+
+def get_explorer(suspect: Suspect, name: str) -> WorkExplorer:
+    """Return the explorer that confirms a suspect run for the property of a name."""
+    subject = suspect.subject
+    return get_work_explorer(subject.machine, subject.system.properties[_number(subject, name)])
+
+
+def confirm_stuck(suspect: Suspect, name: str) -> Counterexample | None:
     """Continue a run into its loop. Return None unless the validator confirms that it is stuck."""
-    if not stem:
+    abstraction, subject, stem = suspect
+    if get_explorer(suspect, name).has_way_out(stem[-1]):
         return None
-    explorer = get_work_explorer(subject.machine, prop)
-    if explorer.has_way_out(stem[-1]):
-        return None
-    number = subject.system.properties.index(prop)
-    path = Counterexample(abstraction, subject, number, Run(tuple(stem)), stem)
+    path = Counterexample(abstraction, subject, _number(subject, name), Run(tuple(stem)), stem)
     # A loop with fewer timeouts is easier to read, but it may not be stuck yet.
     return path.add_loop(with_all_timeouts=False) or path.add_loop(with_all_timeouts=True)
+
+
+def _number(subject: Subject, name: str) -> int:
+    return [prop.name for prop in subject.system.properties].index(name)

@@ -1,9 +1,18 @@
-"""The static arguments about stuck states: termination, reductions and fairness."""
+"""The two methods for stuck states that build no graph, and the reductions that a graph may use."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Collection
+from typing import TypeAlias
+
 from dsmc.base.frozen import replace
+from dsmc.base.work import limit_work, meter_apart
+from dsmc.checker.nested import CheckContext
+from dsmc.checker.run.proved import PendingClaims
+from dsmc.checker.strategies.stuck.methods import Audit, Condition, Findings, Method, Outcome, Task
+from dsmc.engine.doubts import blame
 from dsmc.frontend.lower import lower
+from dsmc.frontend.variants import require_recurrence
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
 from dsmc.reduce.interface import Goal, Reduced, list_names
@@ -17,9 +26,59 @@ PRESERVING = (*KEEPING_WORK, "local_steps")
 #: These keep the ways out of each state, but may remove a loop, such as that of an unread counter.
 HIDING_LOOPS = tuple(name for name in PRESERVING if name != "symmetry")
 
+#: Checks the named properties of a program within some work, and returns those that hold.
+Prover: TypeAlias = Callable[
+    [CheckContext, Program, y.System, tuple[str, ...], float], Collection[str]
+]
 
-def prove_work_ends(program: Program, system: y.System) -> bool:
-    """Return whether work alone always comes to rest. A condition that holds at rest is then never stuck."""
+
+class Termination(Method):
+    """If work alone always comes to rest, a condition that holds at rest is never stuck."""
+
+    name = "termination of work"
+    exemptions = {  # noqa: RUF012
+        Condition.COMPLETE_GRAPH: "it reasons about the code, and builds no graph",
+        Condition.HARMLESS_COPIES: "it counts a merged send as a step, and claims no particular way out",
+        Condition.NO_BOUND: "it covers the states beyond the bound too, so no loop can hide there",
+    }
+
+    def examine(self, task: Task) -> Findings | None:
+        """See `Method`."""
+        if not task.setting.reductions.quiescence:
+            return None
+        question = task.question
+        claims = PendingClaims()
+        with claims.collect(), limit_work(task.work), blame("quiescence"):
+            ends = _prove_work_ends(question.program, question.system)
+        outcomes = dict.fromkeys(task.names, Outcome(is_proved=ends))
+        return Findings(outcomes, audits=(Audit(question.system, ("quiescence",), claims),))
+
+
+class Recurrence(Method):
+    """`always eventually` implies `never stuck`, under any fairness of work. So every message is `fair`."""
+
+    name = "always eventually"
+    exemptions = dict.fromkeys(
+        (Condition.COMPLETE_GRAPH, Condition.HARMLESS_COPIES, Condition.NO_BOUND),
+        "it takes the verdict of an ordinary check of liveness, which tests this itself",
+    )
+
+    def __init__(self, prove: Prover) -> None:
+        self._prove = prove
+
+    def examine(self, task: Task) -> Findings | None:
+        """See `Method`."""
+        program = require_recurrence(task.names, task.question.program)
+        system = lower(program)
+        if not _is_only_work_fair(system):
+            return None
+        with meter_apart():  # the nested check logs its own work
+            proved = self._prove(task.check, program, system, task.names, task.work)
+        return Findings({name: Outcome(is_proved=name in proved) for name in task.names})
+
+
+def _prove_work_ends(program: Program, system: y.System) -> bool:
+    """Return whether work alone always comes to rest."""
     from dsmc.reduce.protocol.network import Network
     from dsmc.reduce.termination import prove_termination
     from dsmc.smt.interrupts import heeded
@@ -48,7 +107,7 @@ def reduce_labelled(
     return part
 
 
-def is_only_work_fair(system: y.System) -> bool:
+def _is_only_work_fair(system: y.System) -> bool:
     """Return whether work alone can extend every run to a fair one.
 
     A condition that is true again and again on every fair run is then never stuck.

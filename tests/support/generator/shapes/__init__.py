@@ -35,6 +35,7 @@ from tests.support.generator.shapes import (
     replication,
     retries,
     schedules,
+    sent_once,
     services,
     steps,
     stores,
@@ -151,6 +152,7 @@ SHAPES = {
     "convergence": Shape(
         convergence.write_convergence, 3, mixes=((),), is_unbounded=True, additions=0.2
     ),
+    "sent once": Shape(sent_once.write_sent_once, 2, mixes=((),), is_unbounded=True, additions=0.2),
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
     "stages": Shape(memory.write_stages, 6, solver=0.4),
     "interruptions": Shape(
