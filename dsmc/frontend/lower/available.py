@@ -13,6 +13,7 @@ from functools import reduce
 from dsmc.frontend.guarantees import find_history, find_subject, is_temporal, is_update_request
 from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.clients import Clients, is_completion, is_invocation, said
+from dsmc.frontend.lower.flips import build_flip
 from dsmc.histories.declarations import Subject
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -93,10 +94,6 @@ class Availability:
 
     # ------------------------------------------------------------ events
 
-    def begins(self, block: s.Block) -> s.Block:
-        """Return the statements that precede a step: none."""
-        return ()
-
     def event(self, event: s.Event, node: x.Expr, thread: x.Expr) -> s.Block:
         """Return the statements that follow an event."""
         if event.history not in ("", self.promise.history) or node.type != self._node:
@@ -152,7 +149,7 @@ class Availability:
     def _close_request(self, event: s.Event, place: tuple[x.Expr, x.Expr]) -> s.Block:
         closing: list[s.Statement] = [assign(self._open, x.FALSE, *place)]
         if self._turn is not None and event in self._renewing:
-            closing.append(_flip(self._turn, *place))
+            closing.append(build_flip(self._turn, *place))
         if self._pending is None:
             return tuple(closing)
         closing.append(assign(self._pending, default(self._method_number), *place))
@@ -179,7 +176,9 @@ class Availability:
         if self._turn is None or event not in self._renewing:
             return closed
         turn = self._turn
-        flips = (s.If(read(self._open, n, thread), (_flip(turn, n, thread),)) for n in answered)
+        flips = (
+            s.If(read(self._open, n, thread), (build_flip(turn, n, thread),)) for n in answered
+        )
         return (*flips, *closed)
 
     def _count_requests(self, unanswered: Variable, event: s.Event, node: x.Expr) -> s.Block:
@@ -209,7 +208,7 @@ class Availability:
         assert self._turn is not None
         answers = []
         for client in self._list_answered(node):
-            answer = (_flip(self._turn, client, thread), *change(client, Op.SUB))
+            answer = (build_flip(self._turn, client, thread), *change(client, Op.SUB))
             answers.append(s.If(read(self._open, client, thread), answer))
         return tuple(answers)
 
@@ -342,10 +341,6 @@ class Availability:
 def _reject_if(condition: x.Expr, event: s.Event, message: str) -> s.Statement:
     error = s.While(x.TRUE, (s.Mark(s.LIMIT, (), message),)).at(event.span)
     return s.If(condition, (error,)).at(event.span)
-
-
-def _flip(flags: Variable, *place: x.Expr) -> s.Statement:
-    return assign(flags, x.negation(read(flags, *place)), *place)
 
 
 def _list_numbers(roles: Iterable[t.Role]) -> list[int]:

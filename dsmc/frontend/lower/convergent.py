@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dsmc.frontend.guarantees import list_reads, list_updates
 from dsmc.frontend.lower.clients import Clients, said
+from dsmc.frontend.lower.flips import build_flip
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import temporal as f
@@ -27,7 +28,7 @@ class Convergence:
     """The ghost variables and the temporal formula of one `convergent` guarantee.
 
     One Boolean flips in each step in which an update begins, and another in each step in which a result
-    differs from the previous one. Each flips at most once in a step.
+    differs from the previous one. Each flips at most once in a step (see `flips.py`).
     """
 
     def __init__(self, program: Program, promise: Promise, history: History) -> None:
@@ -72,15 +73,6 @@ class Convergence:
             found += arguments
         return tuple(dict.fromkeys(found))
 
-    def begins(self, block: s.Block) -> s.Block:
-        """Return the statements that save the two Booleans at the start of a step."""
-        if not any(map(self._is_own_event, s.walk(block))):
-            return ()
-        return tuple(s.Let(_name_before(v), read(v)) for v in (self._updated, self._changed))
-
-    def _is_own_event(self, statement: s.Statement) -> bool:
-        return isinstance(statement, s.Event) and statement.history == self.promise.history
-
     def event(self, event: s.Event, node: x.Expr, thread: x.Expr) -> s.Block:
         """Return the statements that record an event of a client."""
         if event.history != self.promise.history:
@@ -88,7 +80,7 @@ class Convergence:
         place = self._clients.place(node, thread)
         match event.kind:
             case "begin" if event.method in self._updates:
-                return (_flip(self._updated),)
+                return (build_flip(self._updated),)
             case "begin" if event.method in self._last:
                 given = zip(self._arguments[event.method], event.args, strict=True)
                 return tuple(assign(variable, value, *place) for variable, value in given)
@@ -99,7 +91,7 @@ class Convergence:
                 return ()
 
     def _record_result(self, method: str, result: x.Expr, keys: list[x.Expr]) -> s.Block:
-        flip, last = (_flip(self._changed),), self._last[method]
+        flip, last = (build_flip(self._changed),), self._last[method]
         if ENDS in self.promise.words:
             return flip
         if not (self._is_set and method == "contains"):
@@ -123,15 +115,6 @@ class Convergence:
         settled = _settles(self._changed, f"the value read from {history} has changed")
         ended = _settles(self._updated, f"{history} has been updated")
         return f.implies(ended.at(said(f"the updates of {history} end")), settled)
-
-
-def _name_before(variable: Variable) -> str:
-    """Return the name of a variable's value before the step. No spec can declare it."""
-    return f"{variable.name} before"
-
-
-def _flip(variable: Variable) -> s.Statement:
-    return assign(variable, x.negation(x.Local(_name_before(variable), t.BOOL)))
 
 
 def _settles(variable: Variable, text: str) -> Formula:
