@@ -27,7 +27,57 @@ _NEXT_STEP = (
     "::test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled"
 )
 
+_SCENARIO = "frontend/test_merged_copies.py::test_a_scenario_sees_every_copy"
+_LATER_PASS = "frontend/test_later_passes.py::test_verdict"
+
 CORRECTED = {
+    "0.13.0: a scenario is impossible for lack of a merged copy": Fault(
+        f"{_SCENARIO}[one of two is lost]", Skip("traces.scenarios.merged", "_is_impossible")
+    ),
+    "0.13.0: a scenario lets a merged copy vanish": Fault(
+        f"{_SCENARIO}[one vanishes from a queue]", Skip("traces.scenarios.merged", "_is_real")
+    ),
+    "0.13.0: a further omission spends the budget again": Fault(
+        f"{_SCENARIO}[one of two is omitted]",
+        Edit("traces.scenarios.enact", " if before[name] != after[name]", ""),
+    ),
+    "0.13.0: a log lets a merged copy vanish": Fault(
+        "frontend/test_merged_copies.py::test_a_log_sees_every_copy[vanished]",
+        Skip("analyses.conformance.whole", "SystemChecker._depends_on_merging", "False"),
+    ),
+    "0.13.0: a conditional corruption waits for the head of the queue": Fault(
+        "frontend/test_merged_copies.py"
+        "::test_a_conditional_corruption_strikes_a_copy_anywhere_in_a_queue[behind]",
+        Edit("frontend.lower.faults.corrupt", "CORRUPTION_AT_HEAD.applies(program)", "True"),
+    ),
+    "0.13.0: two changed reads in one step cancel out": Fault(
+        f"{_LATER_PASS}[polled replicas]",
+        Skip("frontend.lower.flips", "_flip_from_saved_value", "body"),
+    ),
+    "0.13.0: two responses in one step cancel out": Fault(
+        f"{_LATER_PASS}[pumped reads]",
+        Edit("frontend.lower.flips", "limit=2) < 2", "limit=2) < 2 or bits.name.endswith('turn')"),
+    ),
+    "0.13.0: a shared step that waits for a hidden timer needs a node": Fault(
+        f"{_LATER_PASS}[grace period]",
+        Edit(
+            "frontend.lower.shared_steps",
+            "if not group[0].origin.is_server_step:",
+            "if not group[0].origin.is_server_step or program.timers:",
+        ),
+    ),
+    "0.13.0: a timer that nothing assigns is a constant": Fault(
+        "frontend/test_later_passes.py::test_timers_and_clocks_change_without_an_assignment",
+        Edit("frontend.lower.writers", "*program.timers, ", ""),
+    ),
+    "0.13.0: a tick evaluates a deadline of a node that is down": Fault(
+        f"{_LATER_PASS}[down clock]",
+        Edit(
+            "frontend.lower.deadlines",
+            "conj(param.where, condition)",
+            "condition if at_self and param.name == SELF else conj(param.where, condition)",
+        ),
+    ),
     "0.12.0: `holds` does not cover the end of a saga": Fault(
         f"{_COVERS}[holds]", Skip("checker.guarantee_parts", "map_covered_parts", "{}")
     ),

@@ -91,6 +91,39 @@ REVIEWED = _FAULTS | NETWORKS | STORAGE | HOOKS | CODE | TIME | STATE_PROPERTIES
 
 # ---------------------------------------------------------------- copies of messages
 
+_COUNTING_COPIES = name_fault_forms("cascade", "delay") | {"delay bound", "network"}
+_FOLLOWING_STEPS = frozenset({"Scenario", "log"})
+MERGED_COPIES = Shortcut(
+    name="merged copies",
+    module="frontend.lower.faults.copies",
+    omits="Under an unlimited `duplicate`, a send adds nothing if an identical message is in flight.",
+    argument=(
+        "A delivery may leave its message in flight, so one copy can do all that several can. The dropped"
+        " copies may still matter to a run, so each conclusion asks `can_conclude`. A spec that counts them"
+        " is rejected, and a scenario or log that depends on them is followed again without merging."
+    ),
+    allows=REVIEWED - _COUNTING_COPIES - _FOLLOWING_STEPS,
+    declines=_COUNTING_COPIES | _FOLLOWING_STEPS,
+    has_switch=False,
+)
+
+# A guarantee may excuse an abort by a fault, and a fault frees the timeout of a remote call.
+_TIMING_CORRUPTION = frozenset({"conditional corrupt", "guarantee", "remote call", "next"})
+CORRUPTION_AT_HEAD = Shortcut(
+    name="corruption at the head",
+    module="frontend.lower.faults.corrupt",
+    omits=(
+        "Under an unlimited `duplicate`, a copy in a FIFO queue is corrupted only at the head of the queue,"
+        " and arrives before the original."
+    ),
+    argument=(
+        "No node sees a message before it reaches the head, so the fault can wait until then, provided that"
+        " nothing depends on when it occurs."
+    ),
+    allows=REVIEWED - _TIMING_CORRUPTION,
+    declines=_TIMING_CORRUPTION,
+)
+
 # ---------------------------------------------------------------- components and time
 
 # ---------------------------------------------------------------- the search plan

@@ -12,6 +12,7 @@ from tests.support.meaning.sample import open_text
 DISAGREEMENTS = [
     ("needs", "needs_range_error"),
     ("internal-errors", "fifo_saga"),
+    ("idle-edit", "hidden_timer"),
     ("property", "observer_selection"),
     ("side-check", "observer_side_check"),
     ("resume", "observer_side_check"),

@@ -11,13 +11,24 @@ class Requests(NamedTuple):
     """The part of a history's record that `available` reads. A client is a (node, thread) pair."""
 
     waiting: frozenset = frozenset()
-    #: The clients that have had an odd number of responses. This tells a request from the next.
+    #: The clients that have had responses in an odd number of steps. This tells a request from the next.
     odd: frozenset = frozenset()
     #: The variants of the guarantee under which a client was refused although it was entitled.
     refused: frozenset = frozenset()
     #: For `each`: the pairs of a node and a position in its queue of requests, and the nodes like `odd`.
     queued: frozenset = frozenset()
     odd_nodes: frozenset = frozenset()
+    #: The clients and the nodes that have had a response in the current step.
+    answered: frozenset = frozenset()
+    served: frozenset = frozenset()
+
+    def end_step(self):
+        return self._replace(
+            odd=self.odd ^ self.answered,
+            odd_nodes=self.odd_nodes ^ self.served,
+            answered=frozenset(),
+            served=frozenset(),
+        )
 
     def count(self, node):
         return sum(own is node for own, _ in self.queued)
@@ -29,11 +40,11 @@ class Requests(NamedTuple):
 
     def dequeue(self, nodes):
         last = {(node, self.count(node)) for node in nodes}
-        return self._replace(queued=self.queued - last, odd_nodes=self.odd_nodes ^ nodes)
+        return self._replace(queued=self.queued - last, served=self.served | nodes)
 
     def answer(self, clients):
         answered = self.waiting.intersection(clients)
-        return self._replace(waiting=self.waiting - answered, odd=self.odd ^ answered)
+        return self._replace(waiting=self.waiting - answered, answered=self.answered | answered)
 
     def crash(self, node):
         others = frozenset(pair for pair in self.queued if pair[0] is not node)

@@ -29,6 +29,9 @@ class Recorder:
     def get(self, state):
         return state.histories[self.number]
 
+    def end_step(self, log):
+        return log
+
     def crash(self, log, node):
         return log  # the component records the rollbacks
 

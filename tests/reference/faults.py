@@ -515,6 +515,8 @@ def reorder(clause, state, position, letter):
     rest = [*state.network[:position], *state.network[position + 1 :]]
     if any(letter.shares_queue(earlier) for earlier in rest[:position]):
         yield state.set_network([letter, *rest])
+        if clause.limit is not None and is_duplicated_freely(clause.scope.spec, letter):
+            yield state.set_network([letter, *state.network])  # a copy overtakes
 
 
 @strike_messages("delay")
@@ -531,7 +533,15 @@ def corrupt(clause, state, position, letter):
         return
     for message in form.values:
         if message != letter.message:
-            yield state.splice(position, letter._replace(message=message))
+            altered = letter._replace(message=message)
+            yield state.splice(position, altered)
+            if is_duplicated_freely(
+                clause.scope.spec, letter
+            ):  # it may strike any of several copies
+                yield state.splice(position, altered, letter)
+                yield state.splice(position, letter, altered)
+                if letter.is_queued:
+                    yield state.splice(position, letter, altered, letter)
 
 
 # ---------------------------------------------------------------- partitions

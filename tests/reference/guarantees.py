@@ -324,16 +324,18 @@ def negate_available(recorder, variants):
         if any(isinstance(part, ast.Event) and part.kind == "begin" for part in routine.parts)
     }
 
-    def is_waiting(state, client):
+    def is_waiting(state, client, is_odd):
         record, node = recorder.get(state), client[0]
-        is_unanswered = client in {*record.denied, *dict(record.pending)}
+        is_same = client in dict(record.pending) and (client in record.odd) == is_odd
+        is_unanswered = is_same or client in record.denied
         return is_unanswered and is_entitled(recorder, state, node, variants, clients)
 
     return [
-        eventually(always(make_test(lambda state, c=(node, thread): is_waiting(state, c), True)))
+        eventually(always(make_test(partial(is_waiting, client=(node, thread), is_odd=bit), True)))
         for node in spec.nodes
         if node.group in clients
         for thread in range(max(1, len(node.group.threads)))
+        for bit in (False, True)
     ]
 
 

@@ -45,6 +45,13 @@ def record_crash(spec, state, node):
     )
 
 
+def end_step(spec, state):
+    """Flip the bits by which `available` and `convergent` note what has happened in a step."""
+    return state._replace(
+        histories=tuple(one.end_step(one.get(state)) for one in spec.recorders.values())
+    )
+
+
 def record_fault(spec, step):
     """Tell the `commit` histories if a step has a fault other than a duplicate."""
     kinds = {event.kind for part in step.parts for event in part}
@@ -130,10 +137,16 @@ class OperationRecord(NamedTuple):
     denied: frozenset = frozenset()
     #: (node, receiver) for each node that a client has sent to.
     contacts: frozenset = frozenset()
-    #: The last read of each key; a bit that flips on each update, and one that flips if reads differ.
+    #: The last read of each key; a bit that flips in each step with an update, and one if reads differ.
     reads: Map = Map()
     updates: bool = False
     changes: bool = False
+    #: The clients that have had a response and begun anew in an odd number of steps.
+    odd: frozenset = frozenset()
+    #: What has happened in the current step, in which each bit flips only once.
+    has_updated: bool = False
+    has_changed: bool = False
+    answered: frozenset = frozenset()
     #: For `real_time`: (client, its crashes, call, `begin` or how it ended, result), in order.
     timeline: tuple = ()
 
@@ -276,6 +289,8 @@ class Operations(Recorder):
             record = record._replace(log=extend_log(record, client, (call, how, result)))
         if "available" in self.asked and how != "end":
             record = record._replace(denied=record.denied | {client})
+        if "available" in self.asked:
+            record = record._replace(answered=record.answered | {client})
         if "convergent" in self.asked and how == "end":
             record = self.follow_reads(record, call, result)
         return record
@@ -289,7 +304,7 @@ class Operations(Recorder):
     def follow_reads(self, record, call, result):
         """A read of a set answers `contains` for every element."""
         if not self.is_read(call.name):
-            return record._replace(updates=not record.updates)
+            return record._replace(has_updated=True)
         method = list(self.operations).index(call.name) if self.custom else 0
         answers = {(method, call.arguments): result}
         if not self.custom and (self.kind, call.name) == ("set", "read"):
@@ -298,7 +313,18 @@ class Operations(Recorder):
         for key, answer in answers.items():
             differs |= dict(reads).get(key, answer) != answer
             reads = reads.put(key, answer)
-        return record._replace(reads=reads, changes=record.changes ^ differs)
+        return record._replace(reads=reads, has_changed=record.has_changed or differs)
+
+    def end_step(self, record):
+        renewed = record.answered.intersection(dict(record.pending))
+        return record._replace(
+            updates=record.updates != record.has_updated,
+            changes=record.changes != record.has_changed,
+            odd=record.odd ^ renewed,
+            has_updated=False,
+            has_changed=False,
+            answered=frozenset(),
+        )
 
     def crash(self, record, node):
         for client, _ in sorted(record.pending, key=lambda pair: rank(pair[0])):
@@ -443,6 +469,9 @@ class Events(Recorder):
         """Return the nodes of the roles whose code contains an event."""
         roles = {role for role, name, _ in self.written if name == event}
         return [node for node in self.spec.nodes if node.group in roles]
+
+    def end_step(self, record):
+        return record._replace(requests=record.requests and record.requests.end_step())
 
     def crash(self, record, node):
         undelivered = frozenset(pair for pair in record.undelivered if pair[0] is not node)

@@ -352,6 +352,10 @@ def list_outcomes(runs):
             yield from faults.interrupt(cut)
 
 
+def _end_step(spec, step):
+    return step._replace(state=step.state and histories.end_step(spec, step.state))
+
+
 def list_steps(spec, state):
     """Return every step from a state."""
     runs = [run for node in spec.nodes for run in list_node_runs(spec, state, node)]
@@ -361,5 +365,6 @@ def list_steps(spec, state):
         runs += list_action_runs(Run(spec, state, node), action)
     steps = [*list_outcomes(runs), *faults.list_steps(spec, state)]
     steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
+    steps = [_end_step(spec, step) for step in steps]
     steps = [histories.record_fault(spec, step).classify() for step in steps]
     return list(dict.fromkeys(calls.note_fault(spec, step) for step in steps))

@@ -67,12 +67,19 @@ def name_deadline(deadline):
 
 
 def check_deadline(run, action, context):
-    """A deadline must make its own guard false."""
+    """A deadline must make its own guard false, or take its arguments out of their domains."""
     is_checked = isinstance(action.node, ast.Deadline) and not run.has_failed
     run.is_urgent |= is_checked
-    if is_checked and evaluate(action.node.when, context._replace(state=run.state)):
+    if is_checked and _is_enabled(action.node, context._replace(state=run.state)):
         run.failures |= {name_deadline(action)}
     return run
+
+
+def _is_enabled(deadline, context):
+    """Is a deadline enabled with the arguments that a context binds?"""
+    binders = deadline.binders
+    choices = (expressions.list_bound(binders, c) for c in expressions.bind_all(binders, context))
+    return expressions.list_bound(binders, context) in choices and evaluate(deadline.when, context)
 
 
 def is_due(letter):

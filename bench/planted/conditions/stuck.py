@@ -39,7 +39,7 @@ FAULTS = {
     ),
     "stuck: no copy blocks a queue": Fault(
         f"{_DEFINITION}[merged in a queue]",
-        Skip(_ABSTRACTION, "Abstraction._has_copies_in_queue", "False"),
+        Edit("frontend.lower.faults.merging", "if is_queued else", "if False else"),
     ),
     "stuck: a proof needs the whole graph": Fault(
         f"{_TESTS}test_a_partial_graph_proves_nothing",

@@ -42,6 +42,7 @@ from dsmc.checker.results import refuse_no_start
 from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower import lower
+from dsmc.frontend.lower.faults.merging import Conclusion, can_conclude, keep_copies_apart
 from dsmc.frontend.project import Job
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -49,6 +50,7 @@ from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.traces.model import CULPRIT, Tag, Trace
 from dsmc.traces.replay import lanes
+from dsmc.traces.runs.alike import is_real_run
 from dsmc.traces.story.tail import take_tail
 from dsmc.traces.wording.titles import place
 
@@ -70,6 +72,8 @@ class Result(NamedTuple):
     report: LogReport
     run: Replay | None = None
     ends_early: bool = False
+    #: The checker that has the run, if identical messages had to be kept apart for it.
+    unmerged: SystemChecker | None = None
 
 
 class Lowered(NamedTuple):
@@ -167,10 +171,10 @@ class SystemChecker:
         self, report: LogReport, timeline: Timeline, max_states: int | None
     ) -> LogReport:
         """Add the verdict to a report. It is unknown if the clocks or a late start may be at fault."""
-        report, run, _ = self.decide(report, timeline, max_states)
+        report, run, _, unmerged = self.decide(report, timeline, max_states)
         if run and report.conforms and self.complete and self.finish:
             with catch_stop() as caught:
-                return self.finish(self, report, timeline, run)
+                return self.finish(unmerged or self, report, timeline, run)
             return report.retract(caught.reason)
 
         has_failed = not report.conforms and not isinstance(report.reason, Stop)
@@ -248,6 +252,9 @@ class SystemChecker:
                 outcome = decider.decide()
 
             run = outcome.run
+            if run and self._depends_on_merging(run):
+                result = self._unmerged.decide(report, timeline, max_states, explains=explains)
+                return result._replace(unmerged=self._unmerged)
             if run:
                 report = replace(report, verdict=LogVerdict.CONFORMS)
                 if explains:
@@ -271,6 +278,21 @@ class SystemChecker:
             report = report.retract(caught.reason)
             report = replace(report, unexplained=tuple(map(self._cite, stuck)))
         return Result(replace(report, states=decider.states), run, ends_early)
+
+    def _depends_on_merging(self, run: Replay) -> bool:
+        """Return whether a run may be possible only because identical messages are merged."""
+        if can_conclude(Conclusion.EVERY_RUN, self._program, self.system):
+            return False
+        steps = map(self.machine.decode_step, run.steps)
+        story = [self.machine.starts[run.states[0]], *(step.events for step in steps)]
+        return not is_real_run(self._program, self.system, story, may_lose=True)
+
+    @cached_property
+    def _unmerged(self) -> SystemChecker:
+        """The same checker, for a system in which each send adds a message."""
+        program = keep_copies_apart(self._program)
+        lowered = Lowered(program, lower(program))
+        return SystemChecker(self.job, complete=self.complete, lowered=lowered)
 
     def _make_decider(self, timeline: Timeline, max_states: int | None) -> Decider:
         max_states = max_states or BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)

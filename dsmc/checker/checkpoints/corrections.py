@@ -16,7 +16,7 @@ from dsmc.backends.choices import may_count_beyond_32_bits
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import Frozen, Node
-from dsmc.checker.checkpoints import lost_paths, lost_self_loops, overflows, spellings
+from dsmc.checker.checkpoints import lost_paths, lost_self_loops, missed_steps, overflows, spellings
 from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
 from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.call_numbers import is_number_visible
@@ -846,6 +846,22 @@ CORRECTIONS: tuple[Correction, ...] = (
         "last-copy",
         "an unlimited `duplicate` could hide a fair run in which another step takes the last copy",
         _may_miss_last_copy,
+    ),
+    Correction(
+        "postponed-corruption",
+        "`corrupt` struck a duplicate only at the head of a FIFO queue, although its time could matter",
+        missed_steps.may_postpone_corruption,
+        is_in_system=False,  # it may show only in the variant that merges growing messages
+    ),
+    Correction(
+        "cancelled-flips",
+        "`convergent` and `available` could overlook two events in one step",
+        missed_steps.may_cancel_flips,
+    ),
+    Correction(
+        "hidden-timer",
+        "a `shared` step that waits for a hidden timer did not run while its nodes were down",
+        missed_steps.waits_for_hidden_timer,
     ),
     Correction(
         "held-up-handler",

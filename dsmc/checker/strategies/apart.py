@@ -15,6 +15,7 @@ from dsmc.engine.time_left import TimeLeft
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.ops import RangeError
+from dsmc.ir.protocol import Program
 from dsmc.ir.show import show
 from dsmc.ir.types import Value
 from dsmc.traces.scenarios.enact import Enacted, enact
@@ -34,8 +35,13 @@ class Apart:
     """Checks the laws and scenarios of a system, within a state limit and the time that is left."""
 
     def __init__(
-        self, machine: PythonMachine, states: int | None, seconds_left: Callable[[], float | None]
+        self,
+        program: Program,
+        machine: PythonMachine,
+        states: int | None,
+        seconds_left: Callable[[], float | None],
     ) -> None:
+        self._program = program
         self._machine = machine
         self._states = states or SCENARIO_STATES
         self._seconds_left = seconds_left
@@ -58,7 +64,7 @@ class Apart:
         for number, prop in self._properties.items():
             is_last = number == max(self._properties)
             seconds = share(among=1 if is_last else 2)
-            attempt = Apart(self._machine, self._states, TimeLeft(seconds))
+            attempt = Apart(self._program, self._machine, self._states, TimeLeft(seconds))
             with enforce(seconds):
                 entry = attempt._check_one(number, prop)
 
@@ -89,11 +95,19 @@ class Apart:
             if isinstance(prop, y.Law):
                 cases = Cases(self._machine.system, prop)
                 return self._solve_law(prop, cases) or self._enumerate_law(prop, cases)
-            self._enacted[number] = enact(
-                self._machine, prop, within=lambda n: n <= self._states and self._has_time()
-            )
+            self._enacted[number] = self._enact(prop)
             return record_scenario(prop, self._enacted[number])
         return Open(caught.reason)
+
+    def _enact(self, scenario: y.Scenario) -> Enacted:
+        def is_within_limits(states: int) -> bool:
+            return states <= self._states and self._has_time()
+
+        if not self._machine.system.enough:
+            return enact(self._machine, scenario, within=is_within_limits)
+        from dsmc.traces.scenarios.merged import enact_with_copies
+
+        return enact_with_copies(self._program, self._machine, scenario, within=is_within_limits)
 
     def _enumerate_law(self, law: y.Law, cases: Cases) -> Entry:
         try:

@@ -99,7 +99,7 @@ class ContactProof:
         self._histories = histories
         #: What is known wherever a step ends.
         self._between_steps = _Knowledge()
-        #: The variables that other code may assign while the current routine waits.
+        #: The variables that may change while the current routine waits.
         self._unstable: set[str] = set()
         #: The nodes inside those of them that other code only sets to `none`.
         self._only_cleared: set[x.Expr] = set()
@@ -129,7 +129,7 @@ class ContactProof:
 
     def _follow_routine(self, routine: Routine, known: _Knowledge) -> None:
         rivals = [other for other in self._routines if other is not routine or other.threads > 1]
-        self._unstable = {name for rival in rivals for name in s.assigned(rival.body)}
+        self._unstable = self._code.find_changing(rivals)
         self._only_cleared = self._find_only_cleared(rivals)
         self._jumps = {}
         self._is_atomic = routine.is_atomic

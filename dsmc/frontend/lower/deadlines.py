@@ -92,10 +92,10 @@ class Urgent(Frozen):
         for name, value in reversed(self.action.names):
             condition = x.substitute(condition, {name: value})
         for param in reversed(self.action.params):
+            # The `where` of a node says that it is up, without which the rest may be undefined.
+            condition = conj(param.where, condition)
             if not (at_self and param.name == SELF):
-                condition = exists(
-                    x.Local(param.name, param.type), param.domain, conj(param.where, condition)
-                )
+                condition = exists(x.Local(param.name, param.type), param.domain, condition)
         return x.renamed(condition, {name: own(f"urgent.{name}") for name in x.bound_in(condition)})
 
 

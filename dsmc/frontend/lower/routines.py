@@ -13,6 +13,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.frontend.lower.inspection import find_synchronous_kinds
 from dsmc.frontend.lower.procs import map_all, procs
+from dsmc.frontend.lower.writers import find_changing
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -98,6 +99,11 @@ class Routines:
             self.all += _list_routines(code)
         self._functions = {function.name: function for function in program.functions}
         self._synchronous = find_synchronous_kinds(program)
+        self._program = program
+
+    def find_changing(self, routines: Iterable[Routine]) -> set[str]:
+        """Return the variables that may change while only some of the routines run."""
+        return find_changing(self._program, (routine.body for routine in routines))
 
     def list_reads(self, expressions: Iterable[x.Expr]) -> tuple[str, ...]:
         """Return the variables that expressions read."""

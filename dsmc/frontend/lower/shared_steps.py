@@ -17,7 +17,6 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.conditions import is_false
 from dsmc.frontend.lower.build import all_nodes, names_of, unique
 from dsmc.frontend.lower.node_use import find_node_use, is_log_line
 from dsmc.frontend.lower.scheduling import has_start, starting_of
@@ -26,7 +25,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import conj, disj, me, picks, quantify, read, up_of
 from dsmc.ir.faults import STOPPING
-from dsmc.ir.fresh import code_of, local_names
+from dsmc.ir.fresh import local_names
 from dsmc.ir.names import HOST, SELF, own, split_qualified, written
 from dsmc.ir.protocol import Program, Step
 from dsmc.ir.system import Fairness, Storage
@@ -42,7 +41,7 @@ def detach_shared_steps(program: Program) -> Program:
         absences = [_build_absence(role, program) for role in hosts]
         if x.FALSE in absences:
             continue  # some host is always running
-        if not group[0].origin.is_server_step or _never_runs(group, program):
+        if not group[0].origin.is_server_step:
             continue
         copied = group[:1] if program.misses_shared_steps else group
         copies = [_detach(equal, conj(*absences), taken) for equal in _group_equal_steps(copied)]
@@ -103,22 +102,6 @@ def _needs_node(step: Step, program: Program) -> bool:
     if program.misses_shared_steps:
         return _mentions_node(step)
     return find_node_use(_list_code(step), program) is not None
-
-
-def _never_runs(steps: Sequence[Step], program: Program) -> bool:
-    """Is each guard false at the start, and does no other code assign the variables that make it so?"""
-    others = (block for block in code_of(program) if not any(block is st.body for st in steps))
-    assigned = set[str]().union(*map(s.assigned, others))
-    unchanged = (v for v in program.variables if v.name not in assigned and not v.owner)
-    starts = {v.name: v.start.value for v in unchanged if v.is_hidden}
-
-    def initialise(e: x.Expr) -> x.Expr:
-        if isinstance(e, x.Global):
-            return starts.get(e.name) or e
-        return x.map_children(initialise, e)
-
-    functions = {function.name: function for function in program.functions}
-    return all(is_false(initialise(step.guard), functions) for step in steps)
 
 
 def _build_absence(role: t.Role, program: Program) -> x.Expr:

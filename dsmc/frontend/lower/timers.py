@@ -175,16 +175,7 @@ class _Time:
 
     def _list_own_waits(self, role: str, steps: list[Urgent]) -> list[x.Expr]:
         """Return the conditions that none of these steps is due at the acting node."""
-        waits = []
-        for step in steps:
-            if step.role != role:
-                continue
-            has_arguments = len(step.action.params) > 1
-            is_due = (
-                step.enabled(at_self=True) if has_arguments else conj(step.due, step.action.guard)
-            )
-            waits.append(x.negation(is_due))
-        return waits
+        return [x.negation(step.enabled(at_self=True)) for step in steps if step.role == role]
 
     def _is_running_anywhere(self, variable: Variable) -> x.Expr:
         if variable.owner is None:

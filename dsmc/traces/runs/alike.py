@@ -5,15 +5,38 @@ join it (see `dsmc.frontend.lower.faults.copies`): then a run may have fewer arr
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from itertools import chain
 from typing import Any
 
 from dsmc.backends.python.events import Envelope, Event, MessageEvent, Purged, Renumbered, Sent
+from dsmc.frontend.lower.faults.merging import Conclusion, can_conclude
 from dsmc.ir import types as t
+from dsmc.ir.channels import MERGE_MARKS
+from dsmc.ir.protocol import Program
+from dsmc.ir.stmt import TAKES_MERGED
 from dsmc.ir.system import System
 
 _OF_MESSAGES = ("send", "duplicate", "receive", "lose", "drop", "reorder")
+
+
+def is_real_run(
+    program: Program, system: System, story: Sequence[tuple[Event, ...]], *, may_lose: bool
+) -> bool:
+    """Return whether the steps with these events are also possible if no messages are merged.
+
+    Further copies may then be left in flight, so this says nothing about how the run ends. If the run
+    `may_lose` messages in further steps, it can get rid of the copies that unlimited loss applies to.
+    """
+    marks = ("merge",) if may_lose else MERGE_MARKS
+    kinds = {event.kind for event in chain.from_iterable(story)}
+    if TAKES_MERGED in kinds:
+        return False
+    if kinds.isdisjoint(marks):
+        return True
+    if any(overtakes_merged(system, story, mark) for mark in marks):
+        return False
+    return can_conclude(Conclusion.ORDERLY_RUN, program, system)
 
 
 def arrive_as_one(story: Iterable[tuple[Event, ...]], mark: str = "merge") -> bool:

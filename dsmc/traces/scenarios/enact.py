@@ -6,12 +6,14 @@ run can be in, each with the one that it came from.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+import math
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.enumeration import may_enumerate
+from dsmc.backends.python.events import Event
 from dsmc.backends.python.leaps import Leaps, build_leaps
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
@@ -20,10 +22,10 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
+from dsmc.ir.channels import MERGE_MARKS
 from dsmc.ir.evaluate import evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.selections import PartialValue
-from dsmc.ir.stmt import assigned
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
 from dsmc.reduce.delays.step import add_long_delays, measure_longest_wait
@@ -33,6 +35,7 @@ from dsmc.traces.scenarios.matching import (
     can_be_copied,
     continue_step,
     find_matches,
+    is_fault,
     list_beginning_actions,
 )
 
@@ -65,6 +68,10 @@ class Enacted(Frozen):
     vacuous: bool = False
     #: Why it is not `complete`, unless that is a limit.
     doubt: str = ""
+    #: How many lines were followed before identical messages may have merged or been duplicated.
+    exact_lines: int = 0
+    #: The machine that has these steps, unless it is the one that the check searches.
+    machine: PythonMachine | None = None
 
     @property
     def is_cut_short(self) -> bool:
@@ -107,16 +114,23 @@ def match_steps(machine: PythonMachine, state: State, line: y.Take) -> list[Trac
 
 
 def enact(
-    machine: PythonMachine, scenario: y.Scenario, *, within: Callable[[int], bool]
+    machine: PythonMachine,
+    scenario: y.Scenario,
+    *,
+    within: Callable[[int], bool],
+    gap_states: float = math.inf,
 ) -> Enacted:
-    """Follow a script from the initial states. `within` says whether so many states may be seen."""
+    """Follow a script from the initial states. `within` says whether so many states may be seen.
+
+    After a `...` has added `gap_states` states, the next line is followed from those alone.
+    """
     has_gap = any(isinstance(line, y.AnySteps) for line in scenario.steps)
     is_long = has_gap and measure_longest_wait(machine.system) > MOST_TICKS
     if is_long and add_long_delays(machine.system):
         return _enact_with_leaps(machine, scenario, within)
     if machine.is_sampled:
         return _enact_widely(machine.system, scenario, within)
-    return _Play(machine, within).enact(scenario)
+    return _Play(machine, within, gap_states=gap_states).enact(scenario)
 
 
 def _enact_with_leaps(
@@ -195,9 +209,13 @@ class _Play:
         within: Callable[[int], bool],
         route: Sequence[dict[str, Value]] | None = None,
         waits: Leaps | None = None,
+        gap_states: float = math.inf,
     ) -> None:
         self._machine, self._route, self._waits = machine, route, waits
         self._within = within
+        self._gap_states = gap_states
+        self._has_cut_gap = False
+        self._exact_lines = 0
         self._seen = 0
         self._complete = True
         self._undefined: tuple[str, ...] = ()
@@ -205,6 +223,8 @@ class _Play:
         self._has_error = False
         #: Can an earlier line have duplicated a message?
         self._has_copies = False
+        #: Has a step of an earlier line merged a message with an identical one?
+        self._has_merged = False
 
     def enact(self, scenario: y.Scenario) -> Enacted:
         initial, violated = self._machine.initial()
@@ -212,14 +232,24 @@ class _Play:
             return Enacted((), (), 0, complete=True, undefined=(CUT_SHORT,), vacuous=True)
         self._has_error = self._machine.error in violated
         stages = [_Stage({start: (start, None) for start in map(_Position, initial)}, {})]
+        is_exact = self._starts_exactly()
         for number, line in enumerate(scenario.steps):
+            if is_exact:
+                self._exact_lines = number + 1
             stage = self._after(stages[-1], line, loosely=scenario.impossible)
             is_last = number == len(scenario.steps) - 1
             if all(is_last and one.remainder.is_interrupted for one in stage.came_from):
                 return self._result(stages, number)
             stages.append(stage)
-            self._has_copies |= stage.is_open or _is_fault(line, "duplicate")
+            self._has_copies |= stage.is_open or is_fault(line, "duplicate")
+            is_exact = is_exact and not (self._has_copies or self._has_merged)
         return self._result(stages, None)
+
+    def _starts_exactly(self) -> bool:
+        """Return whether a merge of identical messages would be noticed, and initialisation has none."""
+        if self._machine.is_sampled or self._route is not None:
+            return False  # some steps are not tried
+        return not (self._machine.system.enough and _merges(self._machine.starts.values()))
 
     def _result(self, stages: list[_Stage], stuck: int | None) -> Enacted:
         """The run to a position of the last stage, preferably one whose last step is complete."""
@@ -234,7 +264,13 @@ class _Play:
         undefined = (*self._undefined, CUT_SHORT) if self._has_error else self._undefined
         is_open = self._vacuous or self._has_error
         return Enacted(
-            position.state, tuple(reversed(steps)), stuck, self._complete, undefined, is_open
+            position.state,
+            tuple(reversed(steps)),
+            stuck,
+            complete=self._complete and not (self._has_cut_gap and stuck is not None),
+            undefined=undefined,
+            vacuous=is_open,
+            exact_lines=self._exact_lines,
         )
 
     def _find_step(self, here: State, there: State) -> TracedStep:
@@ -262,8 +298,8 @@ class _Play:
         self, positions: list[_Position], line: y.Take, *, after_gap: bool, loosely: bool
     ) -> _Stage:
         found: dict[_Position, tuple[_Position, TracedStep | None]] = {}
-        is_duplicate = _is_fault(line, "duplicate")
-        may_strike_copy = is_duplicate or (self._has_copies and _is_fault(line, "lose"))
+        is_duplicate = is_fault(line, "duplicate")
+        may_strike_copy = is_duplicate or (self._has_copies and is_fault(line, "lose"))
         for position in positions:
             if not self._may_go_on():
                 break
@@ -275,6 +311,7 @@ class _Play:
             matches = list(
                 find_matches(self._machine, state, line, after_gap=after_gap, loosely=loosely)
             )
+            self._has_merged |= _merges(step.events for step, _ in matches)
             for step, rest in matches:
                 if step.target is None:
                     self._has_error = True
@@ -282,14 +319,18 @@ class _Play:
                     found.setdefault(_Position(step.target, rest, spent), (position, step))
             if may_strike_copy and can_be_copied(self._machine, state, line):
                 losses = (step for step, _ in matches if step.target is not None)
-                for cost in [()] if is_duplicate else map(self._list_budgets, losses):
+                costs = (self._list_budgets(state, loss) for loss in losses)
+                for cost in [()] if is_duplicate else costs:
                     found.setdefault(_Position(state, spent=spent + cost), (position, None))
         return _Stage({new: old for new, old in found.items() if self._is_within_budget(new)}, {})
 
-    def _list_budgets(self, step: TracedStep) -> tuple[str, ...]:
-        """Return the variables of the budgets that a step spends."""
-        budgets = y.Purpose.BUDGET.select(self._machine.system.variables).keys()
-        return tuple(sorted(budgets & assigned(step.action.body)))
+    def _list_budgets(self, state: State, step: TracedStep) -> tuple[str, ...]:
+        """Return the variables of the budgets that a step spends. A node that already omits spends none."""
+        assert step.target is not None
+        before = self._machine.decode(state)
+        after = self._machine.decode(step.target)
+        budgets = y.Purpose.BUDGET.select(self._machine.system.variables)
+        return tuple(name for name in sorted(budgets) if before[name] != after[name])
 
     def _is_within_budget(self, position: _Position) -> bool:
         state, _, spent = position
@@ -300,6 +341,9 @@ class _Play:
         known = {_Position(p.state, spent=p.spent) for p in level}
         found: dict[_Position, _Position] = {}
         while level:
+            if len(found) >= self._gap_states:
+                self._has_cut_gap = True
+                break
             reached: list[_Position] = []
             for position in level:
                 poll()
@@ -366,5 +410,6 @@ class _Play:
         return _Stage({position: (position, None) for position in good}, {})
 
 
-def _is_fault(line: y.ScriptStep, name: str) -> bool:
-    return isinstance(line, y.Take) and (line.sort, line.name) == ("fault", name)
+def _merges(steps: Iterable[tuple[Event, ...]]) -> bool:
+    """Return whether a step with some of these events merges a message with an identical one."""
+    return any(event.kind in MERGE_MARKS for events in steps for event in events)

@@ -6,7 +6,7 @@ crashes that interrupt them. Successive lines can match successive parts of one 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
 from dsmc.backends.python.events import Event, MessageEvent, NodeEvent, Partitioned, Received
@@ -143,6 +143,26 @@ def has_free_copies(system: y.System, line: y.Take) -> bool:
     """Is the message that a line names subject to `duplicate` without a budget?"""
     copying = (a for a in system.actions if a.origin.fault == "duplicate" and a.origin.role)
     return any(_may_commit(system, replace(line, name="duplicate"), a) for a in copying)
+
+
+def may_take_message(system: y.System, line: y.Take, kinds: Collection[str]) -> bool:
+    """Return whether a step that a line matches may receive, lose or move a message of these kinds."""
+    wanted = dict(line.labels)
+    if line.sort == "fault" and "message" in wanted:
+        return wanted["message"] in kinds
+    for action in list_beginning_actions(system, line):
+        if line.sort == "fault" and line.name in ("crash", "outage") and not may_fit(line, action):
+            continue  # the line matches only the end of this step, and a `...` or a receipt its beginning
+        marks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Mark))
+        taken = (_find_kind(mark.args[-1]) for mark in marks if mark.kind in OF_MESSAGES)
+        if any(not kind or kind in kinds for kind in taken):
+            return True
+    return False
+
+
+def is_fault(line: y.ScriptStep, name: str) -> bool:
+    """Return whether a line of a script names a fault, such as "lose"."""
+    return isinstance(line, y.Take) and (line.sort, line.name) == ("fault", name)
 
 
 def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]:

@@ -36,6 +36,8 @@ _RARE_SHAPES = {
     91: "punctual",
     31: "sleepers",
     81: "sleepers",
+    13: "hidden timers",
+    63: "hidden timers",
     79: "bounded beats",
     99: "call loops",
     9: "waiting servers",

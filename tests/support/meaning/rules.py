@@ -7,13 +7,18 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from itertools import chain, pairwise
 
+from dsmc.base.frozen import replace as replace_node
 from dsmc.frontend.lower.faults.copies import is_copied
 from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import LOSE_REPLY
 from dsmc.ir.protocol import NetworkKind
+from dsmc.ir.shortcuts import MERGED_COPIES
 from dsmc.ir.system import Purpose
+from tests.support.meaning.lowered import Lowered
 
 _ASSERTIONS = ("assert_line_", "deadline_", "time_passes")
+#: The interpreter merges nothing either, so dsmc without merging needs no more states than it.
+_UNMERGED_FACTOR = 10
 
 
 @dataclass(frozen=True)
@@ -58,6 +63,19 @@ def _hide_copied_messages(lowered, *graphs):
     if not copied:
         return graphs
     return _filter_values(graphs, ".network", lambda _, entry: entry[0][2][0] not in copied)
+
+
+def _keep_copies_apart(lowered, expected, found):
+    """Merging may add states and steps, on which no verdict rests. Without it, dsmc must add none."""
+    has_all = expected.reachable <= found.reachable
+    parts = ("reachable", "quiescent", "steps")
+    has_more = any(getattr(found, part) - getattr(expected, part) for part in parts)
+    if not (lowered.system.enough and has_all and has_more):
+        return expected, found
+    job = replace_node(lowered.job, disabled_shortcuts=frozenset({MERGED_COPIES.name}))
+    unmerged = Lowered(job, _UNMERGED_FACTOR * lowered.max_states)
+    (graph,) = _hide_copied_messages(unmerged, unmerged.graph)
+    return expected, replace(graph, verdicts=found.verdicts)
 
 
 def _hide_unread_suspicions(lowered, *graphs):
@@ -190,6 +208,12 @@ RULES = (
         "reference/semantics",
         "dsmc merges a newly sent message with an identical one in flight",
         _hide_copied_messages,
+    ),
+    Rule(
+        "vanished copies",
+        "reference/semantics",
+        "The search may then visit states in which a merged copy never arrives",
+        _keep_copies_apart,
     ),
     Rule(
         "unread suspicions",

@@ -162,12 +162,15 @@ class Message:
         more = x.Apply(Op.BAG_ADD, (read(self.variable), message), self.variable.type)
         return assign(self.variable, more)
 
-    def with_other(self, said: tuple[x.Expr, ...]) -> s.Statement:
-        """The channel with one that says something else; in a queue, where it is."""
+    def with_other(self, said: tuple[x.Expr, ...], *, behind: bool = False) -> s.Statement:
+        """The channel with one that says something else; in a queue, where it is or right `behind` it."""
         if self.fifo:
             assert isinstance(self.queue.type, t.Seq)
             other = x.Make(self.queue.type.of, said, self._case)
-            longer = x.Apply(Op.INSERT, (self.queue, self.place, other), self.queue.type)
+            place: x.Expr = self.place
+            if behind:
+                place = apply(Op.ADD, place, x.number(1), type=place.type)
+            longer = x.Apply(Op.INSERT, (self.queue, place, other), self.queue.type)
             return assign(self.variable, longer, self.sender, self.to)
         sender, to, _ = self.parts()
         other = x.Make(self._record, (sender, to, *said))

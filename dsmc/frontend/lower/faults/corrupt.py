@@ -14,6 +14,7 @@ from dsmc.ir.build import apply, disj
 from dsmc.ir.faults import CORRUPT
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.shortcuts import CORRUPTION_AT_HEAD
 
 
 def corrupt(program: Program) -> Program:
@@ -34,18 +35,36 @@ def _one(program: Program, fault: Fault) -> Program:
         said, params = anything(message.decl, fault)
         picks = tuple(s.Pick(p.name, p.type, p.domain, p.where) for p in params)
         lets, remaining = keep(message.remaining)
-        now = (message.with_other((*said, *remaining)), message.marked("send", said))
-        ways: list[s.Block] = [(message.marked("lose"), message.without(), *now)]
+        send = message.marked("send", said)
+        altered = (*said, *remaining)
+        ways: list[s.Block] = [
+            (message.marked("lose"), message.without(), message.with_other(altered), send)
+        ]
         if is_copied(program, message.decl):
-            copied = (message.marked("duplicate"), message.marked("lose"))
-            ways.append((s.Require(_may_stay(program, message)), *copied, *now))
+            for way in _list_ways_to_alter_copy(program, message, altered):
+                ways.append((*way, send))
         other = disj(*(apply(Op.NE, *pair) for pair in zip(was, said, strict=True)))
         return x.TRUE, (*lets, *picks, s.Require(other), s.Choose(tuple(ways)))
 
     return counted(program, fault, changed)
 
 
-def _may_stay(program: Program, message: Message) -> x.Expr:
-    """In a queue copies are made when it is their turn: or it could be filled with them without end."""
-    overtaken = any(f.name == "reorder" for f in program.faults)
-    return apply(Op.EQ, message.place, x.number(0)) if message.fifo and not overtaken else x.TRUE
+def _list_ways_to_alter_copy(
+    program: Program, message: Message, altered: tuple[x.Expr, ...]
+) -> list[s.Block]:
+    """Return the code for each way to corrupt a copy of a message, while the message itself stays."""
+    duplicate = message.marked("duplicate")
+    lose = message.marked("lose")
+    ahead = (duplicate, lose, message.with_other(altered))
+    if not message.fifo:
+        return [ahead]
+
+    if CORRUPTION_AT_HEAD.applies(program):
+        if any(fault.name == "reorder" for fault in program.faults):
+            return [ahead]  # the altered copy may overtake from any position
+        is_at_head = apply(Op.EQ, message.place, x.number(0))
+        return [(s.Require(is_at_head), *ahead)]
+
+    behind = (duplicate, lose, message.with_other(altered, behind=True))
+    between = (duplicate, message.with_copy(), *behind)
+    return [ahead, behind, between]

@@ -14,6 +14,7 @@ from tests.support.generator.shapes import (
     calls,
     closure,
     convergence,
+    copies,
     core,
     decisions,
     elections,
@@ -22,6 +23,7 @@ from tests.support.generator.shapes import (
     histories,
     inboxes,
     jobs,
+    later_passes,
     leftovers,
     memory,
     modelled,
@@ -148,6 +150,11 @@ SHAPES = {
         hidden_loops.write_hidden_loops, 5, mixes=((), (), ("temporal",)), additions=0.3
     ),
     "bounded beats": Shape(hidden_loops.write_bounded_beats, 2, mixes=((),), additions=0.3),
+    "counted copies": Shape(copies.write_counted_copies, 2, mixes=_LOOSE, additions=0.3),
+    "corrupted copies": Shape(copies.write_corrupted_copies, 2, mixes=_LOOSE, additions=0.3),
+    "hidden timers": Shape(later_passes.write_hidden_timers, 2, mixes=_LOOSE, additions=0.3),
+    "double events": Shape(later_passes.write_double_events, 2, mixes=((),), additions=0.3),
+    "down clocks": Shape(later_passes.write_down_clocks, 1, mixes=_SAFETY, additions=0.3),
     "gossip": Shape(calls.write_gossip, 1),
     "convergence": Shape(
         convergence.write_convergence, 3, mixes=((),), is_unbounded=True, additions=0.2

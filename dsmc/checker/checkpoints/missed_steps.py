@@ -1,0 +1,39 @@
+"""Finds the specs in which releases up to 0.12.0 overlooked what a later lowering pass adds or joins."""
+
+from __future__ import annotations
+
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.project import Job
+from dsmc.ir import stmt as s
+from dsmc.ir.access import looked_at
+from dsmc.ir.build import read
+from dsmc.ir.faults import CORRUPT
+from dsmc.ir.protocol import NetworkKind
+from dsmc.ir.shortcuts import CORRUPTION_AT_HEAD
+from dsmc.ir.system import Purpose, System
+
+
+def may_cancel_flips(_: Job, system: System) -> bool:
+    """Return whether a step may flip a bit of `convergent` or `available` twice, and so saves it."""
+    bits = set(map(read, Purpose.PROGRESS.select(system.variables).values()))
+    statements = (statement for action in system.actions for statement in s.walk(action.body))
+    return any(isinstance(statement, s.Let) and statement.value in bits for statement in statements)
+
+
+def may_postpone_corruption(job: Job, _: System) -> bool:
+    """Return whether a message in a FIFO queue may be corrupted, at a time that matters.
+
+    The spec need not duplicate it, because the checker adds that fault if its channels grow.
+    """
+    program = unchosen(job)
+    corrupts = any(fault.name == CORRUPT for fault in program.faults)
+    has_queues = any(message.network is NetworkKind.FIFO for message in program.messages)
+    return corrupts and has_queues and not CORRUPTION_AT_HEAD.applies(program)
+
+
+def waits_for_hidden_timer(job: Job, system: System) -> bool:
+    """Return whether a `shared` step that runs without a node reads a hidden timer with a first value."""
+    timers = (variable for variable in system.variables if variable.name in unchosen(job).timers)
+    running = {timer.name for timer in timers if timer.is_hidden and timer.start.value}
+    guards = [action.guard for action in system.actions if action.origin.hosts]
+    return not running.isdisjoint(looked_at(guards, system.functions_by_name))

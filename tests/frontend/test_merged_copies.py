@@ -1,0 +1,167 @@
+"""Scenarios, logs and corruption get the verdicts that they would have if no messages were merged."""
+
+import json
+
+import pytest
+
+from dsmc import check_logs, load
+from dsmc.checker.api import compile_job, program_of
+from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.frontend.lower import lower
+from dsmc.frontend.lower.faults.merging import Conclusion, can_conclude, keep_copies_apart
+from dsmc.traces.scenarios import merged
+
+pytestmark = pytest.mark.verdicts
+
+SHOP = """network {network}
+message Pay
+message Done
+event sent
+event total(n: 0..3)
+role Shop {{
+  on start {{ send Pay to Bank; send Pay to Bank; send Done to Bank; emit sent }}
+  {shop}
+}}
+role Bank {{
+  var cash: 0..3 = 0
+  on Pay {{ cash := min(cash + 1, 3); {bank} }}
+  on Done {{ emit total(cash) }}
+}}
+faults {{ {faults} }}
+"""
+#: Each copy of `Pay` is answered, so the replies pile up unless they are merged.
+ANSWERED = {"shop": "on Done { skip }", "bank": "reply Done", "faults": "duplicate"}
+
+
+def write_shop(network="unordered", faults="duplicate Pay", shop="", bank="skip"):
+    return SHOP.format(network=network, faults=faults, shop=shop, bank=bank)
+
+
+SCRIPTS = {
+    "one of two is lost": (
+        write_shop(faults="duplicate Pay; lose Pay"),
+        "lose Pay; Bank on Pay",
+        True,
+    ),
+    "both are lost": (
+        write_shop(faults="duplicate Pay; lose Pay"),
+        "lose Pay; lose Pay; Bank on Pay",
+        False,
+    ),
+    "one of two is omitted": (
+        write_shop(faults="duplicate Pay; omit receive Bank at most 1"),
+        "...; lose Pay; lose Pay; Bank on Pay",
+        True,
+    ),
+    "a step for each": (write_shop(), "Bank step; Bank step; expect Bank.cash == 2", True),
+    "a step for each after a gap": (
+        write_shop(**ANSWERED),
+        "...; expect Bank.cash == 0; Bank step; Bank step; expect Bank.cash == 2",
+        True,
+    ),
+    "one vanishes from a queue": (write_shop("fifo"), "Bank on Pay; Bank on Done", False),
+    "both leave a queue": (write_shop("fifo"), "Bank on Pay; Bank on Pay; Bank on Done", True),
+    "one waits in a bag": (write_shop(), "Bank on Pay; Bank on Done", True),
+    "no copy helps after a gap": (
+        write_shop(**ANSWERED),
+        "Bank on Pay; ...; Bank step; expect Bank.cash == 0",
+        False,
+    ),
+}
+
+
+@pytest.mark.parametrize("name", SCRIPTS)
+def test_a_scenario_sees_every_copy(checked, monkeypatch, name):
+    monkeypatch.setattr(merged, "_GAP_STATES", 100)
+    text, script, is_possible = SCRIPTS[name]
+    lines = f"{{ Shop.start; {script} }}"
+    report = checked(f"{text}scenario possible {lines}\nscenario never impossible {lines}\n")
+    verdicts = [report.result(name).verdict.value for name in ("possible", "never")]
+    assert verdicts == (["holds", "violated"] if is_possible else ["violated", "holds"])
+
+
+def test_the_trace_of_a_scenario_shows_every_copy_again_with_the_cache(run_dsmc, spec):
+    text = write_shop(faults="duplicate Pay; lose Pay")
+    path = spec(f"{text}scenario paid impossible {{ Shop.start; lose Pay; Bank on Pay }}\n")
+    first, second = (run_dsmc("check", path) for _ in range(2))
+    assert first.exit_code == second.exit_code == 1
+    assert "paid is possible, in 3 steps" in first.stdout
+    assert "paid is possible, in 3 steps" in second.stdout
+
+
+def test_a_scenario_is_unknown_if_only_merging_ends_its_gap(checked, monkeypatch):
+    monkeypatch.setattr(merged, "_GAP_STATES", 100)
+    text = write_shop("fifo", **ANSWERED | {"shop": "timeout idle { send Done to Bank }"})
+    script = "Shop.start; ...; Bank on Done; expect Bank.cash == 1"
+    result = checked(f"{text}scenario early {{ {script} }}\n").result("early")
+    assert result.verdict.value == "unknown"
+    assert "give `duplicate` a budget" in result.note
+
+
+@pytest.mark.parametrize(
+    ("network", "faults", "total", "verdict"),
+    [
+        pytest.param("fifo", "duplicate Pay", 1, "diverges", id="vanished"),
+        pytest.param("fifo", "duplicate Pay", 2, "conforms", id="both"),
+        pytest.param("fifo", "duplicate Pay", 3, "conforms", id="duplicated"),
+        pytest.param("fifo", "duplicate Pay; lose Pay", 1, "conforms", id="lost"),
+        pytest.param("unordered", "duplicate Pay", 1, "conforms", id="late"),
+    ],
+)
+def test_a_log_sees_every_copy(spec, tmp_path, network, faults, total, verdict):
+    lines = [{"node": "Shop", "event": "sent"}, {"node": "Bank", "event": "total", "n": total}]
+    log = tmp_path / "run.jsonl"
+    log.write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    report = check_logs(spec(write_shop(network, faults)), [log], complete=True)
+    assert report.verdict.value == verdict
+
+
+@pytest.mark.parametrize(
+    ("network", "allowed"),
+    [("unordered", set(Conclusion)), ("fifo", {Conclusion.NO_RUN, Conclusion.ORDERLY_RUN})],
+)
+def test_what_follows_from_merged_messages(spec, network, allowed):
+    (job,) = load(spec(write_shop(network)))
+    program = program_of(job)
+    assert {each for each in Conclusion if can_conclude(each, program, lower(program))} == allowed
+
+    unmerged = keep_copies_apart(program)
+    assert all(can_conclude(each, unmerged, lower(unmerged)) for each in Conclusion)
+
+
+CORRUPTED = """network fifo
+message Set(v: 0..1)
+message Open
+role Client {{ on start {{ send Open to Server; send Set(0) to Server }} }}
+role Server {{
+  var is_open: bool = false
+  var got: seq<0..1> = []
+  on Open {{ is_open := true }}
+  on Set(v) {{ if got.len < 3 {{ got := got + [v] }} }}
+}}
+faults {{ duplicate Set; corrupt Set at most 1 when not Server.is_open }}
+invariant never {{ Server.got != {order} }}
+"""
+ORDERS = {"ahead": "[1, 0]", "behind": "[0, 1]", "between": "[0, 1, 0]"}
+
+
+@pytest.mark.parametrize("place", ORDERS)
+def test_a_conditional_corruption_strikes_a_copy_anywhere_in_a_queue(checked, place):
+    report = checked(CORRUPTED.format(order=ORDERS[place]))
+    assert report.result("never").verdict.value == "violated"
+
+
+def test_a_conditional_corruption_keeps_to_its_budget_and_condition(checked):
+    text = CORRUPTED.format(order="[1, 0, 1]")
+    assert checked(text).result("never").verdict.value == "holds"
+    too_late = CORRUPTED.format(order="[0, 1]").replace("not Server.is_open", "Server.got == [1]")
+    assert checked(too_late).result("never").verdict.value == "holds"
+
+
+@pytest.mark.parametrize(
+    ("text", "is_corrected"), [(CORRUPTED.format(order="[]"), True), (write_shop("fifo"), False)]
+)
+def test_saved_work_without_those_corruptions_is_discarded(spec, text, is_corrected):
+    (job,) = load(spec(text))
+    names = [correction.name for correction in list_corrections(job, compile_job(job))]
+    assert ("postponed-corruption" in names) == is_corrected
