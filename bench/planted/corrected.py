@@ -21,6 +21,7 @@ CORRECTED_CONDITIONS = (
     "observer cache: a length has more than 16 bits",
 )
 
+_UNSEEN = "histories/test_unseen_events.py"
 _COVERS = "checker/test_guarantee_parts.py::test_a_line_about_a_begun_saga_covers_its_part"
 _NEXT_STEP = (
     "frontend/test_slow_timeouts.py"
@@ -77,6 +78,26 @@ CORRECTED = {
             "conj(param.where, condition)",
             "condition if at_self and param.name == SELF else conj(param.where, condition)",
         ),
+    ),
+    "0.13.0: an answer overtakes its deferred cause": Fault(
+        f"{_UNSEEN}::test_a_waiting_delivery_causes_the_answer[outbox-python]",
+        Skip("frontend.lower.transactions.analysis", "Transactions._is_answer", "False"),
+    ),
+    "0.13.0: an answer that cannot wait has no cause": Fault(
+        f"{_UNSEEN}::test_a_waiting_delivery_causes_the_answer[atomic-python]",
+        Skip("histories.observing.delivery", "Broadcast._record_cause", "traffic"),
+    ),
+    "0.13.0: isolation is judged only when a transaction ends": Fault(
+        f"{_UNSEEN}::test_an_access_of_a_transaction_that_counts_is_judged",
+        Skip("histories.observing.transacting", "TransactionLog.may_count", "False"),
+    ),
+    "0.13.0: a `show` that never runs silences an excuse": Fault(
+        f"{_UNSEEN}::test_a_search_decides_whether_a_restarted_replica_is_excused",
+        Edit("histories.observing.replication", "silent |= {node}", "pass"),
+    ),
+    "0.13.0: nested options are equal": Fault(
+        f"{_UNSEEN}::test_none_differs_from_some_none",
+        Skip("backends.observing", "_convert_element", "plain(type, value, options)"),
     ),
     "0.12.0: `holds` does not cover the end of a saga": Fault(
         f"{_COVERS}[holds]", Skip("checker.guarantee_parts", "map_covered_parts", "{}")

@@ -68,6 +68,7 @@ from dsmc.ir.history import (
     BROKEN,
     FAULT,
     GLOBAL,
+    HANDLE,
     INITIAL,
     LATEST,
     LEARNT_SHAPES,
@@ -210,7 +211,7 @@ def build_event(
         else functools.partial(plain, options=history.options)
     )
     values = list(map(said, types[2:], told[2:]))
-    if method in ("send", "deliver") and kind == "does":
+    if method in ("send", "deliver", HANDLE) and kind == "does":
         key = plain(t.parts(types[2])[0], told[2][1]) if history.has_keys else None
         destinations = values[1] if len(values) > 1 else None
         assert isinstance(destinations, frozenset | None)
@@ -291,13 +292,20 @@ def plain(type: Type, value: t.Value, options: Container[Type] = ()) -> Value:
         case t.Option(of):
             return plain(of, value[1], options) if value[0] else None
         case t.Set(of):
-            return frozenset(plain(of, element, options) for element in value)
+            return frozenset(_convert_element(of, element, options) for element in value)
         case t.Record() if member := t.element_of(type):
-            return frozenset(plain(member, element, options) for element in value[1])
+            return frozenset(_convert_element(member, element, options) for element in value[1])
         case t.Seq(of):
-            return tuple(plain(of, element, options) for element in value)
+            return tuple(_convert_element(of, element, options) for element in value)
         case _:
             return Name(show(type, value))
+
+
+def _convert_element(type: Type, value: t.Value, options: Container[Type]) -> Value:
+    """Return an element of a collection as a plain value. `some(none)` must differ from `none`."""
+    if isinstance(type, t.Option) and isinstance(type.of, t.Option):
+        return Name(show(type, value))
+    return plain(type, value, options)
 
 
 def specification(history: History) -> Specification:
@@ -337,9 +345,9 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             return _observe_saga(observer.history, observer.promise)
         case "replicas", "convergent":
             (of,) = next(m.asks for m in observer.history.methods if m.name == "show")
-            return Converged(
-                map(Name, observer.members), plain(of, t.default(of), observer.history.options)
-            )
+            default = plain(of, t.default(of), observer.history.options)
+            covers_restarts = RECOVERED in observer.promise.words
+            return Converged(map(Name, observer.members), default, covers_restarts=covers_restarts)
         case "replicas", "strong_convergence":
             return StrongConvergence()
         case "saga" | "replicas", other:

@@ -48,6 +48,9 @@ READY, UNKNOWN = "ready", "unknown"
 #: The event `s.begin`, which is among the methods of a saga only if the spec records it. Its statement has
 #: the second name, so that no analysis takes it for the beginning of a transaction.
 BEGIN, BEGIN_SAGA = "begin", "begin_saga"
+#: The event by which a node acts on a message whose `deliver` still waits for a commit. It makes the message
+#: a cause of the node's later ones. No spec can write it (see `frontend/lower/transactions/`).
+HANDLE = "handle"
 #: The words of `atomicity` for the two searches of `checker/review/excuses/half_transactions.py`. The further
 #: words are the shapes of transactions, and each `begin` has its place in the spec as an argument.
 WHOLE, KNOWN_SHAPES = "whole", "known shapes"

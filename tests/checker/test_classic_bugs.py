@@ -72,8 +72,6 @@ REMARKS_ON_FIXES = {
     # Both are atomic, but a shard waits forever if the other never votes.
     "commit_timeout": {"guarantee atomic_commit(k, ac5)"},
     "commit_unlogged_prepare": {"guarantee atomic_commit(k, ac5)"},
-    # Its restarted replica shows no value until it has caught up.
-    "conv_no_catch_up": {"D807"},
 }
 
 AVAILABILITY = ["available", "available majority", "available sticky"]

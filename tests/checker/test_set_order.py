@@ -37,7 +37,19 @@ def list_noted_lines(report):
 
 
 @pytest.mark.parametrize("kind", ["on start", "process"])
-@pytest.mark.parametrize("domain", ["held", "held where n > 0", "held minus seen", "prices.keys"])
+@pytest.mark.parametrize(
+    "domain",
+    [
+        "held",
+        "held where n > 0",
+        "held minus seen",
+        "prices.keys",
+        "{1, 2}",
+        "{k for k in 1..2 if k > latest}",
+        "{k for k in queue}",
+        "[k for k in held]",
+    ],
+)
 def test_a_loop_that_does_not_commute_gets_a_note(check, domain, kind):
     report = check(f"for n in {domain} {{ take(n) }}", kind)
     assert list_noted_lines(report) == [10]
@@ -51,6 +63,7 @@ def test_a_loop_that_does_not_commute_gets_a_note(check, domain, kind):
         "for n in queue { take(n) }",
         "for n in 1..held.len { take(n) }",
         "for n in 1..2 where n in held { take(n) }",
+        "for n in [k for k in 1..2 if k > latest] { take(n) }",
         "if false { for n in held { take(n) } }",
     ],
 )

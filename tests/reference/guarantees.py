@@ -134,7 +134,10 @@ def check_guarantee(graph, recorder, word, variants, is_never_stuck=False):
 
         def judge(state):
             record = recorder.get(state)
-            is_met = AT_REST[key](recorder, record, list_correct(recorder, state, variants))
+            further = (variants,) if word == "convergent" else ()
+            is_met = AT_REST[key](
+                recorder, record, list_correct(recorder, state, variants), *further
+            )
             # A violation of the invariant part lasts.
             return is_met and (decide(recorder, record, variants) if decide else True)
 
@@ -433,7 +436,9 @@ def is_fifo(recorder, record, variants):
 
 @ALWAYS(("broadcast", "causal_order"))
 def is_causal(recorder, record, variants):
-    return all(keeps_order(one, ["send", "deliver"]) for one in split_by_key(record, variants))
+    return all(
+        keeps_order(one, ["send", "deliver", "handle"]) for one in split_by_key(record, variants)
+    )
 
 
 @ALWAYS(("broadcast", "total_order"))
@@ -468,7 +473,7 @@ def is_reliable(recorder, record, correct, is_uniform=False):
         message
         for node, events in record.logs
         for name, message in events
-        if node in correct or (is_uniform and name == "deliver")
+        if (node in correct and name != "handle") or (is_uniform and name == "deliver")
     }
     delivered = list_events(record, "deliver")
     return all(
@@ -530,14 +535,14 @@ def converges_strongly(recorder, record, variants):
 
 
 @AT_REST(("replicas", "convergent"))
-def converges(recorder, record, correct):
+def converges(recorder, record, correct, variants=()):
     logs, values = dict(record.logs), set()
     for node in set(recorder.list_nodes("show")) & correct:
         marks = [event for event in logs.get(node, ()) if event[0] in ("show", "crash")]
-        if marks:
+        if marks and not ("recovered" in variants and marks[-1] == ("crash",)):
             values.update(marks[-1][1:])  # a restarted replica counts from its next `show`
         elif any(list_events(record, "apply").values()):
-            values.add("nothing yet")
+            values.add(("nothing yet", node if "recovered" in variants else None))
         else:
             values.add(recorder.types[1].make_default(Context(recorder.code.scope)))
     return len(values) < 2
@@ -646,7 +651,7 @@ def has_isolated_effects(log, initial, word):
 
 
 def check_transactions(recorder, record, word):
-    """Decide a level or an anomaly whenever a transaction ends, and the others at each recovery."""
+    """Decide a level or an anomaly after every event, and the others at each recovery."""
     log, initial = dict(record.logs).get(None, ()), recorder.find_initial(recorder.has_options)
     if word in recovery.DEFINITIONS:
         has_shards = len(recorder.list_nodes("recover")) > 1
@@ -662,7 +667,7 @@ def check_transactions(recorder, record, word):
     if word in OF_EFFECTS:
         return has_isolated_effects(log, initial, word)
     log = omit_recoveries(log)
-    ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
+    ends = [end for end in range(1, len(log) + 1) if any(e[1] == "commit" for e in log[:end])]
     verdicts = {check_log(log[:end], initial, word) for end in ends}
     return False if False in verdicts else None if None in verdicts else True
 

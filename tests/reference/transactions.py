@@ -4,6 +4,7 @@ The state has the instance, key and undo procedure of each thread's open transac
 each key has deferred. An effect is a statement with the locals and variables that it saw.
 """
 
+import re
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
@@ -146,23 +147,71 @@ def find_ghost(node, scope, role):
     return first if first and first.storage == "ghost" else None
 
 
-def is_event(node, context):
+def find_event(node, context):
+    """Return the recorder and the name of an event. For another statement, the recorder is false."""
     event = isinstance(node, ast.CallStatement) and histories.split_event(node.call)
     found = event and context.resolve(event[0])
     recorder = isinstance(found, scopes.Code) and context.scope.spec.recorders.get(found)
-    return recorder and (recorder.kind == "saga" or event[2] == "deliver")
+    return recorder, recorder and event[2]
+
+
+def is_event(node, context):
+    recorder, name = find_event(node, context)
+    return recorder and (recorder.kind == "saga" or name == "deliver")
+
+
+def list_waiting_deliveries(run, recorder):
+    """Return the messages that the node would deliver if the thread committed its transactions now."""
+    trial, logs = run.fork(), dict(run.state.deferred)
+    for one in list_open(run):
+        for effect in logs.get((one.instance, one.key), ()):
+            (replay_block if isinstance(effect.code.node, ast.OnCommit) else replay)(trial, effect)
+    before, after = (dict(recorder.get(r.state).logs).get(run.node, ()) for r in (run, trial))
+    return [message for name, message in after[len(before) :] if name == "deliver"]
+
+
+def is_noticed_early(run, context):
+    """Does the thread's code, between its `begin` and its last `commit`, do more than change rows?"""
+    routine = run.node.group.threads[run.thread][0]
+    parts = [part for part in routine.parts if part.span.source == routine.node.span.source]
+    calls = [part for part in parts if isinstance(part, ast.CallStatement)]
+    bounds = [call.span.start for call in calls if re.search(r"\.(begin|commit)\(", call.span.text)]
+    inside = [
+        part for part in parts if min(bounds, default=0) < part.span.start < max(bounds, default=0)
+    ]
+    if not inside or any(isinstance(part, ast.Assign) for part in inside):
+        raise Unsupported("a send after a delivery, in a transaction with other effects")
+    at_once = [inner for part in inside if isinstance(part, ast.Atomic) for inner in walk(part)]
+    sends_at_once = any(find_event(part, context)[1] == "send" for part in at_once)
+    return sends_at_once or any(
+        isinstance(part, ast.Send | ast.Broadcast | ast.Reply) for part in inside
+    )
+
+
+def is_waiting_answer(run, node, context):
+    """Does a `send` wait behind a delivery? If it runs at once, the waiting deliveries become its causes."""
+    recorder, name = find_event(node, context)
+    causes = list_waiting_deliveries(run, recorder) if name == "send" else []
+    if causes and not is_noticed_early(run, context):
+        return True
+    for message in causes:
+        recorder.update(run, recorder.get(run.state).add(run.node, ("handle", message)))
+    return False
 
 
 def defer(run, code, context):
     """Add a statement to the open transaction if it is an effect that waits. Return whether it is."""
-    if not run.can_pause or not (transactions := list_open(run)):
+    if not (transactions := list_open(run)):
+        return False
+    is_answer = is_waiting_answer(run, code.node, context)
+    if not run.can_pause:
         return False
     node, role = code.node, run.node.group
     ghost, is_block = find_ghost(node, code.scope, role), isinstance(node, ast.OnCommit)
     if is_block and node.instance:
         named = code.scope.find(node.instance.text, role).group[0]
         transactions = [one for one in transactions if one.instance is named]
-    if not transactions or not (is_block or ghost or is_event(node, context)):
+    if not transactions or not (is_block or ghost or is_answer or is_event(node, context)):
         return False
     if len(transactions) > 1:
         raise Unsupported("an effect inside two transactions")

@@ -175,8 +175,10 @@ def is_complete_replication(history, group, name, words):
     values = set()
     for node in group:
         marks = [e for e in history if e.node == node and e.name in ("show", "crash")]
-        if not marks:
-            values.add("unknown" if any(e.name == "apply" for e in history) else False)
+        is_back = "recovered" in words and is_correct(history, node, words)
+        if not marks or (is_back and marks[-1].name == "crash"):
+            unknown = ("unknown", node if "recovered" in words else None)
+            values.add(unknown if any(e.name == "apply" for e in history) else False)
         elif marks[-1].name == "show":
             values.add(marks[-1].value)
     return len(values) < 2

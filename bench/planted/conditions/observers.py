@@ -173,8 +173,8 @@ _EDITS: dict[str, Edit | Skip] = {
     "sessions: writes follow reads": Skip(_SESSIONS, "_list_read_dependencies", "None"),
     "isolation: an abort is judged": Edit(
         _TRANSACTING,
-        '("commit", "abort"):\n            return log',
-        '("commit",):\n            return log',
+        'return event.method in ("commit", "abort")',
+        'return event.method == "commit"',
     ),
     "isolation: real time": Edit(_TRANSACTING, "self._timed and tx.status", "False"),
     "isolation: a query misses a row": Edit(_TRANSACTING, "log.find_writers(key, predicate)", "()"),

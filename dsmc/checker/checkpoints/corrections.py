@@ -16,7 +16,14 @@ from dsmc.backends.choices import may_count_beyond_32_bits
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import Frozen, Node
-from dsmc.checker.checkpoints import lost_paths, lost_self_loops, missed_steps, overflows, spellings
+from dsmc.checker.checkpoints import (
+    lost_paths,
+    lost_self_loops,
+    missed_steps,
+    overflows,
+    spellings,
+    unseen_events,
+)
 from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
 from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.call_numbers import is_number_visible
@@ -812,6 +819,23 @@ CORRECTIONS: tuple[Correction, ...] = (
         "`atomicity` and `durability` did not compare the recoveries of a run",
         _compares_recoveries,
         is_in_system=False,
+    ),
+    Correction(
+        "late-access",
+        "isolation was not checked at an access of a transaction that already counted as committed",
+        unseen_events.checks_recorded_isolation,
+        is_in_system=False,
+    ),
+    Correction(
+        "nested-option",
+        "a history took `none` and `some(none)` in a collection for equal",
+        unseen_events.observes_nested_options,
+        is_in_system=False,
+    ),
+    Correction(
+        "deferred-cause",
+        "a `send` could overtake a delivery that waited for the commit of its transaction",
+        unseen_events.may_defer_cause,
     ),
     Correction(
         "untimed-pl-ss",

@@ -14,6 +14,8 @@ from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.source import Span
 from dsmc.frontend.lower.routines import Routines
 from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_statement
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -25,14 +27,14 @@ from dsmc.reduce.symmetry.commute import clash
 
 
 def list_order_assumptions(program: Program, system: System) -> Iterator[Caveat]:
-    """Yield a note for each of the user's loops over a stored set whose iterations may not commute.
+    """Yield a note for each of the user's loops over a set whose iterations may not commute.
 
     `system` is the lowered program, in which sends, events and local variables have become assignments.
     A thread's loop is no loop there, so it is judged as it was written.
     """
     lowered = _group_loops((system.init, *(action.body for action in system.actions)))
     for span, (written, *_) in _group_loops(code_of(program)).items():
-        if is_prelude(span.source) or not _is_stored_set(written.domain):
+        if not _is_written_by_user(span) or not _is_unordered(written.domain):
             continue
         copies = lowered.get(span) or _list_copies_in_threads(program, span)
         # A fault adds copies that end early. Any order matters there, so all copies must agree.
@@ -42,6 +44,11 @@ def list_order_assumptions(program: Program, system: System) -> Iterator[Caveat]
                 " to try every order, see `dsmc manual language loops-over-sets`"
             )
             yield Caveat(CaveatKind.ASSUMPTION, text, span=span)
+
+
+def _is_written_by_user(loop: Span) -> bool:
+    """A loop of the library stands in its file, or at the `use` that has brought it in."""
+    return not is_prelude(loop.source) and isinstance(find_statement(loop), ast.ForStatement)
 
 
 def _list_copies_in_threads(program: Program, span: Span) -> list[s.For]:
@@ -60,18 +67,23 @@ def _group_loops(blocks: Iterable[s.Block]) -> dict[Span, list[s.For]]:
     return loops
 
 
-def _is_stored_set(domain: x.Expr) -> bool:
-    """Return whether a domain comes from a variable's set, bag or keys, and not from a range or a role."""
+def _is_unordered(domain: x.Expr) -> bool:
+    """Return whether a domain is a set or a bag, or is made from one, other than a range or a role."""
     match domain:
-        case x.Fold(binders=binders):
-            return any(_is_stored_set(binder.domain) or _lists_keys(binder) for binder in binders)
-        case x.Apply(Op.RANGE):
+        case x.Apply(Op.RANGE | Op.ALL):
             return False
-    if not isinstance(domain.type, t.Set | t.Bag):
-        return False
-    variables = (part for part in x.walk(domain) if isinstance(part, x.Global | x.Local))
-    types = (part for variable in variables for part in t.inside(variable.type))
-    return any(isinstance(part, t.Set | t.Bag) or t.is_partial(part) for part in types)
+        case x.Apply(Op.MINUS, (x.Apply(Op.ALL), x.Make(args=(_,)))):  # such as `others`
+            return False
+        case x.Convert(of):
+            return _is_unordered(of)
+        case x.Fold(binders=binders) if _keeps_order(domain):
+            return any(_is_unordered(binder.domain) or _lists_keys(binder) for binder in binders)
+    return isinstance(domain.type, t.Set | t.Bag)
+
+
+def _keeps_order(fold: x.Fold) -> bool:
+    """Return whether a fold builds a sequence, or is the `where` of a loop, which stands at its domain."""
+    return isinstance(fold.type, t.Seq) or fold.span == fold.binders[0].domain.span
 
 
 def _lists_keys(binder: x.Binder) -> bool:

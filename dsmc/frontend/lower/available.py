@@ -219,6 +219,8 @@ class Availability:
         own = read(undelivered, node)
         if event.kind == "crash":
             return assign(undelivered, default(own.type), node), self._close_all(node)
+        if event.method not in ("send", "deliver"):
+            return ()
         is_send = event.method == "send"
         message = x.Make(own.type, event.args[:1])
         changed = apply(Op.UNION if is_send else Op.MINUS, own, message, type=own.type)

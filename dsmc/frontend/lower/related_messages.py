@@ -14,7 +14,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, default, disj, fields_of, internal, read
-from dsmc.ir.history import History
+from dsmc.ir.history import HANDLE, History
 from dsmc.ir.system import Property, Reachable, Variable
 
 
@@ -60,6 +60,8 @@ class RelatedMessages:
         message = x.Make(self._guess_type, event.args[:1], 1)
         if event.method == "send":
             return self._follow_send(message, node)
+        if event.method == HANDLE:
+            return self._follow_cause(message, node)
         pool = self._find_pool(event)
         # The first worker of a pool stands for it as a receiver.
         receiver = x.Lit(pool.first, self._node_type) if pool else node

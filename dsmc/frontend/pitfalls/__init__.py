@@ -26,7 +26,7 @@ from dsmc.frontend.pitfalls import (
     shared_steps,
     threads,
 )
-from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
+from dsmc.frontend.pitfalls.suspect import Repeat, Suspect, Witness
 from dsmc.ir.faults import SEPARATING
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
@@ -53,9 +53,10 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
 
         yield from map(Suspect, transactions.check_transactions(written))
     if written.histories:
-        from dsmc.frontend.pitfalls import databases, rollbacks
+        from dsmc.frontend.pitfalls import databases, rollbacks, surviving_events
 
         yield from map(Suspect, rollbacks.check_rollbacks(written))
+        yield from surviving_events.check_surviving_events(written)
         yield from map(Suspect, databases.check_direct_writes(written))
     yield from map(Suspect, disks.check_torn_writes(written))
     yield from map(Suspect, outages.check_outages(written))
@@ -96,10 +97,12 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
     if program.histories:
-        from dsmc.frontend.pitfalls import broadcasts, pools
+        from dsmc.frontend.pitfalls import broadcasts, late_sends, pools, votes
 
         yield from map(Suspect, broadcasts.check_broadcasts(program, written))
         yield from map(Suspect, pools.check_workers(program, written))
+        yield from late_sends.check_sends(program)
+        yield from votes.check_votes(program)
     yield from map(Suspect, liveness.check_first_state(program))
     yield from liveness.check_undefined(program)
     if program.histories:
@@ -113,9 +116,9 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
 
 
 def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
-    """Yield the warnings that are likely without a search. Only a search can find a repeat."""
+    """Yield the warnings that are likely without a search. Only a search finds a repeat or a witness."""
     for suspect in list_suspects(program):
-        if suspect.likely and not isinstance(suspect.situation, Repeat):
+        if suspect.likely and not isinstance(suspect.situation, Repeat | Witness):
             yield suspect.warning
 
 

@@ -206,7 +206,11 @@ def check_restarts(program: Program) -> Iterator[Diagnostic]:
 
 
 def _is_excused(code: RoleCode, history: History) -> bool:
-    """Return whether a role takes part in a history, but is no longer judged after a restart."""
+    """Return whether a role takes part in a history, but is no longer judged after a restart.
+
+    A replica is judged again if its hook shows a value. Whether it always does is left to the search for
+    the stricter reading `convergent(c, recovered)`.
+    """
     ordinary_code = (*code.start, *list_routine_bodies(code))
     if history.object == "replicas":
         on_restart = [hook.body for hook in code.on_restart]

@@ -15,7 +15,12 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Span
 from dsmc.frontend.lower.procs import procs
-from dsmc.frontend.lower.transactions.analysis import Transactions, analyse, list_marks
+from dsmc.frontend.lower.transactions.analysis import (
+    Transactions,
+    analyse,
+    list_marks,
+    list_outside_variables,
+)
 from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call, mark_calls
 from dsmc.frontend.pitfalls.transactions import add_failures
 from dsmc.frontend.prelude.library import is_prelude
@@ -56,19 +61,12 @@ def check_rollbacks(written: Program) -> Iterator[Diagnostic]:
 
 
 def _list_outside_variables(program: Program, instances: set[str]) -> set[str]:
-    """Return the variables whose changes no rollback undoes.
-
-    A component with transactions undoes its own. Tables that share a database have other names than its
-    instance, so their variables are recognised by their declarations.
-    """
-    prefixes = tuple(f"{instance}." for instance in instances)
-    undone = {variable.span for variable in program.variables if variable.name.startswith(prefixes)}
-    outside = set()
+    """Return the shared and durable variables whose changes no rollback undoes."""
+    outside = list_outside_variables(program, instances, SAVED)
     for variable in program.variables:
         # Even a read of a `Store` changes its hidden variables, such as the budget of stale reads.
-        is_bookkeeping = variable.is_hidden and variable.span.source.name == _STORE
-        if variable.storage in SAVED and variable.span not in undone and not is_bookkeeping:
-            outside.add(variable.name)
+        if variable.is_hidden and variable.span.source.name == _STORE:
+            outside.discard(variable.name)
     return outside
 
 

@@ -35,11 +35,17 @@ class Repeat(Frozen):
     quorum: Span
 
 
+class Witness(Frozen):
+    """Something happens in a run. `instrument` returns the program that detects it (see `witnesses.py`)."""
+
+    instrument: Callable[[Program], Program]
+
+
 class Suspect(Frozen):
     """A warning that applies if the `situation` is reachable and the `safe_form` changes a verdict."""
 
     warning: Diagnostic
-    situation: Condition | Competition | Repeat | None = None
+    situation: Condition | Competition | Repeat | Witness | None = None
     #: Turns the program into one without the pitfall.
     safe_form: Callable[[Program], Program] | None = None
     #: The safe form differs without faults too, so only a counterexample with a fault counts.

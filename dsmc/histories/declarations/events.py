@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
+from dsmc.base.frozen import replace
 from dsmc.histories.declarations.model import (
     LASTING_PARTITION,
     Declaration,
@@ -49,6 +50,8 @@ GLOBAL_ORDER_NEEDS = (_DELIVERY, _ANY_PAIR, _COMMON_MESSAGE)
 _RECOVERED = Reading(
     "a restarted node falls behind", words=("recovered",), premise=Premise.RESTART, warning="D807"
 )
+#: Released models accept this excuse under the code of its warning.
+_RECOVERED_REPLICA = replace(_RECOVERED, name="D807")
 _ONE_DELIVERY = Reading("a node delivers a message twice", "no_duplication")
 _NO_GAP = Reading("a node skips a message that another has delivered", "uniform_total_order")
 _NO_CYCLE = Reading(
@@ -220,6 +223,8 @@ DECLARATIONS = (
         _SHAPIRO,
         needs=(_VALUE, _UPDATED_VALUE),
         progress="All correct replicas show the same value",
+        modifiers=("recovered",),
+        stricter=(_RECOVERED_REPLICA,),
     ),
     Declaration(
         Subject.REPLICAS,

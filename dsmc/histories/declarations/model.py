@@ -109,6 +109,8 @@ class Reading(Frozen):
     warning: str = ""
     #: What a spec must change to the same effect, if it cannot just add the guarantee.
     edit: str = ""
+    #: The word with which a model accepts the excuse, if it is not the name of the stricter guarantee.
+    name: str = ""
 
     def describe_run(self, clause: str = "") -> str:
         """Describe an excused run, with the `clause` of its diagnosis if it has one."""

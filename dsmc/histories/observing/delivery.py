@@ -33,7 +33,8 @@ class NodeLog(NamedTuple):
     sent: tuple[Value, ...] = ()
     delivered: tuple[Value, ...] = ()
     has_crashed: bool = False
-    #: What a worker has delivered for its pool. Tracked only for causal order.
+    #: What a worker has delivered for its pool, and what a node has acted on before its delivery was
+    #: committed. Tracked only for causal order.
     handled: frozenset[Value] = frozenset()
 
     @property
@@ -130,14 +131,21 @@ class Broadcast:
             return self._update_pool_status(state, log.node)
         if event.method == "send":
             return self._record_send(state, log, event)
+        if event.method == "handle":
+            return self._record_cause(state, log, event.value)
         if self.find_breach(state, event):
             return VIOLATED
 
         if log.node in self._pools:
-            if self._guarantee == "causal_order":
-                state = state.update(log._replace(handled=log.handled | {event.value}))
+            state = self._record_cause(state, log, event.value)
             log = state.find_log(self._pools[log.node])
         return state.update(log._replace(delivered=(*log.delivered, event.value)))
+
+    def _record_cause(self, traffic: Traffic, log: NodeLog, message: Value) -> Traffic:
+        """Make a message a cause of a node's later ones, although it is not among the node's deliveries."""
+        if self._guarantee != "causal_order":
+            return traffic
+        return traffic.update(log._replace(handled=log.handled | {message}))
 
     def _get_receiver(self, node: Value) -> Value:
         return self._pools.get(node, node)
@@ -321,7 +329,8 @@ def _report_overtaking(
         links.append(
             f"{sender.name} had {verb} {words.value(cause)} before it sent {words.value(effect)}"
         )
-        cited += sender.cite_deliveries(cause) if verb == "delivered" else ()
+        if verb == "delivered":
+            cited += (*sender.cite_deliveries(cause), (sender.node, "handle", cause))
         cited.append((None, "send", effect))
     missing = words.value(chain[0])
     return Breach(

@@ -100,11 +100,11 @@ class StrongConvergence:
 class Views(NamedTuple):
     """The state of `Converged`."""
 
-    #: The replicas that have neither shown a value nor crashed.
+    #: The replicas that count, but have not shown a value since their start or restart.
     silent: frozenset[Value]
     #: The last value of each replica that has not crashed since it showed one.
     latest: frozenset[View] = frozenset()
-    #: Whether any update was applied. Tracked only while a replica is silent.
+    #: Whether any update was applied. Tracked only while a replica is silent, or may become so.
     has_updates: bool = False
 
 
@@ -113,11 +113,18 @@ class Converged:
 
     A silent replica is taken to hold `default` until any replica applies an update. From then on it
     agrees with no value, because nothing shows that the update has reached it.
+
+    If it `covers_restarts`, a restarted replica is silent again. It may have lost any update, so after
+    one it does not agree with another silent replica either.
     """
 
-    def __init__(self, members: Iterable[Value] = (), default: Value = None) -> None:
+    def __init__(
+        self, members: Iterable[Value] = (), default: Value = None, *, covers_restarts: bool = False
+    ) -> None:
+        self._members = frozenset(members)
         self._default = default
-        self.initial: ObserverState = Views(frozenset(members))
+        self._covers_restarts = covers_restarts
+        self.initial: ObserverState = Views(self._members)
         self.undecided_reason = ""
 
     def step(self, state: ObserverState, event: HistoryEvent) -> ObserverState:
@@ -131,8 +138,11 @@ class Converged:
             latest = frozenset(view for view in latest if view.node != node)
         if event.method == "show":
             latest |= {View(node, event.value)}
+        if event.kind == "recovered" and node in self._members:
+            silent |= {node}
         has_updates = state.has_updates or event.method == "apply"
-        return Views(silent, latest, has_updates and bool(silent))
+        updates_matter = bool(silent) or self._covers_restarts
+        return Views(silent, latest, has_updates and updates_matter)
 
     def find_omission(self, state: ObserverState) -> Breach | None:
         """Return two replicas that disagree in a quiescent state."""
@@ -140,8 +150,13 @@ class Converged:
         views = sorted(state.latest, key=repr)
         if state.silent and views and (state.has_updates or views[0].value != self._default):
             silent = min(state.silent, key=repr)
-            clause = f"in the end {views[0].describe()}, and {words.value(silent)} has never shown a value"
+            lack = "shows no value" if self._covers_restarts else "has never shown a value"
+            clause = f"in the end {views[0].describe()}, and {words.value(silent)} {lack}"
             return Breach("divergence", clause, (views[0].cite(),), (silent, "shows no value"))
+        if self._covers_restarts and state.has_updates and len(state.silent) > 1:
+            silent = min(state.silent, key=repr)
+            clause = "an update was applied, but in the end no replica shows a value"
+            return Breach("divergence", clause, (), (silent, "shows no value"))
         for one, other in pairwise(views):
             if one.value != other.value:
                 clause = f"in the end {one.describe()}, but {other.describe()}"

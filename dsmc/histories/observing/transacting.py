@@ -112,6 +112,17 @@ class TransactionLog(NamedTuple):
         clients = {tx.client for tx in self.transactions if tx.status is Status.INFO}
         return {client for client in clients if self.find_latest(client).status is Status.INFO}
 
+    def may_count(self, tx: Tx) -> bool:
+        """Return whether an open transaction may count as committed, because its write has been read."""
+        if not any(other.status is Status.OK for other in self.transactions):
+            return False
+        written = {(write.key, write.value) for write in tx.writes}
+        for reader in self.transactions - {tx}:
+            lookups = (access for access in reader.accesses if isinstance(access, Lookup))
+            if any((lookup.key, lookup.value) in written for lookup in lookups):
+                return True
+        return False
+
     def find_writers(self, key: Value, values: Container[Value]) -> dict[Value, Tx]:
         """Return the writes of some values to a key, each with its transaction."""
         writers = {}
@@ -306,7 +317,11 @@ class TransactionRecorder:
 
 
 class TransactionObserver:
-    """Checks an isolation level, or the absence of an anomaly, whenever a transaction ends."""
+    """Checks an isolation level, or the absence of an anomaly, at each event that can violate it.
+
+    That is the end of a transaction, and an access of one that already counts. Example: B reads A's write
+    and commits, so A counts. If A then overwrites that value, B has read an intermediate one.
+    """
 
     def __init__(self, recorder: TransactionRecorder, guarantee: str) -> None:
         self.initial: ObserverState = TransactionLog()
@@ -320,7 +335,7 @@ class TransactionObserver:
         """See `Observer`."""
         assert isinstance(state, TransactionLog)
         log = self._recorder.step(state, event)
-        if event.method not in ("commit", "abort"):
+        if not _can_violate(event, log):
             return log
         match self._check(self._recorder.build_history(self._recorder.trim(log))).verdict:
             case Violated():
@@ -336,6 +351,13 @@ class TransactionObserver:
         """Return the history after an event, and its verdict."""
         assert isinstance(state, TransactionLog)
         return self._check(self._recorder.build_history(self._recorder.step(state, event)))
+
+
+def _can_violate(event: HistoryEvent, log: TransactionLog) -> bool:
+    """Return whether an event can change the verdict on isolation. The `log` includes it."""
+    if event.method in ("read", "read_where", "write"):
+        return log.may_count(log.find_latest(event.client))
+    return event.method in ("commit", "abort")
 
 
 def find_decided(event: HistoryEvent, interrupted: Collection[_Client]) -> _Client | None:

@@ -30,7 +30,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, disj, narrowed, read
 from dsmc.ir.faults import number_nodes
-from dsmc.ir.history import GLOBAL, PER_KEY, History
+from dsmc.ir.history import GLOBAL, HANDLE, PER_KEY, History
 from dsmc.ir.system import Observer, Variable
 from dsmc.reduce.monitors.monitor import (
     Checks,
@@ -80,6 +80,9 @@ class BroadcastMonitor(Monitor):
         """Accept the known guarantees of a broadcast with few possible messages."""
         if observer.promise.guarantee not in _CHECKS:
             return False
+        has_further_causes = any(occasion.method == HANDLE for occasion in observer.occasions)
+        if has_further_causes and observer.promise.guarantee == "causal_order":
+            return False
         history = observer.history
         return history.object == "broadcast" and is_small(_get_message_type(history))
 
@@ -121,6 +124,8 @@ class BroadcastMonitor(Monitor):
         if event.method == "deliver":
             return self._deliver(event.node, *event.args)
 
+        if event.method == HANDLE:
+            return ()  # it concerns only causal order, which `supports` then declines
         if "validity" not in self.checks:
             return ()  # no other check depends on which nodes are correct
         is_crash = x.Lit(event.kind == "crash", t.BOOL)

@@ -15,7 +15,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, default, disj, read
-from dsmc.ir.history import History
+from dsmc.ir.history import RECOVERED, History
 from dsmc.ir.system import Observer
 from dsmc.reduce.monitors.monitor import (
     Checks,
@@ -24,11 +24,13 @@ from dsmc.reduce.monitors.monitor import (
     add,
     clear,
     differs,
+    intersect,
     is_empty,
     is_nonempty,
     is_small,
     is_some,
     is_subset,
+    minus,
     remove,
     singleton,
     some,
@@ -55,8 +57,8 @@ class ReplicaMonitor(Monitor):
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
-        """Return the one check, which has the name of the guarantee."""
-        return [frozenset({observer.promise.guarantee})]
+        """Return the one check, which has the name of the guarantee, and its words."""
+        return [frozenset({observer.promise.guarantee, *observer.promise.words})]
 
     def declare_state(self) -> None:
         """Declare the variables of the chosen check."""
@@ -129,11 +131,14 @@ class ReplicaMonitor(Monitor):
         """Return the code that records an event for `convergent`.
 
         A replica is *silent* until it shows a value or crashes. `updated` serves only to judge silent
-        replicas, so it stays false once there are none, which merges states.
+        replicas, so it stays false once there are none, which merges states. With the word `recovered`, a
+        replica is silent again after its restart.
         """
-        none_is_silent = is_empty(read(self._silent))
+        ignores_updates = x.FALSE if RECOVERED in self.checks else is_empty(read(self._silent))
         if event.method == "apply":
-            return (unless(none_is_silent, assign(self._updated, x.TRUE)),)
+            return (unless(ignores_updates, assign(self._updated, x.TRUE)),)
+        if event.kind == RECOVERED and RECOVERED in self.checks:
+            return (add(self._silent, intersect(singleton(event.node), self.members)),)
 
         if event.method == "show":
             (value,) = event.args
@@ -145,12 +150,19 @@ class ReplicaMonitor(Monitor):
         return (
             update_shown,
             remove(self._silent, singleton(event.node)),
-            when(none_is_silent, clear(self._updated)),
+            when(ignores_updates, clear(self._updated)),
         )
 
     def is_unfinished(self) -> x.Expr:
         """Return the condition that two replicas disagree."""
-        return self.exists(x.whole(self.node_type), self._disagrees)
+        disagree = self.exists(x.whole(self.node_type), self._disagrees)
+        if RECOVERED not in self.checks:
+            return disagree
+        silent = read(self._silent)
+        two_are_silent = self.exists(
+            silent, lambda node: is_nonempty(minus(silent, singleton(node)))
+        )
+        return disj(disagree, conj(read(self._updated), two_are_silent))
 
     def _disagrees(self, node: x.Expr) -> x.Expr:
         """Return the condition that a replica shows a value that another does not have.

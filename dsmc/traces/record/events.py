@@ -14,7 +14,7 @@ from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import BEGIN_SAGA, RECOVER, REFUSE
+from dsmc.ir.history import BEGIN_SAGA, HANDLE, RECOVER, REFUSE
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Action
 from dsmc.traces.record.data import TraceData
@@ -30,6 +30,7 @@ OPERATION_KINDS = ("begin", "end", "refused", "unknown")
 _WORDS = {
     "send": ("broadcasts {}", "send {}"),
     "deliver": ("delivers {}", "deliver {}"),
+    HANDLE: ("acts on {}, whose delivery is not yet committed", "act on {}"),
     "step": ("performs step {}", "step {}"),
     "compensate": ("compensates step {}", "compensate {}"),
     "cancel": ("cancels step {}", "cancel {}"),

@@ -124,7 +124,7 @@ SETTINGS = {
         }
         """
         + RESTARTS,
-        ["strong_convergence(h)", "convergent(h)"],
+        ["strong_convergence(h)", "convergent(h)", "convergent(h, recovered)"],
         definitions.is_safe_replication,
         definitions.is_complete_replication,
     ),

@@ -102,6 +102,8 @@ def _refuse_needless_acceptances(report: Report) -> Iterator[Surprise]:
         elif isinstance(line, AcceptExcuse):
             names = [excuse.name for excuse in result.excuses]
             may_have_more = result.undecided_readings or report.missing_reviews
-            if line.excuse not in names and not may_have_more:
+            # Released models had to accept D807 of `convergent` even where a search now refutes it.
+            may_be_refuted = line.excuse == "D807"
+            if line.excuse not in names and not (may_have_more or may_be_refuted):
                 found = f"it excuses {', '.join(names) or 'no run'}"
                 yield Surprise(f"{line.name} excuses {line.excuse}", found, span=line.span)

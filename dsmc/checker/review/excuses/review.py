@@ -576,6 +576,8 @@ def _never_rests(result: Result) -> bool:
 
 def _name_reading(stated: StatedReading) -> str:
     """Return the word with which a model accepts the violation of a reading."""
+    if stated.reading.name:
+        return stated.reading.name
     promise = stated.promise
     guarantee_with_options = "_".join((promise.guarantee, *promise.words))
     return _CHANGED_MODELS.get(stated.reading.premise, guarantee_with_options)

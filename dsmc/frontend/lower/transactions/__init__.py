@@ -8,6 +8,9 @@ Needs: no procedures, faults of statements as choices. Leaves: no marks of trans
 aborts a transaction first runs its `undo`. An `on commit` block, an event or an unmarked ghost update inside
 one is appended to a log, with the values that it reads, and the commit replays the log. Code without such
 effects gets no variable.
+
+A `b.send` never overtakes a waiting `b.deliver`, which is its cause. It joins the log too, or, if it must
+take effect at once, it is preceded by an event `HANDLE` for each such delivery.
 """
 
 from __future__ import annotations
@@ -18,20 +21,27 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.flow.titles import title
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.lower.transactions.analysis import Effect, Transactions, analyse, list_marks
+from dsmc.frontend.lower.transactions.analysis import (
+    Effect,
+    Transactions,
+    analyse,
+    has_delivery,
+    list_marks,
+)
 from dsmc.frontend.lower.transactions.entries import Entry, Splitter, list_statements
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, default, internal, me, of_role, read
+from dsmc.ir.build import apply, assign, conj, default, disj, internal, me, of_role, read
 from dsmc.ir.descriptions import Description, Sense
 from dsmc.ir.fresh import Fresh, code_of
+from dsmc.ir.history import HANDLE
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Hook, Process, Program
 from dsmc.ir.stmt import Transact
 from dsmc.ir.system import Purpose, Storage, Variable
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import map_blocks, rewrite_block
 
 
 def transactions(program: Program) -> Program:
@@ -70,12 +80,45 @@ class _Log:
 
     def replay(self, key: x.Expr, name: str, effects: list[int]) -> s.Statement:
         """Return a loop that runs a transaction's log. `effects` lists what it may contain, if known."""
+        codes = {
+            case: entry.code
+            for case, (effect, entry) in enumerate(self._entries.items())
+            if effect in effects or not effects
+        }
+        return self._run_entries(key, name, codes)
+
+    def handle_deliveries(self, key: x.Expr, name: str, history: str) -> s.Statement:
+        """Return a loop that makes the waiting deliveries of a history causes of the node's next messages."""
+
+        def preview(statement: s.Statement) -> s.Block:
+            if isinstance(statement, s.Event) and has_delivery((statement,), history):
+                return (replace(statement, method=HANDLE),)
+            return () if isinstance(statement, s.Event | s.Assign | s.Assert) else (statement,)
+
+        deliveries = self._find_deliveries(history)
+        codes = {case: rewrite_block(code, preview) for case, code in deliveries.items()}
+        return self._run_entries(key, name, codes)
+
+    def has_waiting_delivery(self, key: x.Expr, name: str, history: str) -> x.Expr:
+        """Return the condition that a transaction's log has a delivery of a history."""
+        stored = x.Local(name, self._type.of)
+        binder = x.Binder(name, stored.type, read(self.variable, key), x.TRUE)
+        cases = (x.IsCase(stored, case) for case in self._find_deliveries(history))
+        return x.Fold(x.Quantifier.EXISTS, (binder,), disj(*cases), t.BOOL)
+
+    def _find_deliveries(self, history: str) -> dict[int, s.Block]:
+        """Return the code of each case that may deliver a message of a history."""
+        codes = enumerate(entry.code for entry in self._entries.values())
+        return {case: code for case, code in codes if has_delivery(code, history)}
+
+    def _run_entries(self, key: x.Expr, name: str, codes: dict[int, s.Block]) -> s.Statement:
+        """Return a loop over a transaction's log, which runs the code for each case on its stored values."""
         stored = x.Local(name, self._type.of)
         body = []
-        for case, (effect, entry) in enumerate(self._entries.items()):
-            if effect in effects or not effects:
+        for case, entry in enumerate(self._entries.values()):
+            if case in codes:
                 fields = (x.Field(stored, case, i, v.type) for i, v in enumerate(entry.values))
-                code = s.substitute_in(entry.code, dict(zip(entry.names, fields, strict=True)))
+                code = s.substitute_in(codes[case], dict(zip(entry.names, fields, strict=True)))
                 body.append(s.If(x.IsCase(stored, case), code))
         return s.For(name, stored.type, read(self.variable, key), tuple(body))
 
@@ -90,6 +133,10 @@ class _Thread(Frozen):
     #: The `id` of each statement that waits for the commit.
     effects: list[int]
     current: s.Place
+
+    def concerns(self, statement: s.Statement) -> bool:
+        """Return whether a statement depends on the log: it may wait, or follow a delivery that does."""
+        return id(statement) in self.effects or id(statement) in self.analysis.answers
 
 
 class _Lowering:
@@ -188,8 +235,8 @@ class _Lowering:
             case s.Mark(s.ON_COMMIT):
                 return ()
             case s.Assign() | s.Event() | s.Atomic():
-                if deferring := [thread for thread in threads.values() if id(st) in thread.effects]:
-                    return (self._defer(st, deferring),)
+                if involved := [thread for thread in threads.values() if thread.concerns(st)]:
+                    return (self._defer(st, involved),)
         return (map_blocks(st, lambda inner: self._rewrite(inner, threads)),)
 
     def _lower_mark(self, mark: s.Mark, thread: _Thread | None) -> Iterator[s.Statement]:
@@ -220,7 +267,15 @@ class _Lowering:
             description = s.Mark(s.DESCRIBE, (speaker,), text, Description(sense=Sense.DEFERRAL))
             is_open = x.IsCase(thread.current.value, 1)
             key = x.Field(thread.current.value, case=1, index=0, type=log.key)
-            code = (s.If(is_open, (log.append(key, id(effect)), description), code),)
+            waits: x.Expr = is_open
+            if isinstance(effect, s.Event) and id(effect) in thread.analysis.answers:
+                name = own("effect") + self._fresh.suffix()
+                if not thread.analysis.answers_wait:
+                    causes = log.handle_deliveries(key, name, effect.history)
+                    code = (s.If(is_open, (causes,)), *code)
+                    continue
+                waits = conj(is_open, log.has_waiting_delivery(key, name, effect.history))
+            code = (s.If(waits, (log.append(key, id(effect)), description), code),)
         return s.Atomic(code).at(effect.span)
 
 

@@ -2,6 +2,7 @@
 
 from dsmc.histories.isolation.levels import LEVELS
 from tests.support.guarantees import GUARANTEES, OF_REGISTERS
+from tests.support.specs.unseen_events import write_outbox, write_unfinished_writer
 
 _OF_SAGAS = ["all_or_compensated", "exactly_once"]
 _STRICTER_SESSIONS = (
@@ -32,6 +33,9 @@ def write_history(rng):
         replicas,
         custom_object,
         late_write,
+        outbox,
+        unfinished,
+        nested_options,
     )
     text, names, faults = rng.choice(kinds)(lambda *ways: rng.choice(ways))
     chosen = rng.sample(names, rng.randint(1, min(3, len(names))))
@@ -205,7 +209,7 @@ role Peer[{either(2, 2, 3)}] {{
   {either("var", "stable")} value: 0..2 = 0
   {either("", "start { h.show(value) }")}
   {either("", "fair action look { h.show(value) }")}
-  {either("", "on restart { h.forget; h.show(value) }")}
+  {either("", "on restart { h.forget; h.show(value) }", "on restart { if done { h.show(value) } }")}
   action update(v in 1..2) when not done and {either("true", "self != Peer.1")} {{
     done := true; take(self, v); broadcast Update(v) to others
   }}
@@ -213,7 +217,7 @@ role Peer[{either(2, 2, 3)}] {{
   proc take(p: Peer, v: 1..2) {{ value := {merge}; h.apply(p); h.show(value) }}
 }}"""
     faults = ["", "lose at most 1", "duplicate", "crash Peer at most 1", "restart Peer at most 1"]
-    return text, ["strong_convergence", "convergent"], faults
+    return text, ["strong_convergence", "convergent", "convergent(h, recovered)"], faults
 
 
 def register(either):
@@ -488,6 +492,40 @@ role Mirror {{
         ["atomicity", "durability"],
         ["restart Primary at most 1; restart Mirror at most 1"],
     )
+
+
+def outbox(either):
+    """A transaction delivers a question, and sends its answer."""
+    deliver = either("b.deliver(question)", "on commit { b.deliver(question) }")
+    send = either("b.send(answer, to: Reader.1)", "atomic { b.send(answer, to: Reader.1) }")
+    events = either(f"{deliver}; {send}", f"{deliver}; {send}", f"{send}; {deliver}")
+    message = "send Show(answer) to Reader"
+    ending = either(f"db.commit(); {message}", f"{message}; db.commit()")
+    text = write_outbox(f"db.begin(); {events}; {ending}", waits=either(False, True), guarantees=())
+    names = ["causal_order(b)", "no_creation(b)", "fifo_order(b)", "reliable(b)"]
+    return text, names, ["", "crash Responder at most 1"]
+
+
+def unfinished(either):
+    """A transaction never ends, and has an access after another has committed."""
+    access = either(
+        "tx.write(1, 2)", "tx.write(2, 2)", "tx.read(1, 1)", "tx.read(1, 2)", "tx.read(2, 1)"
+    )
+    text = write_unfinished_writer(access, is_read=either(True, True, False))
+    levels = ["read_committed(tx)", "snapshot_isolation(tx)", "serializable(tx)"]
+    return text, levels, ["", "crash A at most 1"]
+
+
+def nested_options(either):
+    """Two replicas show collections that may differ only in the depth of a `none`."""
+    type, form = either(
+        ("seq<option<option<bool>>, 1>", "[{}]"), ("set<option<option<bool>>>", "{{{}}}")
+    )
+    first, second = (form.format(either("none", "some(none)", "some(some(true))")) for _ in "AB")
+    text = f"""history h: replicas<1..1, {type}>
+role A {{ on start {{ h.apply(1); h.show({first}) }} }}
+role B {{ on start {{ h.apply(1); h.show({second}) }} }}"""
+    return text, ["strong_convergence", "convergent"], [""]
 
 
 def custom_object(either):

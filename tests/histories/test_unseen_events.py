@@ -1,0 +1,281 @@
+"""A guarantee sees every recorded event in its order, or a warning says which one it has passed over."""
+
+import pytest
+
+import dsmc
+from dsmc.base.frozen import replace
+from dsmc.reduce.plan import Reductions
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+from tests.support.specs.unseen_events import (
+    write_outbox,
+    write_restored_replica,
+    write_unfinished_writer,
+)
+
+PLAIN = dsmc.Options(engine="python", threads=1)
+WAYS = {
+    "python": PLAIN,
+    "reduced c": replace(PLAIN, engine="c", compiler="tcc", reductions=Reductions(after=0)),
+}
+
+
+@pytest.fixture
+def check(spec):
+    def run(text, way="python"):
+        (job,) = dsmc.load(spec(text))
+        return dsmc.check(job, WAYS[way])
+
+    return run
+
+
+def list_codes(report):
+    return [warning.code for warning in report.warnings]
+
+
+# ---------------------------------------------------------------- deferred deliveries
+
+_DELIVER, _SEND = "b.deliver(question)", "b.send(answer, to: Reader.1)"
+_SHOW = "send Show(answer) to Reader"
+ANSWERS = {
+    "outbox": f"db.begin(); {_DELIVER}; {_SEND}; db.commit(); {_SHOW}",
+    "on commit": f"db.begin(); on commit {{ {_DELIVER} }}; {_SEND}; db.commit(); {_SHOW}",
+    "atomic": f"db.begin(); {_DELIVER}; atomic {{ {_SEND} }}; db.commit(); {_SHOW}",
+    "early message": f"db.begin(); {_DELIVER}; {_SEND}; {_SHOW}; db.commit()",
+    "block and early message": f"db.begin(); on commit {{ {_DELIVER} }}; {_SEND}; {_SHOW}; db.commit()",
+}
+
+
+@pytest.mark.parametrize(
+    ("answer", "way"), [*((answer, "python") for answer in ANSWERS), ("atomic", "reduced c")]
+)
+def test_a_waiting_delivery_causes_the_answer(check, answer, way):
+    report = check(write_outbox(ANSWERS[answer]), way)
+    assert report.result("causal_order").word == "violated"
+    assert report.result("no_creation").word == "holds"
+
+
+@pytest.mark.parametrize("code", ANSWERS.values(), ids=ANSWERS)
+def test_a_reader_that_waits_for_the_question_keeps_causal_order(check, code):
+    report = check(write_outbox(code, waits=True))
+    assert report.result("causal_order").word == "holds"
+    assert "D887" not in list_codes(report)
+
+
+def test_a_delivery_in_one_of_two_transactions_causes_the_answer(check):
+    code = f"db.begin(); {_DELIVER}; other.begin(); {_SEND}; other.commit(); {_SHOW}; db.commit()"
+    report = check(write_outbox(code) + "use other: Database<bool, bool>")
+    assert report.result("causal_order").word == "violated"
+
+
+def test_an_answer_before_the_delivery_does_not_depend_on_it(check):
+    report = check(write_outbox(f"db.begin(); {_SEND}; {_DELIVER}; db.commit(); {_SHOW}"))
+    assert report.result("causal_order").word == "holds"
+
+
+def test_a_rollback_erases_the_answer_with_its_cause(check):
+    attempt = f"db.begin(); {_DELIVER}; {_SEND}"
+    code = f"{attempt}; db.rollback(); {attempt}; db.commit(); {_SHOW}"
+    report = check(write_outbox(code, waits=True))
+    assert report.result("causal_order").word == "holds"
+    assert not report.surprises
+
+
+# ---------------------------------------------------------------- late accesses
+
+
+@pytest.mark.parametrize(
+    ("late_access", "guarantee", "verdict"),
+    [
+        ("tx.write(2, 2)", "guarantee read_committed", "violated"),
+        ("tx.write(1, 2)", "no lost_update", "violated"),
+        ("tx.read(1, 2)", "guarantee read_committed", "violated"),
+        ("tx.read_where(1, 2, 1..2)", "guarantee read_committed", "violated"),
+        ("tx.read(2, 1)", "guarantee read_committed", "holds"),
+    ],
+)
+def test_an_access_of_a_transaction_that_counts_is_judged(check, late_access, guarantee, verdict):
+    report = check(write_unfinished_writer(late_access, guarantee))
+    name = guarantee.removeprefix("guarantee ").replace(" ", "_")
+    assert report.result(name).word == verdict
+
+
+def test_the_monitors_see_a_late_access(check):
+    text = write_unfinished_writer("tx.write(2, 2)", "guarantee read_committed")
+    assert check(text, "reduced c").result("read_committed").word == "violated"
+
+
+def test_an_access_of_a_transaction_that_no_other_has_read_is_not_judged(check):
+    text = write_unfinished_writer("tx.write(1, 2)", "no lost_update", is_read=False)
+    assert check(text).result("no_lost_update").word == "holds"
+
+
+# ---------------------------------------------------------------- restarted replicas
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(("syncs", "excuses"), [(False, ["D807"]), (True, [])])
+def test_a_search_decides_whether_a_restarted_replica_is_excused(check, syncs, excuses, way):
+    result = check(write_restored_replica(syncs=syncs), way).result("convergent")
+    assert result.word == "holds"
+    assert [excuse.name for excuse in result.excuses] == excuses
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(("syncs", "verdict"), [(False, "violated"), (True, "holds")])
+def test_recovered_covers_a_restarted_replica(check, syncs, verdict, way):
+    text = write_restored_replica(syncs=syncs, words=", recovered")
+    assert check(text, way).result("convergent_recovered").word == verdict
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_replicas_that_are_all_silent_after_an_update_do_not_converge(check, way):
+    text = """
+        history c: replicas<1..1, 0..1>
+        role Site[2] { action look when false { c.show(1) }; on start { c.apply(1) } }
+        guarantee convergent(c, recovered)
+    """
+    assert check(text, way).result("convergent_recovered").word == "violated"
+
+
+def test_a_model_may_accept_an_excuse_that_the_search_refutes(run_dsmc, spec):
+    text = write_restored_replica(syncs=True) + "model main { expect convergent excuses D807 }"
+    assert run_dsmc("check", spec(text), "--strict").exit_code == 0
+
+
+# ---------------------------------------------------------------- nested options
+
+
+@pytest.mark.parametrize(
+    ("type", "form"),
+    [
+        ("seq<Nested, 1>", "[{}]"),
+        ("set<Nested>", "{{{}}}"),
+        ("option<seq<Nested, 1>>", "some([{}])"),
+        ("seq<option<Nested>, 1>", "[some({})]"),
+        ("seq<seq<Nested, 1>, 1>", "[[{}]]"),
+        ("(Nested, bool)", "({}, true)"),
+    ],
+)
+def test_none_differs_from_some_none(check, type, form):
+    text = f"""
+        type Nested = option<option<bool>>
+        history c: replicas<1..1, {type}>
+        role A {{ on start {{ c.apply(1); c.show({form.format("none")}) }} }}
+        role B {{ on start {{ c.apply(1); c.show({form.format("some(none)")}) }} }}
+        guarantee convergent(c)
+    """
+    assert check(text).result("convergent").word == "violated"
+
+
+def test_a_register_tells_nested_options_apart(check):
+    text = """
+        history h: register<seq<option<option<bool>>, 1>> = [none]
+        role A { process { begin h.read; end h.read -> [some(none)] } }
+        guarantee linearizable(h)
+    """
+    assert check(text).result("linearizable").word == "violated"
+
+
+# ---------------------------------------------------------------- the reference interpreter
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *map(write_outbox, ANSWERS.values()),
+        write_unfinished_writer("tx.write(2, 2)", "guarantee read_committed"),
+        write_restored_replica(syncs=False, words=", recovered"),
+        write_restored_replica(syncs=True, words=", recovered"),
+    ],
+    ids=[*ANSWERS, "late access", "lost update", "synced update"],
+)
+def test_the_interpreter_agrees(text):
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
+
+
+# ---------------------------------------------------------------- warnings
+
+
+@pytest.mark.parametrize(
+    ("coordinator", "codes"),
+    [
+        ("pick yes in bool; k.vote(yes); send Go(true) to Shard", ["D885"]),
+        ("pick yes in bool; k.vote(yes); send Go(yes) to Shard", []),
+        ("k.vote(true); send Go(true) to Shard", []),
+    ],
+)
+def test_a_commit_after_an_ignored_veto_gets_a_warning(check, coordinator, codes):
+    report = check(f"""
+        history k: commit<Shard>
+        message Yes
+        message Go(commit: bool)
+        role Shard {{ on start {{ k.vote(true); send Yes to Boss }}; on Go(commit) {{ k.decide(commit) }} }}
+        role Boss {{ on Yes {{ {coordinator} }} }}
+        guarantee atomicity(k)
+    """)
+    assert report.result("atomicity").word == "holds"
+    assert list_codes(report) == codes
+
+
+@pytest.mark.parametrize(
+    ("code", "faults", "codes"),
+    [
+        ("db.write(1, 1); c.show(1); save: db.commit()", "fail save", ["D886"]),
+        ("c.show(1); db.write(1, 1); save: db.commit()", "fail save", ["D886"]),
+        ("db.write(1, 1); c.show(1); db.commit()", "crash Site", ["D886"]),
+        ("db.write(1, 1); k.decide(true); db.rollback()", "", ["D886"]),
+        ("db.write(1, 1); c.show(1); db.commit()", "", []),
+        ("db.write(1, 1); save: db.commit(); c.show(1)", "fail save", []),
+        ("db.write(1, 1); atomic { c.show(1) }; db.rollback()", "", []),
+        ("db.write(1, 1); k.vote(true); k.decide(false); db.rollback()", "", []),
+        (
+            "db.write(1, 1); pick yes in bool; k.decide(yes); if yes { db.commit() } else { db.rollback() }",
+            "",
+            [],
+        ),
+        ("let row = db.read(1); c.show(0); db.rollback()", "", []),
+    ],
+)
+def test_an_event_that_survives_a_rollback_gets_a_warning(check, code, faults, codes):
+    report = check(f"""
+        import "std/database.dsm"
+        use db: Database<1..1, 0..1>
+        history c: replicas<1..1, 0..1>
+        history k: commit<Site>
+        role Site {{ process {{ try {{ db.begin(); {code} }} catch {{ skip }} }} }}
+        faults {{ {faults} }}
+        guarantee convergent(c)
+        guarantee atomic_commit(k, ac1)
+    """)
+    assert [found for found in list_codes(report) if found == "D886"] == codes
+
+
+@pytest.mark.parametrize(
+    ("network", "sender", "codes"),
+    [
+        ("synchronous", "on start { for n in 1..2 { send M(n) to R; b.send(n) } }", ["D887"]),
+        ("synchronous", "on start { for n in 1..2 { b.send(n); send M(n) to R } }", []),
+        ("fifo", "on start { for n in 1..2 { send M(n) to R; b.send(n) } }", []),
+        (
+            "fifo",
+            "process { send M(1) to R; await arrived; b.send(1); b.send(2); send M(2) to R }",
+            ["D887"],
+        ),
+        ("fifo", "on start { send M(1) to R }; process { await arrived; b.send(1) }", ["D887"]),
+        ("fifo", "on start { send M(1) to R; b.send(2) }", []),
+    ],
+)
+def test_a_delivery_before_its_send_gets_a_warning(check, network, sender, codes):
+    report = check(f"""
+        history b: broadcast<1..2>
+        message M(n: 1..2) {network}
+        var arrived: bool = false
+        role S {{ {sender} }}
+        role R {{ on M(n) {{ b.deliver(n); arrived := true }} }}
+        guarantee fifo_order(b)
+    """)
+    assert report.result("fifo_order").word == "holds"
+    assert list_codes(report) == codes
