@@ -76,6 +76,9 @@ _PAXOS = Case(
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
 _SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
+_TURN_GOSSIP = Case(
+    "turn_gossip", _BENCH / "side_work/turn_gossip.dsm", body="expect agree violated"
+)
 _FIRST_RUNS = {"dsmc.search.native.space.NativeSpace._may_take_nearest": lambda *_: False}
 MECHANISMS = (
     Mechanism(
@@ -247,13 +250,19 @@ MECHANISMS = (
     ),
     Mechanism(
         "a part of the graph after a failed proof",
-        {"dsmc.checker.strategies.stuck.search.StuckSearch._search_first_part": lambda _: None},
+        {"dsmc.checker.strategies.stuck.search.StuckSearch._look_for_stuck_run": lambda _: None},
         Case(
             "forgetful_counter",
             _BENCH / "side_work/forgetful_counter.dsm",
             body="expect exact violated",
         ),
     ),
+    Mechanism(
+        "trapped states",
+        {"dsmc.checker.strategies.stuck.driver.Driver.follow_guesses": lambda *_: None},
+        _TURN_GOSSIP,
+    ),
+    Mechanism("turns for stuck states", _unschedule(SideWorkKind.STUCK_STATES), _TURN_GOSSIP),
     Mechanism(
         "saturation without records",
         {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.work import add_work, is_out_of_work, limit_work
+from dsmc.base.work import add_work, is_out_of_work, limit_work, measure_work
 from dsmc.checker.expectations import list_expected_lengths
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.plan.requests import AuditRequest
@@ -159,7 +159,10 @@ class Driver:
         return findings
 
     def follow_guesses(self, work: float) -> None:
-        """Try to confirm the runs that the methods have only guessed, within some work for each property."""
+        """Try to confirm the runs that the methods have only guessed, within some work for each property.
+
+        That is only a try, so it leaves the budget of the methods as it is.
+        """
         for name in self.open:
             guesses = self._guesses.pop(name, None)
             # Such a run is seldom a shortest one, which is what an `expect` line counts.
@@ -167,12 +170,11 @@ class Driver:
                 continue
             began = measure_cost()
             try:
-                found = self._confirm_guesses(name, guesses, min(work, self.work_left))
+                found = self._confirm_guesses(name, guesses, min(work, self._budget))
             except ReductionError as error:
                 self._check.runner.add_warning(warn(error.doubt))
                 found = None
             cost = measure_cost(began)
-            self._spent += cost.work
             if found:
                 self._record_counterexample(name, found._replace(is_shortest=False))
                 self._log("trapped states", cost, decided=(name,), summary="one is stuck")
@@ -183,11 +185,12 @@ class Driver:
         self, name: str, guesses: Iterable[Suspect], work: float
     ) -> Counterexample | None:
         """Return the first guess that is stuck. The `work` pays for building and for confirming them."""
-        with limit_work(work):
+        with limit_work(work) as allowance:
             for guess in guesses:
                 explorer = get_explorer(guess, name)
                 known = explorer.count_states()
-                with explorer.limit_states(work / _CONFIRMING_WORK):
+                affordable = (allowance.end - measure_work()) / _CONFIRMING_WORK
+                with explorer.limit_states(affordable):
                     found = confirm_stuck(guess, name)
                 add_work(_CONFIRMING_WORK * (explorer.count_states() - known))
                 if found or is_out_of_work():
