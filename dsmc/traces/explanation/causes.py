@@ -39,8 +39,12 @@ def add_causes(
     trace = drop_untested(trace)
     if not isinstance(prop, (y.Invariant, y.Transition, y.Assertion, y.Temporal, *y.AT_REST)):
         return trace
-    if trace.loop is not None and y.is_never_stuck(prop):
-        return trace  # its point of no return is marked already
+    if y.is_never_stuck(prop) and trace.execution:
+        from dsmc.traces.explanation.disabling import mark_disabling_write
+
+        trace = mark_disabling_write(trace, machine, prop)
+        if trace.loop is not None:
+            return trace  # its point of no return is marked already
     if not can_replay(trace, machine):
         return trace
 
