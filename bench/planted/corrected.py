@@ -23,6 +23,7 @@ CORRECTED_CONDITIONS = (
 
 _UNSEEN = "histories/test_unseen_events.py"
 _COVERS = "checker/test_guarantee_parts.py::test_a_line_about_a_begun_saga_covers_its_part"
+_CALL_WAITS = "frontend/test_call_waits.py::test_"
 _NEXT_STEP = (
     "frontend/test_slow_timeouts.py"
     "::test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled"
@@ -118,13 +119,38 @@ CORRECTED = {
             "if method.needs(Condition.HOLDS_AT_REST) and",
         ),
     ),
+    "0.13.0: a lock of `serve` never blocks it": Fault(
+        f"{_CALL_WAITS}a_corrected_verdict[lock_file]",
+        Edit("frontend.lower.serve_waits", "*(s.Leave, s.Return,", "*(s.Lock, s.Leave, s.Return,"),
+    ),
+    "0.13.0: a statement of a database never blocks `serve`": Fault(
+        f"{_CALL_WAITS}a_corrected_verdict[row_mutex]",
+        Skip("frontend.lower.thread_waits", "ThreadWaits._compute_precondition", "x.TRUE"),
+    ),
+    "0.13.0: peers that call each other wait in a circle": Fault(
+        f"{_CALL_WAITS}only_a_circle_frees_a_timeout_without_a_fault[a second worker]",
+        Skip("frontend.lower.slow_calls", "_SlownessTests._needs_one_of", "x.TRUE"),
+    ),
+    "0.13.0: the reply of any server counts": Fault(
+        f"{_CALL_WAITS}a_corrected_verdict[wrong_server]",
+        Edit(
+            "frontend.lower.slow_calls",
+            "call.client), call.can_take(server, number))",
+            "call.client), self._waits.exists(server.type, x.whole(server.type),"
+            " lambda anyone: call.can_take(anyone, number)))",
+        ),
+    ),
+    "0.13.0: `corrupt` alters no call number": Fault(
+        "checker/test_call_numbers.py::test_the_early_answer_to_a_corrupted_request_is_found",
+        Edit("frontend.call_numbers", "all(fault.message in others for", "all(True for"),
+    ),
     "0.12.0: a server that cannot start is only slow": Fault(
         f"{_NEXT_STEP}[require in `on start`]",
         Skip("frontend.lower.slow_calls", "_SlownessTests._cannot_start", "x.FALSE"),
     ),
     "0.12.0: a deadlock of `serve` is only slow": Fault(
         f"{_NEXT_STEP}[one lock twice]",
-        Skip("frontend.lower.serve_waits", "_WaitAnalysis._nests_mutexes", "False"),
+        Skip("frontend.lower.slow_calls", "_SlownessTests._is_serve_blocked", "x.FALSE"),
     ),
     "0.12.0: a client that is answered later is a server": Fault(
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
@@ -173,7 +199,7 @@ CORRECTED = {
     ),
     "0.11.0: every wait of `serve` is only slow": Fault(
         "frontend/test_slow_timeouts.py::test_a_fault_may_hold_up_any_wait[receive]",
-        Skip("frontend.lower.slow_calls", "_SlownessTests._may_be_held_up", "x.FALSE"),
+        Skip("frontend.lower.slow_calls", "_SlownessTests._is_held_up", "x.FALSE"),
     ),
     "0.11.0: the `serve` of a call without a budget never waits": Fault(
         "frontend/test_slow_timeouts.py"

@@ -233,9 +233,9 @@ class ServeWaits(enum.IntEnum):
     """When the `serve` of a remote call may be waiting for something that a fault holds up."""
 
     NEVER = enum.auto()
-    #: For locks that only its own runs take. Only a fault of a component matters, such as a lost connection.
+    #: For locks that only its own runs take, one at a time, or for the rows of one database.
     FOR_OWN_LOCKS = enum.auto()
-    #: The same, but it waits for one lock while it holds another, so its runs may deadlock.
+    #: The same, but it may wait for one lock while it holds another, so its runs may deadlock.
     FOR_NESTED_LOCKS = enum.auto()
     WHEN_BLOCKED = enum.auto()
     AT_ANY_TIME = enum.auto()

@@ -89,6 +89,27 @@ REVIEWED = _FAULTS | NETWORKS | STORAGE | HOOKS | CODE | TIME | STATE_PROPERTIES
 
 # ---------------------------------------------------------------- remote calls
 
+# The first two write any number into a message. The others treat messages with equal fields alike.
+_SEE_NUMBERS = name_fault_forms("corrupt") | {"forging", "fair", "signed"}
+REUSED_NUMBERS = Shortcut(
+    name="reused numbers",
+    module="frontend.call_numbers",
+    omits="If a client makes more than `CALLS` remote calls, a new call reuses the number of an ended one.",
+    argument="Only the library writes and compares numbers. Before it reuses one, it takes that number"
+    " from every message and handler that still has it.",
+    allows=REVIEWED - _SEE_NUMBERS,
+    declines=_SEE_NUMBERS,
+)
+SLOW_TIMEOUTS = Shortcut(
+    name="slow timeouts",
+    module="frontend.lower.slow_calls",
+    omits="With `SLOW_TIMEOUTS`, the timeouts of calls that are only slow, beyond that budget.",
+    argument="The spec asks for it, and the report states it. Whether a call is only slow is read from the"
+    " guards of the steps that it needs, so every fault and every lock counts.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+
 # ---------------------------------------------------------------- copies of messages
 
 _COUNTING_COPIES = name_fault_forms("cascade", "delay") | {"delay bound", "network"}

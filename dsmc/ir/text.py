@@ -20,6 +20,8 @@ _TIGHT = {
     op: _LEVEL[sign] for op, row in OPS.items() for _, sign in row.spellings[:1] if sign in _LEVEL
 } | {Op.NEG: len(LEVELS) + 1}
 _ATOM = len(LEVELS) + 2
+#: A `let` is written out unless its value has more nodes. A chain of them would grow exponentially.
+_MAX_INLINED = 200
 
 
 #: Words that cannot be names.
@@ -113,6 +115,10 @@ def _statement(statement: s.Statement) -> list[str]:
             return [f"# {type(statement).__name__}"]
 
 
+def _is_long(e: x.Expr) -> bool:
+    return sum(1 for _ in x.walk(e)) > _MAX_INLINED
+
+
 def _place(place: s.Place) -> str:
     text = ident(place.base.name)
     for step, of in _steps(place):
@@ -164,6 +170,8 @@ def _text(e: x.Expr) -> tuple[str, int]:
             return _is_case(e)
         case x.Cond(condition, yes, no):
             return f"if {expr(condition)} then {expr(yes)} else {expr(no)}", 0
+        case x.Let(name, value, body) if _is_long(value):
+            return f"let {ident(name)} = {expr(value)}: {expr(body)}", 0
         case x.Let(name, value, body):
             return _text(x.substitute(body, {name: value}))
         case x.Fold():

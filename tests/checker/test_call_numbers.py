@@ -7,6 +7,7 @@ from dsmc.checker.api import compile_job
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.compile import program_of
+from tests.support.common import ROOT
 
 pytestmark = pytest.mark.verdicts
 POLL = """import "std/rpc.dsm"
@@ -33,6 +34,12 @@ VISIBLE = {
     "fault in a scenario": "faults { lose }\nscenario s { ...; lose api.Call(2, _) }",
     "count of calls": "invariant p { Client.api.calls < 3 }",
     "pending number": "invariant p { 2 not in Client.api.pending }",
+    "corrupted request": "faults { corrupt api.Call at most 1 }",
+    "any corruption": "faults { corrupt at most 1 }",
+    "forged request": "faults { byzantine Server at most 1 forging }",
+    "first message": "invariant p { network.len == 0 or match (choose m in network: true) "
+    "{ api.Call(_, r) => r, else => true } }",
+    "any message": "type Any = message\nvar seen: Any\naction a { pick m in Any; seen := m }",
 }
 INVISIBLE = {
     "nothing": "",
@@ -41,6 +48,9 @@ INVISIBLE = {
     "match arm": "invariant p { forall m in network: match m { api.Call(_, r) => r, else => true } }",
     "wildcard": "invariant p { api.Call(_, false) not in network }",
     "other kind": "invariant p { forall m in network: m != Ping(1) }",
+    "other corruption": "faults { corrupt Ping at most 1 }",
+    "traitor": "faults { byzantine Server at most 1 }",
+    "other fair message": "message Beat fair",
     "load": "explore while network.len < 3",
     "scenario": "scenario s { ...; Server on api.Call(_, true) }",
     "calls in progress": "invariant p { Client.api.pending.len < 2 or Client.api.pending == {} }",
@@ -88,8 +98,18 @@ def test_the_loss_of_the_second_reply_is_found(spec):
     assert check(job, Options(threads=1)).result("no_deadlock").word == "violated"
 
 
-@pytest.mark.parametrize(("use", "is_affected"), [(SECOND_IS_LOST, True), ("", False)])
+def test_the_early_answer_to_a_corrupted_request_is_found():
+    (job,) = load(ROOT / "tests/data/calls/stale_read.dsm")
+    report = check(job, Options(threads=1, properties=("fresh",)))
+    assert report.result("fresh").word == "violated"
+
+
+@pytest.mark.parametrize(
+    ("use", "is_affected"),
+    [(SECOND_IS_LOST, True), (VISIBLE["corrupted request"], True), ("", False)],
+)
 def test_the_correction_concerns_specs_that_use_a_number(spec, use, is_affected):
     (job,) = load(spec(POLL.format(use, client="")))
     names = [correction.name for correction in list_corrections(job, compile_job(job))]
     assert ("visible-call-number" in names) == is_affected
+    assert ("altered-call-number" in names) == is_affected

@@ -24,8 +24,8 @@ TARGETS = {
     "misconfigure": "LIMIT in 0..2",
     "mutate": "forget",
 }
-#: These faults write numbers into messages, so a reused number is not the same as a fresh one.
-FORGING = ("byzantine", "corrupt")
+#: This fault writes numbers into messages, so a reused number is not the same as a fresh one.
+FORGING = ("corrupt",)
 PROPERTIES = """invariant covered { Holder.1.holds implies Store.1.lease > 0 }
 reachable served { Store.1.last == 2 }
 eventually answered { Holder.1.got != none }

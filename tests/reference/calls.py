@@ -2,11 +2,8 @@
 
 from dsmc.frontend.syntax import ast
 from tests.reference import declarations, scopes
-from tests.reference.dispatch import Unsupported
 from tests.reference.expressions import evaluate
-from tests.reference.state import FAULT, WORK
-
-_WAITS = ast.Receive | ast.AwaitStatement | ast.Require | ast.Lock
+from tests.reference.state import FAULT
 
 
 def is_renumbering(call):
@@ -77,93 +74,19 @@ def note_fault(spec, step):
 
 def count_timeout(run, call, context):
     """Spend the budget if the call is only slow. Without any left, the step is impossible."""
-    number, budget = (evaluate(argument, context) for argument in call.arguments[1:])
-    request, reply = map(context.scope.find, ("Call", "Reply"))
-    if budget < 0 or not _is_only_slow(run, request, reply, number):
+    from tests.reference import slow_calls  # it runs threads, whose modules import this one
+
+    budget = evaluate(call.arguments[2], context)
+    own_call = slow_calls.read_call(run.node, context.scope, context.locals)
+    if budget < 0 or not slow_calls.Waits(run.spec, run.origin).is_only_slow(own_call):
         return [run]
-    spent = run.state.slow_timeouts
-    if spent.count(request.name) == budget:
+    spent, name = run.state.slow_timeouts, own_call.request.name
+    if spent.count(name) == budget:
         return []
-    run.state = run.state._replace(slow_timeouts=tuple(sorted((*spent, request.name))))
+    run.state = run.state._replace(slow_timeouts=tuple(sorted((*spent, name))))
     return [run]
 
 
-def _is_only_slow(run, request, reply, number):
-    client, state = run.node, run.state
-    servers = set(_list_handling_servers(run, request, number))
-    for sender, receiver, message, _ in state.network:
-        if message.form is request and (sender, message[1]) == (client, number):
-            servers.add(receiver)
-        is_answer = message.form is reply and (receiver, message[1]) == (client, number)
-        if is_answer and (sender, client) not in state.cut:
-            return True
-
-    requests = [form for form in run.spec.messages if form.name.endswith(".Call")]
-    for server in servers:
-        if any(server.group in run.spec.senders[form] for form in requests):
-            raise Unsupported("`SLOW_TIMEOUTS` for a server that makes remote calls")
-        is_linked = state.cut.isdisjoint({(client, server), (server, client)})
-        is_running = state.of(server).is_running and not state.of(server).is_slow
-        if is_linked and is_running and _can_go_on(run, server, request):
-            return True
-    return False
-
-
-def _can_go_on(run, server, request):
-    """Is the next step of a call enabled at its server? Before the first fault, it need not be."""
-    from tests.reference import processes, roles  # they import this module
-
-    state = run.state
-    has_traitor = any(node.status == "byzantine" for node in state.nodes)
-    if not (state.has_had_fault or has_traitor):
-        return True
-    if not state.of(server).has_started:
-        return _has_work(roles.list_node_runs(run.spec, state, server))
-
-    (handler,) = _list_handlers(server, request)
-    own_parts = [part for part in handler.parts if not declarations.is_standard(part)]
-    waits = [part for part in own_parts if isinstance(part, _WAITS)]
-    busy = [thread for thread in handler.threads if state.of(server).threads[thread]]
-    if any(isinstance(part, ast.Sleep | ast.TimeoutArm) for part in own_parts):
-        raise Unsupported("`SLOW_TIMEOUTS` after a fault, for a `serve` that waits for some time")
-    if not handler.threads:
-        return not waits
-    if any(isinstance(part, ast.WhileStatement | ast.Loop) for part in own_parts):
-        return not busy
-
-    # A run at a `receive` counts as waiting, so it is tried without any message in flight.
-    alone = processes.Run(run.spec, state.set_network(()), server)
-    can_step = [_has_work(processes.resume(alone.fork(), thread)) for thread in busy]
-    if waits and all(_is_private_lock(wait, handler, server) for wait in waits):
-        return any(can_step) or not busy
-    return all(can_step)
-
-
-def _has_work(runs):
-    return any(run.make_step().classify().kind == WORK for run in runs)
-
-
-def _is_private_lock(wait, handler, server):
-    """Does a statement take a mutex of the node that only `serve` takes?"""
-    if not isinstance(wait, ast.Lock):
-        return False
-    name = scopes.spell(wait.mutex)
-    others = [routine for routine in server.group.routines if routine is not handler]
-    locks = (part for routine in others for part in routine.parts if isinstance(part, ast.Lock))
-    is_of_node = any(variable.node.name.text == name for variable in server.group.variables)
-    return is_of_node and all(scopes.spell(lock.mutex) != name for lock in locks)
-
-
-def _list_handlers(server, request):
-    handlers = server.group.list_routines(ast.Handler)
-    return [one for one in handlers if one.scope.find(one.node.pattern.message) is request]
-
-
-def _list_handling_servers(run, request, number):
-    """A thread handles the call if renumbering would change it."""
-    for server in run.spec.nodes:
-        for handler in _list_handlers(server, request):
-            for thread in handler.threads:
-                continuation = run.state.of(server).threads[thread]
-                if _change_thread(continuation, handler.node, run.node, number) != continuation:
-                    yield server
+def is_handling(continuation, handler, client, number):
+    """A thread handles a call if renumbering would change it."""
+    return _change_thread(continuation, handler.node, client, number) != continuation

@@ -43,7 +43,7 @@ class Spec:
         self.roles, self.messages, self.variables, self.histories = [], [], [], []
         self.actions, self.inits, self.properties, self.finals = [], [], [], []
         self.fault_blocks, self.constraints, self.assumptions, self.uses = [], [], [], []
-        self.fault_handlers = []
+        self.fault_handlers, self.instances = [], []
         self.named_servers = []
         self.detector = "unreliable"
         self.model_network = None
@@ -314,6 +314,7 @@ def instantiate(use, outer):
     scope.prefix, scope.file = f"{outer.prefix}{use.name.text}.", outer.file
     scope.instance = outer.names[use.name.text] = Namespace(scope, component.node)
     scope.instance.place = use.name.span
+    outer.spec.instances.append(scope.instance)
     scope.names["Thread"] = datatypes.Listed(tuple, lambda: list_threads(scope.instance))
     give_constants(use.constants, outer, scope)
     members = component.node.members

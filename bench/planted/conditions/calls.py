@@ -66,12 +66,20 @@ FAULTS = {
         f"{_BUDGET}a_timeout_after_a_fault_is_free[pause Server-2]",
         Skip(_SLOW, "_SlownessTests._is_running", "x.TRUE"),
     ),
-    "remote calls: no other thread takes the locks of `serve`": Fault(
-        f"{_BUDGET}a_fault_may_hold_up_any_wait[lock]",
-        Skip("frontend.lower.serve_waits", "_WaitAnalysis._may_others_hold", "False"),
+    "remote calls: only the runs of `serve` can hold its locks": Fault(
+        "frontend/test_call_waits.py::test_a_blocked_call_does_not_wait_for_an_unrelated_run[stable]",
+        Skip("frontend.lower.serve_waits", "_WaitAnalysis._are_locks_private", "True"),
     ),
     "remote calls: a timeout behind a failed call is free": Fault(
         f"{_BUDGET}a_fault_behind_the_server_frees_the_timeout[lose back.Call]",
-        Skip(_SLOW, "_SlownessTests._has_no_failed_call", "x.TRUE"),
+        Skip(_SLOW, "_SlownessTests._has_failed_call", "x.FALSE"),
+    ),
+    "remote calls: a deadlock of `serve` frees no timeout before a fault": Fault(
+        f"{_BUDGET}after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled[one lock twice]",
+        Skip("frontend.lower.serve_waits", "_WaitAnalysis._nests_mutexes", "False"),
+    ),
+    "remote calls: a timeout in a circle is free": Fault(
+        "frontend/test_call_waits.py::test_only_a_circle_frees_a_timeout_without_a_fault[workers]",
+        Skip(_SLOW, "_SlownessTests._waits_for_circle", "x.FALSE"),
     ),
 }

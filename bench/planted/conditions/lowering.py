@@ -57,10 +57,10 @@ _EDITS: dict[str, Edit | Skip] = {
     ),
     "network: a message crosses a partition": Edit("network.unordered", "conj(passes, ", "conj("),
     "limit_slow_timeouts: every call is only slow": Skip(
-        "slow_calls", "_SlownessTests.is_only_slow", "x.TRUE"
+        "slow_calls", "_SlownessTests._can_be_answered", "x.TRUE"
     ),
     "note_serve_waits: no statement blocks": Skip(
-        "serve_waits", "_WaitAnalysis._may_block", "False"
+        "serve_waits", "_WaitAnalysis._never_blocks", "True"
     ),
     "record_faults: no fault is recorded": Skip("faults.occurred", "_record", "action"),
     "slow_receivers: the sender stays fair": Edit(

@@ -26,6 +26,7 @@ from dsmc.checker.checkpoints import (
 )
 from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
 from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
+from dsmc.checker.checkpoints.slow_timeouts import may_have_extra_timeouts, may_lack_timeouts
 from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
@@ -901,6 +902,22 @@ CORRECTIONS: tuple[Correction, ...] = (
         "blocked-server",
         "`SLOW_TIMEOUTS` could exclude a timeout after a fault, although the server could not go on",
         _may_block_server,
+    ),
+    Correction(
+        "blocked-by-own-lock",
+        "`SLOW_TIMEOUTS` could exclude a timeout if `serve` was blocked by its own locks or rows, or if"
+        " another server's reply had the same number",
+        may_lack_timeouts,
+    ),
+    Correction(
+        "timeout-without-circle",
+        "`SLOW_TIMEOUTS` allowed timeouts because of calls for which the server did not wait",
+        may_have_extra_timeouts,
+    ),
+    Correction(
+        "altered-call-number",
+        "`ENDLESS` was turned on although a fault or the spec could alter or store the number of a call",
+        _reads_call_numbers,
     ),
     Correction(
         "late-answer",

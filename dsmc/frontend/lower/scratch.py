@@ -33,6 +33,17 @@ def scratch(program: Program) -> Program:
     return replace(program, actions=actions, init=init, variables=variables)
 
 
+def lower_locals_alone(program: Program, body: s.Block) -> s.Block:
+    """Return code without mutable locals, for an analysis that runs before this pass.
+
+    The program does not declare the new variables, so the code first gives each a value.
+    """
+    allocator = _Allocator(program)
+    lowered = allocator.lower(body, None)
+    starts = (assign(slot, default(slot.type)) for slot in allocator.variables.values())
+    return (*starts, *lowered)
+
+
 def list_outer_statements(body: s.Block) -> s.Block:
     """Return the outermost statements of a step, also if `scratch` has put them in a scope."""
     match body:

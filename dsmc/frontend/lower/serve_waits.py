@@ -1,10 +1,15 @@
-"""Finds out whether a fault can hold up the `serve` of a remote call, other than by stopping its node.
+"""Decides how many blocked runs of `serve` mean that its server cannot go on (see `slow_calls`).
 
 Example: `serve` sends a copy to a backup, and waits for the answer in a `receive`. If the backup crashes,
-the caller's timeout must be free, whatever `SLOW_TIMEOUTS` allows (see `slow_calls`).
+the caller's timeout must be free, whatever `SLOW_TIMEOUTS` allows.
 
-Two kinds of wait do not count. `slow_calls` follows a remote call to the next server by itself. And if only
-the runs of `serve` on one node take a lock, then its holder is such a run, whose own waits decide.
+By default, one blocked run is enough, and one running run if it may poll. There are two exceptions:
+
+* If `serve` has only statements that never block, no condition is needed. A remote call is among these,
+  since `slow_calls` follows it to the next server.
+* If it otherwise takes only locks that nothing else can hold, a blocked run waits for another run. The
+  server then goes on while some run does. Whether one does is still read from the state, so even a
+  mistake here cannot keep a call to a blocked server from timing out.
 
 Needs: the procedures, which tell the spec's code from the library's. Leaves: `CallInstance.serve_waits`.
 """
@@ -12,15 +17,27 @@ Needs: the procedures, which tell the spec's code from the library's. Leaves: `C
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import filterfalse
+from typing import NamedTuple
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.optional import limits_slow_timeouts
 from dsmc.frontend.prelude.components import REMOTE_CALL
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.faults import STOPPING
 from dsmc.ir.protocol import CallInstance, NetworkKind, Proc, Process, Program, RoleCode, ServeWaits
+from dsmc.ir.system import Storage
 from dsmc.ir.traversal import walk_with_calls
+
+#: The statements that can always run. The blocks inside them are judged by themselves.
+_NEVER_BLOCKING = (
+    *(s.Assign, s.Let, s.SetLocal, s.Assert, s.Sync, s.Event, s.CallProc),
+    *(s.If, s.For, s.Choose, s.Scoped, s.Labelled, s.Try, s.Interruptible, s.Atomic),
+    *(s.Leave, s.Return, s.Break, s.Stop, s.Throw),
+)
+#: The statements with which an operation of a standard component waits for a row, or reads many.
+_OF_OPERATIONS = (s.Require, s.Pick, s.Loop, s.While)
 
 
 def note_serve_waits(program: Program) -> Program:
@@ -28,8 +45,6 @@ def note_serve_waits(program: Program) -> Program:
 
     This includes the instances without a budget of timeouts, since a `serve` with one may call them.
     """
-    if not limits_slow_timeouts(program):
-        return program
     analysis = _WaitAnalysis(program)
 
     def note(instance: CallInstance) -> CallInstance:
@@ -37,6 +52,18 @@ def note_serve_waits(program: Program) -> Program:
         return replace(instance, serve_waits=waits)
 
     return replace(program, call_instances=tuple(map(note, program.call_instances)))
+
+
+class _Wait(NamedTuple):
+    """A statement that may block or repeat."""
+
+    statement: s.Statement
+    #: The instance of a standard component, if the statement belongs to one of its operations.
+    component: str | None
+
+    @property
+    def is_for_lock(self) -> bool:
+        return self.component is not None or isinstance(self.statement, s.Lock)
 
 
 class _WaitAnalysis:
@@ -52,25 +79,26 @@ class _WaitAnalysis:
         for code in self._program.codes:
             for handler in code.handlers:
                 # A handler of one step leaves the request in flight while it is blocked.
-                statements = self._list_own_statements(handler.body)
-                if handler.pattern.kind == kind and any(map(self._may_block, statements)):
+                if handler.pattern.kind == kind and self._list_waits(handler.body):
                     yield ServeWaits.AT_ANY_TIME
             for process in code.processes:
                 if _handles(process, kind):
                     yield self._classify_thread(code, process)
 
     def _classify_thread(self, code: RoleCode, process: Process) -> ServeWaits:
-        statements = self._list_own_statements(process.body)
-        if any(isinstance(statement, s.While | s.Loop) for statement in statements):
+        waits = self._list_waits(process.body)
+        if not waits:
+            return ServeWaits.NEVER
+        others = [wait.statement for wait in waits if not wait.is_for_lock]
+        if any(isinstance(statement, s.While | s.Loop) for statement in others):
             return ServeWaits.AT_ANY_TIME  # it may poll, without ever being blocked
-        if any(map(self._may_block, statements)):
+        if others or not self._are_locks_private(code, process):
             return ServeWaits.WHEN_BLOCKED
 
-        locks = self._find_locks(process)
-        if not locks:
-            return ServeWaits.NEVER
-        if self._may_others_hold(locks, code, process):
-            return ServeWaits.WHEN_BLOCKED
+        components = self._find_components(process)
+        if components and len(self._find_locks(process)) > 1:
+            # Nothing detects such a deadlock, so it shows only if it blocks all runs.
+            return ServeWaits.FOR_NESTED_LOCKS if process.count <= 2 else ServeWaits.WHEN_BLOCKED
         if self._nests_mutexes(process.body):
             return ServeWaits.FOR_NESTED_LOCKS
         return ServeWaits.FOR_OWN_LOCKS
@@ -81,41 +109,50 @@ class _WaitAnalysis:
     def _list_locks(self, block: s.Block) -> list[s.Lock]:
         return [st for st in walk_with_calls(block, self._procs) if isinstance(st, s.Lock)]
 
-    def _may_block(self, statement: s.Statement) -> bool:
+    def _list_waits(self, block: s.Block) -> list[_Wait]:
+        """Return the statements that may block or repeat, in the code that a handler of `RemoteCall` runs."""
+        waits = []
+        for proc in self._list_called(block):
+            source = proc.span.source
+            if source.name == REMOTE_CALL.source_name:
+                continue
+            for statement in filterfalse(self._never_blocks, s.walk(proc.body)):
+                is_operation = is_prelude(source) and isinstance(statement, _OF_OPERATIONS)
+                waits.append(_Wait(statement, proc.instance if is_operation else None))
+        return waits
+
+    def _never_blocks(self, statement: s.Statement) -> bool:
         match statement:
-            case s.Await() | s.Receive() | s.Require():
-                return True
             case s.Pick(_, of, domain, where):
-                return domain != x.whole(of) or where != x.TRUE
+                return domain == x.whole(of) and where == x.TRUE
             case s.Send() | s.Broadcast():
-                return self._has_synchronous
-        return False
+                return not self._has_synchronous
+            case s.Mark(kind):
+                return kind != s.GUARD
+        return isinstance(statement, _NEVER_BLOCKING)
+
+    def _find_components(self, process: Process) -> set[str]:
+        """Return the instances of the library whose operations may block a thread."""
+        waits = self._list_waits(process.body)
+        return {wait.component for wait in waits if wait.component is not None}
 
     def _find_locks(self, process: Process) -> set[str]:
-        """Return the mutexes of a thread, and the instances of the library whose operations may block it."""
-        locks = {lock.mutex.base.name for lock in self._list_locks(process.body)}
-        for proc in self._list_called(process.body):
-            source = proc.span.source
-            is_operation = is_prelude(source) and source.name != REMOTE_CALL.source_name
-            if is_operation and any(isinstance(st, s.Require) for st in s.walk(proc.body)):
-                locks.add(proc.instance)
-        return locks
+        mutexes = {lock.mutex.base.name for lock in self._list_locks(process.body)}
+        return mutexes | self._find_components(process)
 
-    def _may_others_hold(self, locks: set[str], code: RoleCode, process: Process) -> bool:
-        """Could one of the locks be held by anything but a running thread of this process on this node?"""
-        mutexes = [variable for variable in self._program.variables if variable.name in locks]
-        if any(mutex.owner != code.role for mutex in mutexes):
-            return True  # it even stays held after a crash
-        uses_component = len(mutexes) < len(locks)
-        if uses_component and code.role.size > 1:
-            return True
+    def _are_locks_private(self, code: RoleCode, process: Process) -> bool:
+        """Can each lock of a process be held only by a living thread of that process on the same node?"""
+        locks = self._find_locks(process)
+        can_stop = any(f.name in STOPPING and f.role == code.role for f in self._program.faults)
+        for mutex in self._program.variables:
+            dies_with_holder = mutex.storage is Storage.VOLATILE or not can_stop
+            if mutex.name in locks and not (mutex.owner == code.role and dies_with_holder):
+                return False
+        if self._find_components(process) and code.role.size > 1:
+            return False
         threads = (thread for any_code in self._program.codes for thread in any_code.processes)
-        return any(locks & self._find_locks(thread) for thread in threads if thread is not process)
-
-    def _list_own_statements(self, block: s.Block) -> list[s.Statement]:
-        """Return the statements of the spec that a handler of the library runs."""
-        own = (proc for proc in self._list_called(block) if not is_prelude(proc.span.source))
-        return [statement for proc in own for statement in s.walk(proc.body)]
+        others = (thread for thread in threads if thread is not process)
+        return all(locks.isdisjoint(self._find_locks(thread)) for thread in others)
 
     def _list_called(self, block: s.Block) -> list[Proc]:
         statements = walk_with_calls(block, self._procs)

@@ -24,7 +24,7 @@ from tests.support.generator.constructs import CONSTRUCTS, add_hazard
 from tests.support.generator.draft import Draft, Unavailable
 from tests.support.generator.faults import add_fault, add_fault_condition
 from tests.support.generator.grafts import GRAFTS
-from tests.support.generator.mutations import MUTATIONS
+from tests.support.generator.mutations import MUTATIONS, redraw_storage
 from tests.support.generator.properties import MIXES, Properties, Sample, list_conditions
 from tests.support.generator.rewrites import REWRITES
 from tests.support.generator.shapes import SHAPES
@@ -92,7 +92,7 @@ def draw_draft(rng, shape, shrink=0):
         return Draft(rng, written.text(), model=written)
     if rng.random() < _MUTATED and not SHAPES[shape].is_unbounded:
         written = apply_edit(rng, written, MUTATIONS)
-    draft = Draft(rng, written)
+    draft = Draft(rng, redraw_storage(written))
     draft.is_unbounded = SHAPES[shape].is_unbounded
     is_aimed = bool(SHAPES[shape].grafts) and rng.random() < 0.5
     graft = functools.partial(_apply_one, SHAPES[shape].grafts if is_aimed else GRAFTS)

@@ -9,7 +9,7 @@ from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.protocol import Detector, NetworkKind
 from tests.support.generator import forms
 from tests.support.generator.code import Code
-from tests.support.generator.draft import Unavailable
+from tests.support.generator.draft import STORAGE_CLASSES, Unavailable
 
 #: Each construct stands here as often as its weight says.
 CONSTRUCTS = []
@@ -309,7 +309,11 @@ def add_process(draft):
     )
     role = add_member(draft, f"{head} {{ {body} }}")
     if lock in body:
-        draft.declare(f"var {lock}: {'rwlock' if 'shared' in body else 'mutex'}")
+        kind = "rwlock" if "shared" in body else "mutex"
+        if draft.chance(0.5):
+            draft.declare(f"var {lock}: {kind}")
+        else:
+            draft.add(role, f"{draft.choose(STORAGE_CLASSES)} {lock}: {kind}")
     role.observations += [f"p.at({label})", "p.finished"]
 
 

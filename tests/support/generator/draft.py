@@ -11,6 +11,9 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.traffic import inside
 
+#: What a variable of a role can be, whatever its type.
+STORAGE_CLASSES = ("var", "volatile", "stable", "buffered")
+
 
 class Unavailable(Exception):
     """The draft lacks something that a template or construct needs. The caller tries another."""

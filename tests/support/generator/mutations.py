@@ -6,9 +6,13 @@ A mutation edits a draft, or raises `Unavailable` before its first edit.
 from __future__ import annotations
 
 from itertools import pairwise
+from random import Random
 
 from dsmc.frontend.syntax import ast
+from tests.support.generator.draft import STORAGE_CLASSES, Draft
 
+#: How often all variables of a shape get another storage class.
+_REDRAWN = 0.1
 _COMPARISONS = ("<", "<=", "==", "!=", ">=", ">")
 _EFFECTS = ast.Assign | ast.Send | ast.Broadcast | ast.Reply | ast.CallStatement
 
@@ -74,6 +78,22 @@ def change_storage(draft):
     node = draft.choose(m for role in roles for m in role.members if type(m) is ast.Variable)
     storage = "volatile" if node.storage == "stable" else "stable"
     draft.splice(node.span.start, node.name.span.start, f"{storage} ")
+
+
+def redraw_storage(text):
+    """Return a shape, or now and then the same with a random storage class for each variable of a role.
+
+    The text is the seed, so that these draws shift no others.
+    """
+    draft = Draft(Random(text), text)
+    if not draft.chance(_REDRAWN):
+        return text
+    for role in draft.list_nodes(ast.Role):
+        for node in role.members:
+            if type(node) is ast.Variable and node.storage in STORAGE_CLASSES:
+                storage = draft.choose(STORAGE_CLASSES)
+                draft.splice(node.span.start, node.name.span.start, f"{storage} ")
+    return draft.text
 
 
 def change_receiver(draft):

@@ -10,6 +10,8 @@ import re
 from collections import Counter
 
 from dsmc import Mistakes
+from dsmc.checker.api import program_of
+from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.system import Invariant, Reachable, Transition
@@ -24,16 +26,25 @@ from tests.support.meaning.rules import map_valuations
 
 #: The calls of a client for which the laws are tried.
 _CALLS = 6
-#: These can write any number into a message, or tell the numbers apart.
-_SEES_NUMBERS = re.compile(r"\b(byzantine|corrupt|scenario|refines)\b|\.(Call|Reply)\(")
 
 
 def list_instances(subject):
-    """Return the instances of `RemoteCall` to which the laws apply."""
-    if _SEES_NUMBERS.search(subject.text):
-        return []
+    """Return the `use` lines of `RemoteCall` at the top level."""
     uses = (item for item in subject.syntax.items if isinstance(item, ast.Use))
     return [use for use in uses if use.component.text == "RemoteCall"]
+
+
+def list_untimed(subject):
+    """Return the instances that may have a budget of timeouts."""
+    timed = {call.name for call in program_of(subject.job).call_instances if call.is_timed}
+    return [use for use in list_instances(subject) if use.name.text not in timed]
+
+
+def _list_renumberable(subject):
+    """Return the instances whose numbers dsmc may reuse by itself."""
+    program = program_of(subject.job)
+    names = {call.name for call in program.call_instances if not is_number_visible(call, program)}
+    return [use for use in list_instances(subject) if use.name.text in names]
 
 
 def _number_calls(use, is_endless):
@@ -69,7 +80,7 @@ def _list_own_verdicts(report):
 
 def compare_numberings(subject, _):
     """Reused and fresh numbers give the same valuations, steps and verdicts."""
-    for use in list_instances(subject):
+    for use in _list_renumberable(subject):
         settings = {"fresh": _number_calls(use, False), "reused": _number_calls(use, True)}
         try:
             if not _has_few_calls(subject, use):
@@ -199,7 +210,7 @@ def expand_calls(text, use):
             if isinstance(one, ast.Handler) and one.pattern.message == f"{name}.serve":
                 edits.append(replace_node(one, _expand_handler(one, use)))
     expanded = re.sub(rf"\b{name}\.(Call|Reply)\b", rf"{PREFIX}\1", edit_text(text, edits))
-    if re.search(rf"\b{name}\.(?!dsm)|\.finished| by action", expanded):
+    if re.search(rf"\b{name}\.(?!dsm)|\.finished| by action|\bscenario\b", expanded):
         raise Inexpressible
     return expanded
 
@@ -216,7 +227,7 @@ def _hide_machine(valuation, name):
 def compare_with_expansion(subject, _):
     """A timed instance and its expansion have the same valuations, steps and verdicts."""
     subject = subject.unbounded if list_instances(subject) else subject
-    for use in list_instances(subject):
+    for use in _list_renumberable(subject):  # the expansion has fresh numbers
         try:
             text = expand_calls(subject.text, use)
         except Inexpressible:
@@ -244,9 +255,7 @@ def compare_budgets(subject, _):
 
     A loop of calls is finite with the budget, so this tests the abstractions that decide it without one.
     """
-    for use in list_instances(subject):
-        if any(constant.name.text == "TIMEOUT" for constant in use.constants):
-            continue  # the component allows no budget then
+    for use in list_untimed(subject):
         name = f"{use.name.text}.SLOW_TIMEOUTS"
         try:
             limited, unlimited = (subject.check(constants=[f"{name}={n}"]) for n in (2, -1))

@@ -42,6 +42,10 @@ _RARE_SHAPES = {
     99: "call loops",
     9: "waiting servers",
     59: "waiting servers",
+    19: "locking servers",
+    29: "calling peers",
+    39: "nested calls",
+    69: "altered numbers",
 }
 _ENDLESS_SHAPES = {46: "call chain", 66: "resent stages", 96: "resent stages"}
 

@@ -1,4 +1,4 @@
-"""The law that after a fault, no state at rest has a pending `call`, whatever the budget of timeouts.
+"""The law that after a fault, the budget of timeouts never brings a run to rest.
 
 A call that can neither go on nor time out would stay pending. So this is the converse of `slow-timeouts`,
 and needs no list of the ways in which a fault can hold up a server.
@@ -6,20 +6,22 @@ and needs no list of the ways in which a fault can hold up a server.
 
 from __future__ import annotations
 
-import re
-
 from dsmc import Mistakes
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import compile_job, program_of
+from dsmc.checker.api import compile_job
 from dsmc.engine.judge import is_within
 from tests.support.common import TooLarge
-from tests.support.laws.calls import list_instances
+from tests.support.laws.calls import list_untimed
 from tests.support.laws.law import AGREES, Law, differ, skip
 from tests.support.laws.subject import MAX_STATES
 from tests.support.meaning.outcome import describe_rejection
 
-#: These calls never give up, or have a timeout of their own. A slow client need not take its timeout.
-_NOT_PROMISED = re.compile(r"\b(call_and_wait|call_until_answered|TIMEOUT|slow)\b")
+
+def _expand(machine, state):
+    """Return the successors, how many of them need no fault, and whether the state is quiescent."""
+    successors, failed = [], []
+    work, faultless = machine.expand(state, successors, failed)
+    return successors, faultless, machine.error not in failed and set(successors[:work]) <= {state}
 
 
 def list_resting_after_fault(machine):
@@ -31,9 +33,8 @@ def list_resting_after_fault(machine):
         state, has_had_fault = pending.pop()
         if not is_within(machine, state):
             continue
-        successors, failed = [], []
-        work, faultless = machine.expand(state, successors, failed)
-        if has_had_fault and machine.error not in failed and set(successors[:work]) <= {state}:
+        successors, faultless, is_at_rest = _expand(machine, state)
+        if has_had_fault and is_at_rest:
             resting.append(state)
 
         reached = {(after, has_had_fault or n >= faultless) for n, after in enumerate(successors)}
@@ -44,24 +45,30 @@ def list_resting_after_fault(machine):
     return resting
 
 
-def _compare_budget(subject, uses, budget):
+def _build_machine(subject, uses, budget):
     job = subject.load(constants=[f"{use.name.text}.SLOW_TIMEOUTS={budget}" for use in uses])
-    system = compile_job(job)
-    machine = PythonMachine(system)
+    return PythonMachine(compile_job(job))
+
+
+def _compare_budget(subject, uses, budget):
+    """A state at rest must still be at rest if one more timeout is allowed."""
+    machine = _build_machine(subject, uses, budget)
     resting = [machine.decode(state) for state in list_resting_after_fault(machine)]
     if not resting:
         return
 
-    instances = program_of(job).call_instances
-    variables = [v for instance in instances for v in instance.select("pending", system.variables)]
-    assert variables
-    has_pending = any(any(values[v.name]) for values in resting for v in variables)
-    yield differ("a call is pending at rest", f"SLOW_TIMEOUTS={budget}") if has_pending else AGREES
+    larger = _build_machine(subject, uses, budget + 1)
+    for values in resting:
+        *_, is_at_rest = _expand(larger, larger.encode(values))
+        if not is_at_rest:
+            yield differ("a call is pending at rest", f"SLOW_TIMEOUTS={budget}")
+            return
+    yield AGREES
 
 
 def check_pending_calls(subject, _rng):
-    uses = list_instances(subject)
-    if not uses or _NOT_PROMISED.search(subject.text):
+    uses = list_untimed(subject)
+    if not uses:
         return
     for budget in (0, 1):
         try:
@@ -75,7 +82,7 @@ def check_pending_calls(subject, _rng):
 LAWS = (
     Law(
         "pending-calls",
-        "After a fault, no state at rest has a pending `call`, whatever the budget of timeouts.",
+        "After a fault, no state is at rest only because the budget of timeouts is spent.",
         check_pending_calls,
         rate=4.0,
         reads_traces=False,

@@ -82,7 +82,7 @@ def separate_inner_faults(system: System) -> System:
     for action in system.actions:
         has_fault = _emits_fault(action) or any(map(is_fault, s.walk(action.body)))
         if action.origin.kind.is_own and has_fault:
-            actions += [_block_inner_faults(action), _make_fault(action, taken)]
+            actions += [block_inner_faults(action), _make_fault(action, taken)]
         else:
             actions.append(action)
     if len(actions) == len(system.actions):
@@ -90,7 +90,8 @@ def separate_inner_faults(system: System) -> System:
     return replace(system, actions=order_actions(actions))
 
 
-def _block_inner_faults(action: Action) -> Action:
+def block_inner_faults(action: Action) -> Action:
+    """Return an action without the paths on which a fault occurs."""
     body = _map_emits(block_faults(action.body), lambda _: (s.Require(x.FALSE),))
     return replace(action, body=simplify_block(body))
 
@@ -184,7 +185,7 @@ def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action
         yield action
         return
 
-    faultless = _block_inner_faults(action)
+    faultless = block_inner_faults(action)
     needs_no_fault = _find_fault_free_condition(action, faultless.body)
     if emits and needs_no_fault == x.FALSE:
         yield _turn_into_fault(action, taken)

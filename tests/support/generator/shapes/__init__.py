@@ -11,6 +11,7 @@ from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     amounts,
     availability,
+    call_waits,
     calls,
     closure,
     convergence,
@@ -133,6 +134,10 @@ SHAPES = {
         additions=0.6,
     ),
     "waiting servers": Shape(remote.write_waiting_servers, 2, additions=0.3),
+    "locking servers": Shape(call_waits.write_locking_servers, 2, additions=0.2),
+    "calling peers": Shape(call_waits.write_calling_peers, 1, additions=0.2),
+    "nested calls": Shape(call_waits.write_nested_calls, 1, additions=0.2),
+    "altered numbers": Shape(call_waits.write_altered_numbers, 1, additions=0.2),
     "sessions": Shape(calls.write_sessions, 3, mixes=(*_SAFETY, ("rest",)), additions=0.5),
     "pipeline": Shape(calls.write_pipeline, 4),
     "lossy pipeline": Shape(calls.write_pipeline, 5, ("lose",), (*_SAFETY * 2, ("rest",))),
