@@ -17,7 +17,13 @@ from dsmc.reduce.plan import SWITCHES
 
 _DELAY_STEP = "delay step"
 #: These remedies check a smaller model, or fewer properties.
-_OTHER_CHECKS = (Remedy.SHORT_DURATIONS, Remedy.FEWER_NODES, Remedy.OWN_MODEL, Remedy.APART)
+_OTHER_CHECKS = (
+    Remedy.SHORT_DURATIONS,
+    Remedy.FEWER_NODES,
+    Remedy.BOUND_FAULT,
+    Remedy.OWN_MODEL,
+    Remedy.APART,
+)
 
 
 def list_declined(report: Report) -> list[Declined]:

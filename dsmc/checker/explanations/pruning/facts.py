@@ -15,6 +15,7 @@ from dsmc.ir.access import variables_in
 from dsmc.ir.labels import label_variable
 from dsmc.ir.names import FROM, SELF, written
 from dsmc.ir.simplify import simplify
+from dsmc.ir.system import is_never_stuck
 from dsmc.reduce.interface import Applied, Expand, Reduced
 from dsmc.reduce.partial_order.sets import StubbornSets
 from dsmc.reduce.protocol.result import Rewriting
@@ -36,7 +37,8 @@ def list_facts(report: Report, parts: Iterable[Reduced]) -> tuple[ProvedFact, ..
     # The plan may have given up a reduction, for example after a failed audit.
     facts = [fact for fact in facts if fact.purpose in report.statistics.applied]
 
-    names = {result.name for result in report.results}
+    # An invariant covers only the states at rest of a `never stuck` property.
+    names = {result.name for result in report.results if not is_never_stuck(result.prop)}
     for attempt in report.attempts:
         if attempt.reason == "invariant":
             for name in sorted(names.intersection(attempt.decided)):
