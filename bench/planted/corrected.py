@@ -69,7 +69,7 @@ CORRECTED = {
         ),
     ),
     "0.13.0: a timer that nothing assigns is a constant": Fault(
-        "frontend/test_later_passes.py::test_timers_and_clocks_change_without_an_assignment",
+        "frontend/test_contacts.py::test_a_client_that_needs_both_replicas_is_unavailable[a timer]",
         Edit("frontend.lower.writers", "*program.timers, ", ""),
     ),
     "0.13.0: a tick evaluates a deadline of a node that is down": Fault(

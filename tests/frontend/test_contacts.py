@@ -47,6 +47,7 @@ SEVERAL = {
     "a rival between sends": write_process(f"{TWICE}; {WAIT}; {WAIT}") + MOVE,
     "a rival in a loop": write_process(f"for i in 0..1 {{ send Put to home }}; {WAIT}; {WAIT}")
     + MOVE,
+    "a timer": write_process("ask(Replica[left]); ask(Replica[left])") + "\ntimer left: 0..1 = 1",
     "a stale retry": write_process(
         f"send Put to Replica.2; busy := true; home := Replica.2; {WAIT}; {WAIT}"
     )

@@ -884,6 +884,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         missed_steps.may_cancel_flips,
     ),
     Correction(
+        "server-by-timer",
+        "`partition servers` let a client reach both sides although a timer could change its server",
+        missed_steps.may_change_server_unassigned,
+    ),
+    Correction(
         "hidden-timer",
         "a `shared` step that waits for a hidden timer did not run while its nodes were down",
         missed_steps.waits_for_hidden_timer,

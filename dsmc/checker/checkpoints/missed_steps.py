@@ -8,6 +8,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import read
 from dsmc.ir.faults import CORRUPT
+from dsmc.ir.features import list_features
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.shortcuts import CORRUPTION_AT_HEAD
 from dsmc.ir.system import Purpose, System
@@ -37,3 +38,10 @@ def waits_for_hidden_timer(job: Job, system: System) -> bool:
     running = {timer.name for timer in timers if timer.is_hidden and timer.start.value}
     guards = [action.guard for action in system.actions if action.origin.hosts]
     return not running.isdisjoint(looked_at(guards, system.functions_by_name))
+
+
+def may_change_server_unassigned(job: Job, _: System) -> bool:
+    """Return whether a client under `partition servers` may choose its server by time or by suspicion."""
+    program = unchosen(job)
+    changes_by_itself = not list_features(program).isdisjoint({"timer", "clock", "detector"})
+    return program.server_split is not None and changes_by_itself

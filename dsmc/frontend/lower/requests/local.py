@@ -17,7 +17,6 @@ from dsmc.base.graphs import find_reachable
 from dsmc.frontend.lower.inspection import find_synchronous_kinds
 from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.lower.routines import is_periodic
-from dsmc.frontend.lower.writers import find_changing
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
@@ -51,7 +50,7 @@ def is_local(routine: Process | RoleAction, program: Program, history: str) -> b
     """Return whether a process or action runs the transactions of a history alone.
 
     It must begin them and never wait. A condition may depend only on the variables that the code has
-    already read as the transaction's data, and on those that nothing else changes.
+    already read as the transaction's data, and on those that no other code assigns.
     """
     if isinstance(routine, Process) and routine.is_task:
         return False
@@ -86,7 +85,8 @@ def is_local(routine: Process | RoleAction, program: Program, history: str) -> b
 def find_foreign(body: s.Block, program: Program) -> set[str]:
     """Return the variables that something other than the body of one routine may change."""
     others = (block for block in code_of(program) if block is not body)
-    return find_changing(program, others)
+    generated = {v.name for v in program.variables if v.purpose is not Purpose.DECLARED}
+    return generated.union(*map(s.assigned, others))
 
 
 def is_event(statement: s.Statement, history: str, method: str) -> TypeGuard[s.Event]:

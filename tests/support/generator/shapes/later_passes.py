@@ -14,6 +14,7 @@ def write_hidden_timers(rng):
     )
     step = rng.choice(("timeout", "action", "fair action"))
     fault = rng.choice(("restart Member at most 1", "outage Member at most 1", "crash Member"))
+    further = rng.choice(("", "", "pause Member at most 1", "slow Member", "drift at most 1"))
     return f"""spec hidden_timers
 component Grace {{
 {clock}
@@ -28,7 +29,7 @@ stable is_late: bool = false
 on crash {{ was_evicted := grace.evicted }}
 on restart {{ is_late := grace.evicted and not was_evicted }}
 }}
-faults {{ {fault} }}
+faults {{ {fault}; {further} }}
 invariant in_time {{ not Member.is_late }}
 """
 
