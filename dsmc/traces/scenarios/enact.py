@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from dsmc.traces.scenarios.guide import Guidance
 
 CUT_SHORT = "a range error ends some runs that might follow the scenario"
+CUT_GAP = "a `...` has too many states"
 #: The most states that one `...` adds if wide choices are sampled.
 _SAMPLED_STATES = 1_000
 #: With a route, a line is followed from its states and from so many others.
@@ -263,13 +264,15 @@ class _Play:
             steps += [taken] if taken else []
         undefined = (*self._undefined, CUT_SHORT) if self._has_error else self._undefined
         is_open = self._vacuous or self._has_error
+        may_lack_run = self._has_cut_gap and stuck is not None
         return Enacted(
             position.state,
             tuple(reversed(steps)),
             stuck,
-            complete=self._complete and not (self._has_cut_gap and stuck is not None),
+            complete=self._complete and not may_lack_run,
             undefined=undefined,
             vacuous=is_open,
+            doubt=CUT_GAP if may_lack_run else "",
             exact_lines=self._exact_lines,
         )
 

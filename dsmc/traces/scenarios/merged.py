@@ -22,14 +22,14 @@ from dsmc.ir import system as y
 from dsmc.ir.faults import OMISSIONS
 from dsmc.ir.protocol import Program
 from dsmc.traces.runs.alike import is_real_run
-from dsmc.traces.scenarios.enact import Enacted, enact
+from dsmc.traces.scenarios.enact import CUT_GAP, Enacted, enact
 from dsmc.traces.scenarios.matching import has_free_copies, is_fault, may_take_message
 
 #: The most states that one `...` adds without merging, where its channels may grow forever.
 _GAP_STATES = 20_000
 _UNDECIDED = (
-    "it depends on how many identical messages are in flight, and a `...` has too many states"
-    " unless they are merged; give `duplicate` a budget"
+    f"it depends on how many identical messages are in flight, and {CUT_GAP} unless they are merged;"
+    " give `duplicate` a budget"
 )
 
 
@@ -46,7 +46,7 @@ def enact_with_copies(
 
     unmerged_machine = build_machine(lower(keep_copies_apart(program)))
     unmerged = enact(unmerged_machine, scenario, within=within, gap_states=_GAP_STATES)
-    doubt = "" if unmerged.complete else unmerged.doubt or _UNDECIDED
+    doubt = _UNDECIDED if unmerged.doubt == CUT_GAP else unmerged.doubt
     return replace(unmerged, machine=unmerged_machine, doubt=doubt)
 
 
