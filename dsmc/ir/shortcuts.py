@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen
+from dsmc.ir.faults import STOPPING
 from dsmc.ir.features import list_features, name_fault_forms
 from dsmc.ir.protocol import Program
 
@@ -86,6 +87,54 @@ _FAULTS = STOPPING_FAULTS | MESSAGE_FAULTS | LINK_FAULTS | TIMING_FAULTS | CODE_
 REVIEWED = _FAULTS | NETWORKS | STORAGE | HOOKS | CODE | TIME | STATE_PROPERTIES | RUN_PROPERTIES
 
 # ---------------------------------------------------------------- crashes and lost replies
+
+EQUAL_CRASH_POINTS = Shortcut(
+    name="equal crash points",
+    module="frontend.lower.faults.crash_points",
+    omits="A crash before a statement that has no lasting effect.",
+    argument="It leads to the same state as a crash before the next effect, or before the step.",
+    allows=REVIEWED,
+)
+_BREAKS_LATE_CRASH = frozenset({"synchronous", "outage", "unlimited restart", "unlimited outage"})
+LATE_CRASH = Shortcut(
+    name="late crash",
+    module="frontend.lower.faults.crash_points",
+    omits="A crash after the last effect of a step, unless a property of steps or runs can see it.",
+    argument="A crash right after the step leads to the same state. No other code may run in between, as "
+    "a synchronous sender or another interrupted step would. The state in between must not recur forever "
+    "under strong fairness.",
+    allows=REVIEWED - _BREAKS_LATE_CRASH,
+    declines=_BREAKS_LATE_CRASH,
+)
+_BREAKS_EARLY_CRASH = {"on crash", "guarantee"} | {f"conditional {name}" for name in STOPPING}
+EARLY_CRASH = Shortcut(
+    name="early crash",
+    module="frontend.lower.faults.crash_points",
+    omits="A final crash on taking a synchronous message, unless a property of steps or runs can see it.",
+    argument="A crash before the sender's step leads to the same state, if that step sends no other "
+    "synchronous message, and the crash concerns only the state of its own node.",
+    allows=REVIEWED - _BREAKS_EARLY_CRASH,
+    declines=frozenset(_BREAKS_EARLY_CRASH),
+)
+SILENT_REST = Shortcut(
+    name="silent rest",
+    module="frontend.lower.faults.tried",
+    omits="The sends in the rest of an interrupted step, which runs only to see whether it is enabled.",
+    argument="A message in flight cannot affect the step that sends it. A synchronous one can, through "
+    "the variables that its handlers assign.",
+    allows=REVIEWED - {"synchronous"},
+    declines=frozenset({"synchronous"}),
+)
+_BREAKS_MERGED_CALL = frozenset({"conditional lose reply of", "next"})
+MERGED_CALL = Shortcut(
+    name="merged call",
+    module="frontend.lower.faults.fail",
+    omits="The states between the steps of a call that loses its reply.",
+    argument="At most one of these steps has an effect or reads what others can change, and none has a "
+    "label. The others commute with every step of another thread, and so does a fault without a condition.",
+    allows=REVIEWED - _BREAKS_MERGED_CALL,
+    declines=_BREAKS_MERGED_CALL,
+)
 
 # ---------------------------------------------------------------- remote calls
 

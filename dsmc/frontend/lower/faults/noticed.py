@@ -13,6 +13,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import looked_at, uses_enabled
+from dsmc.ir.build import up_of
+from dsmc.ir.names import NETWORK
 from dsmc.ir.protocol import Program, Step
 from dsmc.ir.temporal import conditions, has_next
 
@@ -28,7 +30,8 @@ def noticed(program: Program) -> set[str]:
     functions = {function.name: function for function in program.functions}
     read = set(looked_at([*asked, *_owed(program), program.within], functions))
     if counts_steps or uses_enabled(asked):
-        return read | {variable.name for variable in program.variables}
+        ups = (up_of(role).name for role in program.roles)
+        return {*read, *ups, NETWORK, *(variable.name for variable in program.variables)}
     return read
 
 
@@ -50,7 +53,12 @@ def _owed(program: Program) -> Iterator[x.Expr]:
     steps: tuple[Step | y.Action, ...] = (*program.steps, *program.actions)
     for step in steps:
         if step.fairness is y.Fairness.STRONG:
-            yield from (step.guard, *s.all_exprs(step.body))
-            if isinstance(step, Step) and step.receive:
-                yield from step.receive.expressions
-            yield from (e for param in step.params for e in (param.domain, param.where))
+            yield from list_step_conditions(step)
+
+
+def list_step_conditions(step: Step | y.Action) -> Iterator[x.Expr]:
+    """Yield every expression of a step, since each can decide whether it changes the state."""
+    yield from (step.guard, *s.all_exprs(step.body))
+    if isinstance(step, Step) and step.receive:
+        yield from step.receive.expressions
+    yield from (e for param in step.params for e in (param.domain, param.where))

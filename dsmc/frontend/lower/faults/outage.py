@@ -6,16 +6,20 @@ steps from `crash.py` cannot reach that state, because the first interruption al
 So the new action runs the beginnings of several steps, and then the outage once. It chooses the nodes in
 any order, and each at most once, which covers every order in which those steps could have begun.
 
+A synchronous handler has no action of its own. Where an outage interrupts one inside the step of its
+sender, other nodes may therefore begin their steps right there.
+
 Needs: the actions that an outage interrupts (see `crash.py`), with their channels. Leaves: for each
 outage one more action, in which two or more nodes each run such an action up to the interruption.
 """
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import names_of, unique
+from dsmc.frontend.lower.build import as_node, names_of, unique
 from dsmc.frontend.lower.procs import redirect_exits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -51,6 +55,7 @@ def outages(program: Program) -> Program:
     """Let each outage interrupt several nodes."""
     actions = list(program.actions)
     taken = names_of(actions)
+    joined: set[t.Role] = set()
     for fault in program.faults:
         if fault.name != _OUTAGE or fault.role is None or "between steps" in fault.flags:
             continue
@@ -62,7 +67,13 @@ def outages(program: Program) -> Program:
         if not interrupted:
             continue
         outage = next(a for a in of_roles if a.span == fault.span and not a.origin.node)
-        beginnings = _interrupt_nodes(roles, interrupted, Fresh(code_of(program)))
+        fresh = Fresh(code_of(program))
+        beginnings = _interrupt_nodes(roles, interrupted, fresh)
+        # With several roles, the type checker rejects synchronous messages.
+        if len(roles) == 1 and fault.role not in joined:
+            joined.add(fault.role)  # once is enough for all its outages
+            joiner = _HandlerOutages(program, fault.role, interrupted, fresh)
+            actions = list(map(joiner.rewrite, actions))
         origin = outage.origin.vary(Variant.INTERRUPTED, _OUTAGE)
         actions.append(
             replace(
@@ -76,14 +87,62 @@ def outages(program: Program) -> Program:
     return replace(program, actions=tuple(actions))
 
 
-def _interrupt_nodes(roles: dict[str, t.Role], cuts: list[Action], fresh: Fresh) -> s.Block:
-    """Code in which two or more nodes, in any order, each begin one of the actions."""
+class _HandlerOutages:
+    """Lets an outage in a synchronous handler also interrupt steps of the other nodes of its role."""
+
+    def __init__(self, program: Program, role: t.Role, cuts: list[Action], fresh: Fresh) -> None:
+        self._program = program
+        self._role = role
+        self._cuts = cuts
+        self._fresh = fresh
+
+    def rewrite(self, action: Action) -> Action:
+        """Return an action with those further runs."""
+        if action.origin.interrupted_by == _OUTAGE:
+            return action
+        return replace(action, body=self._rewrite_block(action.body, ()))
+
+    def _rewrite_block(self, block: s.Block, callers: tuple[x.Expr, ...]) -> s.Block:
+        """The `callers` are the nodes that wait for the synchronous handler which has this code."""
+        made: list[s.Statement] = []
+        for statement in block:
+            match statement:
+                case s.Mark("receive", (sender, _, _)):
+                    callers = (*callers, sender)
+                    made.append(statement)
+                case s.Mark(kind, (node,)) if kind == _OUTAGE and node.type == self._role:
+                    condition = made.pop()
+                    others = self._interrupt_others((*callers, as_node(self._program, node)))
+                    made.append(s.Choose(((condition, statement), (statement, *others, condition))))
+                case _:
+                    rewrite = functools.partial(self._rewrite_block, callers=callers)
+                    made.append(map_blocks(statement, rewrite))
+        return tuple(made)
+
+    def _interrupt_others(self, busy: tuple[x.Expr, ...]) -> s.Block:
+        """Code in which one or more nodes that are not `busy` each begin a step."""
+        names = [x.Local(own(f"busy{self._fresh.suffix()}"), node.type) for node in busy]
+        acting = as_node(self._program, me(self._role))
+        is_free = conj(*(apply(Op.NE, acting, name) for name in names))
+        cuts = [replace(cut, guard=conj(is_free, cut.guard)) for cut in self._cuts]
+        beginnings = _interrupt_nodes({self._role.name: self._role}, cuts, self._fresh, begun=1)
+        lets = (s.Let(name.name, node) for name, node in zip(names, busy, strict=True))
+        return (*lets, *self._fresh.apart(beginnings))
+
+
+def _interrupt_nodes(
+    roles: dict[str, t.Role], cuts: list[Action], fresh: Fresh, *, begun: int = 0
+) -> s.Block:
+    """Code in which nodes, in any order, each begin one of the actions.
+
+    Together with the nodes that have `begun` a step already, they are two or more.
+    """
     busy = {
         name: x.Local(own(f"interrupted{position or ''}"), t.Set(role))
         for position, (name, role) in enumerate(roles.items())
     }
     nodes = sum(role.size for role in roles.values())
-    turn = x.Local(own("turn"), t.Int(0, nodes - 1))
+    turn = x.Local(own("turn"), t.Int(begun, nodes - 1))
     beginnings = (
         _begin(cut, roles[cut.origin.role], busy[cut.origin.role], fresh.suffix()) for cut in cuts
     )

@@ -23,7 +23,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import conj, is_node_of, narrowed
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
-from dsmc.ir.protocol import MessageDecl, Program, Step
+from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.system import Action, Variable
 
 #: The longest chain of messages in one step. A longer one is an error, which hides what it cuts off.
@@ -33,6 +33,19 @@ MAX_DEPTH = 8
 MAX_INLINED, REDUCED_INLINED = 20_000, 1_000
 #: About as many statements surround each inlined handler.
 _OVERHEAD = 10
+
+
+def takes_synchronous(step: Step, program: Program) -> bool:
+    """Return whether a step runs inside the step of its sender."""
+    if step.receive is None:
+        return False
+    return program.message(step.receive.kind).network is NetworkKind.SYNCHRONOUS
+
+
+def list_synchronous_sends(block: s.Block, program: Program) -> list[str]:
+    """Return the synchronous kinds of message that some code may send, once for each statement."""
+    kinds = (kind for kind, _ in list_sends(block, program))
+    return [kind for kind in kinds if program.message(kind).network is NetworkKind.SYNCHRONOUS]
 
 
 class Synchronous:

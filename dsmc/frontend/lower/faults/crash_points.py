@@ -1,0 +1,259 @@
+"""Decides which crash points of a step are kept, by the shortcuts of `ir.shortcuts` that apply to it.
+
+In the plain meaning, a node may crash before each statement of a step. Take a handler with the body
+`log := 1; cache := 1; send Ack; busy := false`, in which only `log` is stable:
+
+* A crash before `cache := 1` leaves the same state as one before the send (`EQUAL_CRASH_POINTS`).
+* A crash before `busy := false` leaves the same state as one after the step (`LATE_CRASH`).
+* If the message is synchronous, a final crash before `log := 1` leaves the same state as one before the
+  step of the sender (`EARLY_CRASH`).
+
+The last two move the crash into a step of its own. They need that no property can see the state in between,
+and that no other code runs there. `cuts.py` puts the remaining points into the code.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.base.caching import cached_property
+from dsmc.frontend.lower.faults.cuts import STOP, Cutter, has_statement
+from dsmc.frontend.lower.faults.noticed import list_step_conditions, noticed
+from dsmc.frontend.lower.network.synchronous import list_synchronous_sends, takes_synchronous
+from dsmc.frontend.lower.optional import has_temporal_property
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
+from dsmc.ir.build import status_of, up_of
+from dsmc.ir.faults import FAULTS, Trait
+from dsmc.ir.features import list_features
+from dsmc.ir.fresh import Fresh
+from dsmc.ir.names import NETWORK
+from dsmc.ir.protocol import Fault, Program, RoleCode, Step
+from dsmc.ir.shortcuts import EARLY_CRASH, EQUAL_CRASH_POINTS, LATE_CRASH
+from dsmc.ir.system import LOST, Construct, Fairness, Purpose, Storage
+
+#: An assignment to such a variable is an effect, since a crash may leave it.
+_LASTING = (Storage.STABLE, Storage.BUFFERED, Storage.SHARED, Storage.GHOST)
+#: A crash changes none of these, apart from the status of its node.
+_UNTOUCHED = (Storage.STABLE, Storage.SHARED, Storage.GHOST, Storage.INTERNAL)
+#: With these, `timers` may later make the tick strongly fair.
+_TIMED = {"deadline", "delay bound", "timer"}
+
+
+class CrashPoints:
+    """The crash points in the steps of one role. `struck` are the roles that may stop together with it."""
+
+    def __init__(
+        self,
+        program: Program,
+        code: RoleCode,
+        faults: Sequence[Fault],
+        struck: set[t.Role],
+        fresh: Fresh,
+    ) -> None:
+        self._program = program
+        self._features = list_features(program)
+        self._code = code
+        self._faults = faults
+        self._struck = struck
+        self._fresh = fresh
+
+    def insert(self, step: Step, fault: Fault, *, finishes_broadcasts: bool) -> s.Block:
+        """Return the body of a step with a `STOP` at each point that is kept. See `Cutter`."""
+        can_postpone = self._can_postpone(step, fault)
+        effects = self._lasting_variables
+        if self._is_crash_seen or not can_postpone:
+            effects = effects | self._volatile_variables
+        thread_state = self._find_thread_state(step.body)
+        keeps_last = not can_postpone or (self._is_crash_seen and self._is_step_seen(step))
+        keeps_all = not EQUAL_CRASH_POINTS.applies(self._program)
+
+        is_once = self._is_once(step, fault)
+        cutter = Cutter(
+            effects - thread_state,
+            self._fresh,
+            at_emits=self._program.cuts_at_emits,
+            # The step of a thread is one statement, although its code may have several.
+            is_once=is_once or (keeps_all and not thread_state),
+            keeps_last=keeps_last and not thread_state,
+            finishes_broadcasts=finishes_broadcasts,
+        )
+        begun = step.body[:1] if is_once else ()  # the assignment that records it
+        # A final crash drops the messages to its node, so it does not matter whether one was taken.
+        loses_message = step.receive is not None and (keeps_all or not _is_final(fault))
+        cut, _ = cutter.cut(step.body[len(begun) :], loses_message)
+
+        if takes_synchronous(step, self._program) and not self._can_advance(step):
+            keeps_receipt = True
+        elif thread_state & effects:
+            keeps_receipt = loses_message
+        else:
+            is_receipt_seen = self._is_crash_seen and NETWORK in self._followed
+            has_no_point = bool(thread_state) or not has_statement(step.body)
+            keeps_receipt = loses_message and has_no_point and (is_receipt_seen or not can_postpone)
+        receipt = (s.Choose(((), (STOP,))),) if keeps_receipt else ()
+        return (*receipt, *begun, *cut)
+
+    # ------------------------------------------------------------ effects
+
+    @cached_property
+    def _lasting_variables(self) -> set[str]:
+        """The variables that outlast a crash, that its hooks or conditions read, or that a run shows."""
+        variables = self._program.variables
+        lasting = {v.name for v in variables if v.storage in _LASTING}
+        lost = {v.name for v in variables if v.storage in LOST}
+        conditions = (fault.when for fault in self._faults)
+        read = variables_in((*s.all_exprs(self._hooks), *conditions))
+        return lasting | read | (lost & self._followed)
+
+    @cached_property
+    def _volatile_variables(self) -> set[str]:
+        owned = (v for v in self._program.variables if v.owner == self._code.role)
+        return {v.name for v in owned if v.storage is Storage.VOLATILE}
+
+    @cached_property
+    def _hooks(self) -> s.Block:
+        """The `on crash` code that may run when a node of this role stops."""
+        codes = (code for code in self._program.codes if code.role in self._struck)
+        return tuple(s.If(hook.when, hook.body) for code in codes for hook in code.on_crash)
+
+    def _find_thread_state(self, body: s.Block) -> set[str]:
+        """The program counter and locals of a thread, which change together with its statement."""
+        assigned = s.assigned(body)
+        changed = [v for v in self._program.variables if v.name in assigned]
+        if not Purpose.COUNTER.select(changed):
+            return set()
+        return {v.name for v in changed if v.storage in (Storage.CONTROL, Storage.LOCAL)}
+
+    def _is_once(self, step: Step, fault: Fault) -> bool:
+        """Can a crash in the step be told from one before it, even if the step has had no effect?
+
+        `on start` is not repeated. A crash in `on restart` runs the hooks again, and may be final.
+        """
+        if step.origin.construct is Construct.RESTART:
+            return bool(self._code.on_crash) or (_is_final(fault) and fault.when != x.TRUE)
+        return step.origin.construct is Construct.START and not _is_final(fault)
+
+    # ------------------------------------------------------------ what properties see
+
+    @cached_property
+    def _followed(self) -> set[str]:
+        return noticed(self._program)
+
+    @cached_property
+    def _is_crash_seen(self) -> bool:
+        """Does a property of steps or runs read anything that a crash is not known to leave alone?"""
+        untouched = {
+            variable.name
+            for variable in self._program.variables
+            if variable.owner not in self._struck or variable.storage in _UNTOUCHED
+        }
+        untouched -= {
+            status_of(role, word).name for role in self._struck for word in ("up", "gone")
+        }
+        untouched -= s.assigned(self._hooks)
+
+        has_sending_hook = any(isinstance(st, s.Send | s.Broadcast) for st in s.walk(self._hooks))
+        if not has_sending_hook and not any(map(_is_final, self._faults)):
+            untouched.add(NETWORK)
+        return not self._followed <= untouched
+
+    def _is_step_seen(self, step: Step) -> bool:
+        """Does such a property read anything that the step may change?"""
+        if NETWORK in self._followed or list_synchronous_sends(step.body, self._program):
+            return True
+        return not self._followed.isdisjoint(s.assigned(step.body))
+
+    # ------------------------------------------------------------ moving a crash out of its step
+
+    def _can_postpone(self, step: Step, fault: Fault) -> bool:
+        """Can a crash after the last effect wait until the step has ended, provided that nobody sees it?"""
+        harmless = set(self._list_harmless_features(step, fault))
+        is_merging = EQUAL_CRASH_POINTS.applies(self._program)
+        return is_merging and LATE_CRASH.applies(self._program, despite=harmless)
+
+    def _can_advance(self, step: Step) -> bool:
+        """Can a crash on taking a synchronous message precede the step of the sender?"""
+        if self._is_crash_seen or not self._is_isolated(step):
+            return False
+        return EARLY_CRASH.applies(self._program)
+
+    def _list_harmless_features(self, step: Step, fault: Fault) -> Iterator[str]:
+        """Yield the features that `LATE_CRASH` declines, but that cannot meet this step and fault."""
+        # The state before a late crash may enable a step. Only strong fairness can then force that step.
+        can_recur = any(f.limit is None and not _is_final(f) for f in self._faults)
+        if not (can_recur and self._may_use_strong_fairness):
+            yield from ("unlimited restart", "unlimited outage")
+
+        nodes = sum(role.size for role in self._struck)
+        if fault.name != "outage" or nodes == 1 or self._is_independent(step):
+            yield "outage"
+
+        is_nested = takes_synchronous(step, self._program) and not self._is_isolated(step)
+        # The handler of a hook's message could call back, and read what the step has assigned.
+        if not is_nested and not list_synchronous_sends(self._hooks, self._program):
+            yield "synchronous"
+
+    @cached_property
+    def _may_use_strong_fairness(self) -> bool:
+        program = self._program
+        if not (has_temporal_property(program) or program.promises):
+            return False
+        is_timed = bool(program.timers or self._features & _TIMED)
+        fairness = [step.fairness for step in program.steps]
+        fairness += [action.fairness for action in program.actions]
+        return is_timed or Fairness.STRONG in fairness
+
+    def _is_independent(self, step: Step) -> bool:
+        """Can the step run to its end before the other steps that the same outage interrupts?"""
+        if self._features & {"ghost", "synchronous"}:  # their code can read the state of this node
+            return False
+        if any(isinstance(statement, s.Event) for statement in s.walk(step.body)):
+            return False
+        if step.receive is not None:
+            sender = self._program.message(step.receive.kind).sender
+            if not isinstance(sender, t.Role) or sender in self._struck:
+                return False
+        owned = {v.name for v in self._program.variables if v.owner == self._code.role}
+        return _list_accessed(step) <= owned | {up_of(self._code.role).name}
+
+    def _is_isolated(self, handler: Step) -> bool:
+        """Does a crash in a synchronous handler commute with all other code of the steps that call it?"""
+        assert handler.receive is not None
+        program, kind = self._program, handler.receive.kind
+        if not self._features <= EARLY_CRASH.allows:
+            return False  # the crash may concern more than the state of its node
+        if list_synchronous_sends(handler.body, program):
+            return False
+
+        restarts = (hook.body for code in program.codes for hook in code.on_restart)
+        if any(kind in list_synchronous_sends(body, program) for body in restarts):
+            return False  # these may not be steps yet
+        senders = (st for st in program.steps if kind in list_synchronous_sends(st.body, program))
+        return all(map(self._only_sends, senders))
+
+    def _only_sends(self, sender: Step) -> bool:
+        """Does a step send one synchronous message, and have nothing else to do with the struck nodes?"""
+        program = self._program
+        repeating = (
+            st for st in s.walk(sender.body) if isinstance(st, s.For | s.While | s.Broadcast)
+        )
+        if takes_synchronous(sender, program) or list_synchronous_sends(tuple(repeating), program):
+            return False
+        if len(list_synchronous_sends(sender.body, program)) > 1:
+            return False
+        if sender.origin.role in {role.name for role in self._struck}:
+            return False
+        foreign = {v.name for v in program.variables if v.owner not in self._struck}
+        return _list_accessed(sender) <= foreign
+
+
+def _is_final(fault: Fault) -> bool:
+    return Trait.PERMANENT in FAULTS[fault.name].traits
+
+
+def _list_accessed(step: Step) -> set[str]:
+    """Return the variables that a step reads or assigns."""
+    return variables_in(list_step_conditions(step)) | s.assigned(step.body)
