@@ -24,6 +24,8 @@ CORRECTED_CONDITIONS = (
 _UNSEEN = "histories/test_unseen_events.py"
 _COVERS = "checker/test_guarantee_parts.py::test_a_line_about_a_begun_saga_covers_its_part"
 _CALL_WAITS = "frontend/test_call_waits.py::test_"
+_PLAIN = "frontend/test_crash_points.py::test_the_verdict_is_that_of_the_plain_meaning"
+_POINTS, _FAIL = "frontend.lower.faults.crash_points", "frontend.lower.faults.fail"
 _NEXT_STEP = (
     "frontend/test_slow_timeouts.py"
     "::test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled"
@@ -106,6 +108,44 @@ CORRECTED = {
     "0.12.0: `tolerates` does not cover the end of a saga": Fault(
         f"{_COVERS}[tolerates too much]",
         Skip("checker.comparison.tolerance.results", "Profile.conjoin", "self"),
+    ),
+    "0.13.0: a crash moves out of a synchronous handler": Fault(
+        f"{_PLAIN}[sync_confirm]", Skip(_POINTS, "CrashPoints._is_isolated")
+    ),
+    "0.13.0: a crash moves before a sender whose write its hook reads": Fault(
+        f"{_PLAIN}[session_hook]", Skip(_POINTS, "CrashPoints._can_advance")
+    ),
+    "0.13.0: a crash moves out of one of several interrupted steps": Fault(
+        f"{_PLAIN}[outage_commit]", Skip(_POINTS, "CrashPoints._is_independent")
+    ),
+    "0.13.0: a crash moves under strong fairness": Fault(
+        f"{_PLAIN}[starved_worker]", Skip(_POINTS, "CrashPoints._may_use_strong_fairness", "False")
+    ),
+    "0.13.0: a final crash leaves `network` alone": Fault(
+        f"{_PLAIN}[dropped_note]", Edit(_POINTS, " and not any(map(_is_final, self._faults))", "")
+    ),
+    "0.13.0: no crash precedes a last statement without an effect": Fault(
+        f"{_PLAIN}[trailing_test]", Skip("frontend.lower.faults.cuts", "Cutter._reaches_effect")
+    ),
+    "0.13.0: the rest of an interrupted step gets no reply": Fault(
+        f"{_PLAIN}[granted_call]",
+        Skip("frontend.lower.faults.tried", "Tried.needs_replies", "False"),
+    ),
+    "0.13.0: an outage in a synchronous handler interrupts nothing else": Fault(
+        f"{_PLAIN}[outage_sync]",
+        Skip("frontend.lower.faults.outage", "_HandlerOutages.rewrite", "action"),
+    ),
+    "0.13.0: a merged call hides the read in a `return`": Fault(
+        f"{_PLAIN}[getter]", Edit(_FAIL, "if uses_result or not _is_result", "if not _is_result")
+    ),
+    "0.13.0: a merged call tests its condition late": Fault(
+        f"{_PLAIN}[late_save]", Edit(_FAIL, "accesses == 0 or not reads_state(fault.when)", "True")
+    ),
+    "0.13.0: a merged call hides a `catch`": Fault(
+        f"{_PLAIN}[caught_write]", Edit(_FAIL, "s.If | s.Choose)", "s.If | s.Choose | s.Try)")
+    ),
+    "0.13.0: `next` counts a merged call as one step": Fault(
+        f"{_PLAIN}[counted_steps]", Edit("ir.shortcuts", 'reply of", "next"}', 'reply of"}')
     ),
     "0.12.0: a reduction removes the loop at the bound": Fault(
         "checker/test_never_stuck.py::test_with_reductions[unread loop at the bound]",

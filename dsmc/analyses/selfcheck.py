@@ -2,6 +2,9 @@
 
 What is compared is what must be the same: verdicts in all ways; the lengths of counterexamples where the
 search goes level by level; states and transitions where the system is searched as it is.
+
+All those ways share the shortcuts of lowering (see `ir.shortcuts`). So each shortcut that changes the model
+is also switched off. That gives another system, of which only the verdicts must be the same.
 """
 
 from __future__ import annotations
@@ -10,6 +13,7 @@ from collections.abc import Sequence
 
 from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
 from dsmc.backends.python.enumeration import may_enumerate
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
@@ -21,9 +25,11 @@ from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, is_limit
 from dsmc.engine.time_left import ask_all
 from dsmc.frontend.lower import lower
+from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.project import Job
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import NoError, Property, System, Temporal
+from dsmc.ir.shortcuts import SHORTCUTS
+from dsmc.ir.system import Invariant, NoError, Property, Reachable, System, Temporal, Transition
 from dsmc.ir.width import list_wide_choices
 from dsmc.reduce.plan import FLAGS, NO_REDUCTIONS, SWITCHES, Reductions, at_once, only
 from dsmc.traces.runs.steps import ReplayError
@@ -44,16 +50,18 @@ class Way(Frozen):
     formulas: str = ""
     #: Whether it is only a second opinion, which has little time and may stay undecided.
     is_optional: bool = False
+    #: The name of the shortcut that it switches off, if any.
+    without: str = ""
 
     @property
     def is_shortest(self) -> bool:
         """Are its counterexamples the shortest?"""
-        return self.options.order == "breadth"
+        return self.options.order == "breadth" and not self.without
 
     @property
     def is_whole(self) -> bool:
         """Does it see every state of the system as it is?"""
-        return self.options.to_the_end
+        return self.options.to_the_end and not self.without
 
 
 def _engine(name: str, **options: str | int) -> Way:
@@ -140,6 +148,12 @@ class Found(Frozen):
         """Was Ctrl-C pressed?"""
         return self.report is not None and self.report.interrupted
 
+    @property
+    def _lacks_call_numbers(self) -> bool:
+        """Have its runs ended early, because a client has used up the numbers for its remote calls?"""
+        results = self.report.results if self.report is not None else ()
+        return any(limits_calls(r.prop) and r.verdict is Verdict.VIOLATED for r in results)
+
     def result(self, name: str) -> Result | None:
         """What was found of a property."""
         results = self.report.results if self.report is not None else ()
@@ -148,6 +162,10 @@ class Found(Frozen):
     def verdict(self, prop: Property) -> Verdict | None:
         """What is said of a property. Of errors something is said if there are some."""
         result = self.result(prop.name)
+        if self.way.without and self._lacks_call_numbers:
+            is_safety = isinstance(prop, Invariant | Transition | Reachable)
+            has_run = result is not None and result.steps is not None
+            return result.verdict if result and is_safety and has_run else None
         if result is not None:
             return result.verdict
         seen = self.report is not None and self.report.statistics.complete
@@ -190,10 +208,9 @@ def selfcheck(
     """Search a model in all ways, or in those that are named; until Ctrl-C is pressed. The time is for all of
     them together. Raises `Mistakes`.
     """
-    plain = replace(infer_endless_calls(job), expectations=())
-    program = program_of(plain)
-    system = lower(program)
-    ways = ways or list_ways(system)
+    plain = _prepare(job)
+    system = lower(program_of(plain))
+    ways = ways or (*list_ways(system), *list_shortcut_ways(job, system))
     before: list[Found] = []
 
     def compared(way: Way, limits: Limits) -> Found:
@@ -204,7 +221,8 @@ def selfcheck(
         else:
             if way.is_optional:
                 limits = replace(limits, seconds=min(_PATIENCE, limits.seconds or _PATIENCE))
-            one = _found(plain, program, way, limits, _told(watch, way))
+            searched = _prepare(job, way.without) if way.without else plain
+            one = _found(searched, program_of(searched), way, limits, _told(watch, way))
         before.append(replace(one, differences=(*one.differences, *differences(before, one))))
         return before[-1]
 
@@ -219,6 +237,31 @@ def list_ways(system: System) -> Sequence[Way]:
     if not may_enumerate(system):
         return (*SYMBOLIC_WAYS, *(way for way in WAYS if way.formulas))
     return (*WAYS, *(replace(way, is_optional=True) for way in SYMBOLIC_WAYS))
+
+
+def list_shortcut_ways(job: Job, system: System) -> list[Way]:
+    """Return a way for each shortcut without which a job has another system."""
+    engine = "c" if may_enumerate(system) else "symbolic"
+    options = Options(engine=engine, reductions=NO_REDUCTIONS, threads=1, minimise=False)
+    names = (row.name for row in SHORTCUTS if row.has_switch)
+    return [
+        Way(f"without {name}", options, is_optional=True, without=name)
+        for name in names
+        if _changes_system(job, name, system)
+    ]
+
+
+def _changes_system(job: Job, shortcut: str, system: System) -> bool:
+    try:
+        return lower(program_of(_prepare(job, shortcut))) != system
+    except Mistakes:
+        return False  # without the shortcut, the code exceeds the limit on its size
+
+
+def _prepare(job: Job, *without: str) -> Job:
+    """Return the job as a check would search it, with some shortcuts switched off."""
+    switched = replace(job, disabled_shortcuts=job.disabled_shortcuts.union(without))
+    return replace(infer_endless_calls(switched), expectations=())
 
 
 def _found(job: Job, program: Program, way: Way, limits: Limits, watch: Watcher | None) -> Found:

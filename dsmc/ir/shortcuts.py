@@ -30,7 +30,8 @@ class Shortcut(Frozen):
     allows: frozenset[str]
     #: The features that break the argument, or for which nobody has made it.
     declines: frozenset[str] = frozenset()
-    #: False if a spec cannot be checked without it. Otherwise `disabled_shortcuts` of a job can name it.
+    #: Whether `disabled_shortcuts` of a job can name it. A shortcut has no switch if the language defines
+    #: it, or if specs cannot be checked without it.
     has_switch: bool = True
 
     def applies(self, program: Program, despite: Iterable[str] = ()) -> bool:
@@ -136,6 +137,78 @@ MERGED_CALL = Shortcut(
     declines=_BREAKS_MERGED_CALL,
 )
 
+# ---------------------------------------------------------------- state and code that nothing uses
+
+SPECIALISED_CODE = Shortcut(
+    name="specialised code",
+    module="frontend.lower.specialise",
+    omits="The code of a component for values that its hidden variables never have.",
+    argument="The possible values are an inductive invariant of the final actions, so every reachable state "
+    "keeps its steps.",
+    allows=REVIEWED,
+)
+CONSTANT_CODE = Shortcut(
+    name="constant code",
+    module="frontend.lower.simplify",
+    omits="Generated variables that never change, and steps and assertions that constants decide.",
+    argument="It runs after every pass that adds a writer, and folds only expressions that cannot fail.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+DEAD_LOCALS = Shortcut(
+    name="dead locals",
+    module="frontend.lower.flow.graph",
+    omits="The value of a thread's local after its last use.",
+    argument="Only its own thread can read a local. The language defines the state without such values.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+JOINED_STATEMENTS = Shortcut(
+    name="joined statements",
+    module="frontend.lower.flow.merging",
+    omits="The state before a constant `let`, the `end` of an operation, or the `atomic` block that begins "
+    "an arm of a component's `receive`.",
+    argument="No other thread can affect the first two, and the arm could as well be taken later. The "
+    "language defines the steps of a process in this way.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+UNREAD_SUSPICIONS = Shortcut(
+    name="unread suspicions",
+    module="frontend.lower.detectors",
+    omits="Suspicions of the roles that a role never passes to `suspects`.",
+    argument="Nothing else reads them. The language defines a detector without them.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+UNSELECTED_GUARANTEES = Shortcut(
+    name="unselected guarantees",
+    module="frontend.lower.selection",
+    omits="The observer of a guarantee that `--property` does not select.",
+    argument="No step reads it. It stays if a step may change only the observer, and a selected property "
+    "depends on whether that step is progress. A check of all properties does without this shortcut.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+UNDELIVERABLE_MESSAGES = Shortcut(
+    name="undeliverable messages",
+    module="frontend.lower.network",
+    omits="The messages to a node that can never recover, and those that a Byzantine node has sent.",
+    argument="The first are never received, and a Byzantine node can send the others again at any time. "
+    "The language defines `network` without them.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+LATE_WRITE_BACK = Shortcut(
+    name="late write-back",
+    module="frontend.lower.faults.torn",
+    omits="The moment at which a disk writes back a page before its `sync`.",
+    argument="Only a crash reads the disk. So the choice can wait until the value is overwritten, or until "
+    "the crash.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+
 # ---------------------------------------------------------------- remote calls
 
 # The first two write any number into a message. The others treat messages with equal fields alike.
@@ -196,7 +269,43 @@ CORRUPTION_AT_HEAD = Shortcut(
 
 # ---------------------------------------------------------------- components and time
 
+UNWATCHED_CYCLES = Shortcut(
+    name="unwatched cycles",
+    module="frontend.lower.standstill",
+    omits="The test of `time_passes` in loops and deadlines that cannot repeat without a tick.",
+    argument="Each round of such a loop waits. For deadlines, the solver proves of the final actions that "
+    "they cannot enable each other in a cycle.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+
 # ---------------------------------------------------------------- the search plan
+
+ONE_TORN_PAGE = Shortcut(
+    name="one torn page",
+    module="checker.plan.variants.torn",
+    omits="In a hunt, the crashes after which several unsynced entries of a variable survive.",
+    argument="Only its runs are used, and each is a run of the spec.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+FEWER_PROPERTIES = Shortcut(
+    name="fewer properties",
+    module="checker.strategies.side_checks",
+    omits="In a side check, the properties that rule out reductions or enlarge the state.",
+    argument="It selects properties as `--property` does, which changes no verdict.",
+    allows=REVIEWED,
+    has_switch=False,
+)
+PARTIAL_GRAPH = Shortcut(
+    name="partial graph",
+    module="search.temporal.shortcuts",
+    omits="The full state graph, if a cheaper method shows that no fair run can violate a temporal property.",
+    argument="Each method reads only the steps and fairness of the lowered system, after an exhausted "
+    "search. The Python engine does without it, so `selfcheck` compares the two.",
+    allows=REVIEWED,
+    has_switch=False,
+)
 
 #: Every row above.
 SHORTCUTS = tuple(row for row in globals().values() if isinstance(row, Shortcut))

@@ -10,9 +10,10 @@ from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.outcome import Limits, SearchConfig, Verdict
-from dsmc.frontend.lower.faults import crash
+from dsmc.frontend.lower.faults import crash_points
 from dsmc.frontend.lower.faults.noticed import noticed
 from dsmc.ir.protocol import Program
+from dsmc.ir.shortcuts import Shortcut
 from dsmc.ir.system import System
 from dsmc.released.search import search
 from dsmc.search.temporal.api import check_temporal_in_python
@@ -75,10 +76,6 @@ def nodes(draw: st.DrawFn) -> str:
     )  # fmt: skip
 
 
-def everything(program: Program) -> set[str]:
-    return {variable.name for variable in program.variables}
-
-
 def verdicts(system: System) -> dict[str, Verdict | bool]:
     machine = PythonMachine(system)
     wanted = frozenset(range(len(system.properties)))
@@ -98,7 +95,7 @@ def verdicts(system: System) -> dict[str, Verdict | bool]:
 @given(nodes())
 def test_fewer_places_than_all(text: str) -> None:
     few = verdicts(system_of(text))
-    with mock.patch.object(crash, "noticed", everything):
+    with mock.patch.object(Shortcut, "applies", return_value=False):
         assert few == verdicts(system_of(text))
 
 
@@ -121,6 +118,6 @@ def test_what_is_noticed(action: str, prop: str, more: set[str]) -> None:
         return found[-1]
 
     text = NODE.format(handler="a := 1; b := 1", action=action, fault="restart", properties=prop)
-    with mock.patch.object(crash, "noticed", spied):
+    with mock.patch.object(crash_points, "noticed", spied):
         system_of(text)
     assert found[0] & {"N.a", "N.b", "N.c"} == more

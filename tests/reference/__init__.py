@@ -27,11 +27,11 @@ the logs of clients or transactions that never end. It ignores `expect` lines an
 
 It leaves out one kind of run: between the steps that one outage interrupts, no node takes a whole step.
 
-It differs from dsmc in five known ways: a run of `serve` that is certain to throw still handles its call;
+It differs from dsmc in six known ways: a run of `serve` that is certain to throw still handles its call;
 `m.get(k)` does not narrow its key; an operation that ends at the very start of a process is a range error
 of the initialisation; a collection that was never stored with a declared type takes its order from its
-elements, as if it were a literal; and a step that blocks at a synchronous send cannot run partially
-before a crash.
+elements, as if it were a literal; a step that blocks at a synchronous send cannot run partially before a
+crash; and a node cannot crash in a handler that its own synchronous send has set off.
 """
 
 from collections import Counter

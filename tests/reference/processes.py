@@ -565,6 +565,8 @@ def run_or_interrupt(run, frame):
 def run_statement(run, frame):
     code, results = frame.code, frame.data
     has_effect = not results or isinstance(code.node, ast.Assign | ast.Send | ast.Broadcast)
+    if isinstance(code.node, ast.Skip) and run.cuts:
+        has_effect = False
     if run.has_begun and has_effect and run.thread is None and run.can_be_cut:
         run.add_cut(run)
     calls = list_calls(code, run.node)

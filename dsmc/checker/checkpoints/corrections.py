@@ -52,7 +52,8 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import FALSE, TRUE, Lit
-from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
+from dsmc.ir.faults import BYZANTINE, CORRUPT, LOSE_REPLY, MUTATE, THROWING
+from dsmc.ir.features import list_features
 from dsmc.ir.names import HOST
 from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
@@ -435,6 +436,26 @@ def _checks_availability_with_aborts(job: Job, system: System) -> bool:
     return "abort" in _list_words(job) and _infers_availability(job, system)
 
 
+def _may_miss_crash_point(job: Job, _: System) -> bool:
+    """Return whether anything could tell a crash within a step from one beside it."""
+    features = list_features(unchosen(job))
+    can_tell = {"synchronous", "outage", "Transition", "Temporal", "Scenario", "explore while"}
+    return _has_fault(job, "crash", "restart", "outage") and bool(features & can_tell)
+
+
+def _may_merge_call(job: Job, _: System) -> bool:
+    """Return whether a call that loses its reply may have an access that earlier versions did not count.
+
+    Those are the fault's condition, a read in a `return`, and the blocks of a further `try`.
+    """
+    if not _has_fault(job, LOSE_REPLY):
+        return False
+    if list_features(unchosen(job)) & {f"conditional {LOSE_REPLY}", "next"}:
+        return True
+    tries = [node for node in _list_nodes(job) if isinstance(node, ast.Try | ast.Interruptible)]
+    return len(tries) > 1 or "return" in _list_words(job)
+
+
 def _may_crash_before_hook(job: Job, system: System) -> bool:
     """Return whether a crash can interrupt a hook that begins with a loop, a `match` or a call.
 
@@ -719,6 +740,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         "crash-before-start",
         "a crash before the first statement of `on start` or `on restart` could skip that code",
         _may_crash_before_hook,
+    ),
+    Correction(
+        "moved-crash",
+        "a crash point was omitted although a sender, an outage, fairness or a property could tell",
+        _may_miss_crash_point,
+    ),
+    Correction(
+        "merged-call",
+        "a call that lost its reply was one step although others could come between its statements",
+        _may_merge_call,
     ),
     Correction(
         "variant-out-of-range",

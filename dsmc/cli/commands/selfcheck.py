@@ -29,7 +29,7 @@ def selfcheck(
     max_memory: int | None,
     as_json: bool,
 ) -> None:
-    """Compare the results of all engines and reductions.
+    """Compare the results of all engines, reductions and shortcuts.
 
     Exits with 0 if they agree, 1 if they differ (a bug in dsmc), and 3 if a limit left the
     comparison incomplete.

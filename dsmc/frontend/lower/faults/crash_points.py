@@ -80,20 +80,23 @@ class CrashPoints:
             keeps_last=keeps_last and not thread_state,
             finishes_broadcasts=finishes_broadcasts,
         )
-        begun = step.body[:1] if is_once else ()  # the assignment that records it
         # A final crash drops the messages to its node, so it does not matter whether one was taken.
         loses_message = step.receive is not None and (keeps_all or not _is_final(fault))
-        cut, _ = cutter.cut(step.body[len(begun) :], loses_message)
-
         if takes_synchronous(step, self._program) and not self._can_advance(step):
             keeps_receipt = True
         elif thread_state & effects:
             keeps_receipt = loses_message
-        else:
+        elif thread_state or not has_statement(
+            step.body
+        ):  # the cutter finds no place for that point
             is_receipt_seen = self._is_crash_seen and NETWORK in self._followed
-            has_no_point = bool(thread_state) or not has_statement(step.body)
-            keeps_receipt = loses_message and has_no_point and (is_receipt_seen or not can_postpone)
+            keeps_receipt = loses_message and (is_receipt_seen or not can_postpone)
+        else:
+            keeps_receipt = False
+
         receipt = (s.Choose(((), (STOP,))),) if keeps_receipt else ()
+        begun = step.body[:1] if is_once else ()  # the assignment that records it
+        cut, _ = cutter.cut(step.body[len(begun) :], loses_message and not keeps_receipt)
         return (*receipt, *begun, *cut)
 
     # ------------------------------------------------------------ effects

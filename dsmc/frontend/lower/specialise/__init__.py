@@ -30,13 +30,14 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.history import DATABASE
 from dsmc.ir.protocol import Program
+from dsmc.ir.shortcuts import SPECIALISED_CODE
 from dsmc.ir.system import Action
 from dsmc.ir.total import Functions
 
 
 def specialise(program: Program) -> Program:
     """Fold the code that depends on hidden variables with few values."""
-    if not program.specialises:
+    if not (program.specialises and SPECIALISED_CODE.applies(program)):
         return program
     functions = {function.name: function for function in program.functions}
     values = PossibleValues(program.variables, functions)

@@ -17,6 +17,7 @@ from tests.support.generator.shapes import (
     convergence,
     copies,
     core,
+    crashes,
     decisions,
     elections,
     epochs,
@@ -75,6 +76,7 @@ class Shape:
 
 _SAFETY = (("safety",),)
 _LOOSE = (*_SAFETY * 3, ("rest",), ("rest",), ("safety", "transition"))
+_WITH_RUNS = (*_LOOSE, ("temporal",), ("safety", "other"), ("safety", "constraint"))
 _IN_QUEUES = ("lose", "duplicate", "reorder", "omit send")
 SHAPES = {
     "rounds": Shape(quorums.write_rounds, 3),
@@ -170,6 +172,10 @@ SHAPES = {
     "interruptions": Shape(
         steps.write_interruptions, 5, ("restart", "restart", "restart", "crash", "outage")
     ),
+    "crash points": Shape(crashes.write_crash_points, 3, mixes=_WITH_RUNS, additions=0.3),
+    "crashing handlers": Shape(crashes.write_crashing_handlers, 4, mixes=_WITH_RUNS, additions=0.3),
+    "power failures": Shape(crashes.write_power_failures, 2, mixes=_SAFETY, additions=0.3),
+    "lost replies": Shape(crashes.write_lost_replies, 2, mixes=_WITH_RUNS, additions=0.3),
     "ordered loops": Shape(
         steps.write_ordered_loops, 3, ("crash",), (*_SAFETY * 3, ("rest",)), additions=0.4
     ),

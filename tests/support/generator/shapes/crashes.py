@@ -1,0 +1,159 @@
+"""Steps whose crash points, and calls whose lost replies, meet what can break the shortcuts for them.
+
+Each shape draws a storage class for its variables, and hooks, conditions and budgets for its faults.
+"""
+
+_STORAGE = ("var", "stable", "buffered", "ghost")
+_FAIRNESS = ("action", "fair action", "strong fair action", "timeout")
+
+
+def _maybe(rng, text, chance=0.5):
+    return text if rng.random() < chance else ""
+
+
+def _write_statements(rng, *others):
+    """Return a few statements, which often end without a lasting effect."""
+    statements = ("kept := true", "kept := true", "either_kind := true", "mark := true", *others)
+    endings = ("cached := true", "cached := true", "if cached { kept := false }", "let n = cached")
+    body = rng.sample(statements, rng.choice((1, 1, 2)))
+    if rng.random() < 0.8:
+        body.append(rng.choice(endings))
+    return "; ".join(body)
+
+
+def _write_variables(rng):
+    return f"""stable kept: bool = false
+var cached: bool = false
+{rng.choice(_STORAGE)} either_kind: bool = false"""
+
+
+def _write_fault(rng, role, kinds):
+    budget = rng.choice(("at most 1", "at most 1", "at most 2", ""))
+    condition = _maybe(rng, rng.choice(("when mark", "when not mark", "when self.cached")), 0.25)
+    return f"{rng.choice(kinds)} {role} {budget} {condition}"
+
+
+def _write_hooks(rng):
+    on_crash = rng.choice(("mark := false", "noted := mark and not kept", "noted := cached"))
+    on_restart = rng.choice(("kept := false", "cached := kept"))
+    return f"""{_maybe(rng, f"on crash {{ {on_crash} }}", 0.3)}
+{_maybe(rng, f"on restart {{ {on_restart} }}", 0.3)}"""
+
+
+def write_crash_points(rng):
+    """One node whose steps a crash interrupts, under properties of steps and strong fairness."""
+    is_starved = rng.random() < 0.3
+    properties = (
+        "ltl served { (always eventually Worker.kept) implies (eventually Worker.done) }",
+        "transition drops { old(Worker.kept) != Worker.kept implies old(network.len) <= network.len }",
+        "transition alone { old(Worker.up) != Worker.up implies old(Worker.kept) == Worker.kept }",
+    )
+    if is_starved:
+        hooks, fault = "on restart { kept := false }", "restart Worker"
+    else:
+        hooks = _write_hooks(rng)
+        fault = _write_fault(rng, "Worker", ("crash", "crash", "restart", "outage"))
+    return f"""spec crash_points
+message Note {rng.choice(("", "", "fifo", "fair"))}
+var mark: bool = false
+var noted: bool = false
+role Peer {{ start {{ send Note to Worker.1 }} }}
+role Worker {{
+{_write_variables(rng)}
+stable done: bool = false
+{rng.choice(_FAIRNESS)} prepare when not kept {{ {_write_statements(rng)} }}
+{rng.choice(_FAIRNESS[1:])} finish when kept and not done {{ done := true }}
+on Note {{ {_write_statements(rng)} }}
+{hooks}
+}}
+faults {{ {fault} }}
+{properties[0] if is_starved else rng.choice(properties)}
+"""
+
+
+def write_crashing_handlers(rng):
+    """A synchronous handler and its sender, either of which may crash."""
+    before = rng.choice(("", "asked := true;", "asked := true;", "mark := true;"))
+    call = rng.choice(("send Ask to Server.1", "send Ask to Server.1", "broadcast Ask to Server"))
+    after = rng.choice(
+        ("", "send Ask to Server.1;", "noted := mark;", "require granted;", "require not granted;")
+    )
+    is_replying = "granted" in after or rng.random() < 0.2
+    reply = rng.choice(("reply Grant", "if not cached { reply Grant }"))
+    handled = f"{_write_statements(rng)}; {reply}" if is_replying else _write_statements(rng)
+    if "granted" in after and rng.random() < 0.8:
+        fault = f"{rng.choice(('crash', 'restart'))} Client at most 1"
+    else:
+        fault = _write_fault(rng, "Server", ("crash", "crash", "crash", "restart", "outage"))
+    return f"""spec crashing_handlers
+network synchronous
+message Ask
+message Grant
+var mark: bool = false
+var noted: bool = false
+role Client {{
+stable asked: bool = false
+stable done: bool = false
+{rng.choice(("var", "stable"))} granted: bool = false
+{rng.choice(_FAIRNESS)} run when not (asked or done) {{ {before} {call}; {after} done := true }}
+on Grant {{ granted := true }}
+}}
+role Server[{rng.choice("112")}] {{
+{_write_variables(rng)}
+on Ask {rng.choice(("", "when not kept", "when not cached"))} {{ {handled} }}
+{_maybe(rng, f"action work when not kept {{ {_write_statements(rng)} }}", 0.3)}
+{_write_hooks(rng)}
+}}
+faults {{ {fault} }}
+"""
+
+
+def write_power_failures(rng):
+    """An outage that interrupts a step, and another step that depends on its first half."""
+    is_shared = rng.random() < 0.3
+    tell = "mark := true" if is_shared else "send Commit to Participant.1"
+    head = "action follow when mark and" if is_shared else "on Commit when"
+    return f"""spec power_failures
+message Commit {rng.choice(("", "fifo"))}
+var mark: bool = false
+role Coordinator {{
+stable logged: bool = false
+on start {{ {rng.choice((f"{tell}; logged := true", f"logged := true; {tell}"))} }}
+}}
+role Participant {{
+{_write_variables(rng)}
+stable restarted: bool = false
+{head} not restarted {{ {_write_statements(rng)} }}
+on restart {{ {rng.choice(("restarted := true", "restarted := true", "cached := kept"))} }}
+}}
+faults {{ outage Coordinator, Participant together at most {rng.choice("112")} }}
+"""
+
+
+def write_lost_replies(rng):
+    """Threads that lose the reply of a call with few accesses, some of them in unusual places."""
+    body = rng.choice(
+        (
+            "let v = load(); counter := min(2, v + 1)",
+            "let v = load(); counter := min(2, v + 1)",
+            "var t = 0; t := 1; late := closed",
+            "var t = 0; t := 1; counter := t",
+            "let v = counter; late := v > 0",
+            "try { counter := 1; throw } catch { late := closed }",
+            "if lost { counter := 2 } else { counter := 1 }",
+        )
+    )
+    condition = _maybe(rng, rng.choice(("when not closed", "when counter == 0")), 0.4)
+    return f"""spec lost_replies
+var counter: 0..2 = 0
+var closed: bool = false
+var late: bool = false
+role Worker[{2 if "load" in body else rng.choice("112")}] {{
+{rng.choice(("var", "stable"))} lost: bool = false
+proc load(): 0..2 {{ return counter }}
+proc save() {{ {body} }}
+process {{ try {{ call: save() }} catch {{ lost := true }} }}
+}}
+{_maybe(rng, "action close when counter < 2 { closed := true }", 0.2 if "load" in body else 0.9)}
+faults {{ lose reply of call {rng.choice(("", "at most 1", "at most 2"))} {condition} }}
+"""
