@@ -75,10 +75,10 @@ def test_a_step_that_its_reply_disables_does_not_begin(spec):
 
 
 def test_a_tried_handler_leaves_no_trace(run_dsmc):
-    """The client crashes before its send, so the trace shows no message, and nothing of the server."""
+    """The client crashes before its send, so the trace shows nothing that the server did."""
     output = run_dsmc("check", FOLDER / "granted_call.dsm").output
-    assert "interrupted" in output
-    assert "Ask" not in output
+    assert "Client crashes before it sends Ask" in output
+    assert "gave: false" not in output
     assert "Grant" not in output
 
 

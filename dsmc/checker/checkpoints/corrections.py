@@ -452,7 +452,9 @@ def _may_merge_call(job: Job, _: System) -> bool:
         return False
     if list_features(unchosen(job)) & {f"conditional {LOSE_REPLY}", "next"}:
         return True
-    tries = [node for node in _list_nodes(job) if isinstance(node, ast.Try | ast.Interruptible)]
+    tries = [
+        node for node in _list_nodes(job) if isinstance(node, ast.TryStatement | ast.Interruptible)
+    ]
     return len(tries) > 1 or "return" in _list_words(job)
 
 
