@@ -117,15 +117,6 @@ EARLY_CRASH = Shortcut(
     allows=REVIEWED - _BREAKS_EARLY_CRASH,
     declines=frozenset(_BREAKS_EARLY_CRASH),
 )
-SILENT_REST = Shortcut(
-    name="silent rest",
-    module="frontend.lower.faults.tried",
-    omits="The sends in the rest of an interrupted step, which runs only to see whether it is enabled.",
-    argument="A message in flight cannot affect the step that sends it. A synchronous one can, through "
-    "the variables that its handlers assign.",
-    allows=REVIEWED - {"synchronous"},
-    declines=frozenset({"synchronous"}),
-)
 _BREAKS_MERGED_CALL = frozenset({"conditional lose reply of", "next"})
 MERGED_CALL = Shortcut(
     name="merged call",

@@ -11,7 +11,7 @@ from dsmc.checker.api import compile_job
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.lower.faults.crash_points import CrashPoints
-from dsmc.ir.shortcuts import EARLY_CRASH, LATE_CRASH, MERGED_CALL, SILENT_REST
+from dsmc.ir.shortcuts import EARLY_CRASH, LATE_CRASH, MERGED_CALL
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 from tests.support.spec_files import check_verdicts
@@ -88,11 +88,6 @@ def test_a_tried_handler_leaves_no_trace(run_dsmc):
         pytest.param(ONE_CALL, LATE_CRASH, id="late crash after one synchronous call"),
         pytest.param(ONE_CALL, EARLY_CRASH, id="early crash before one synchronous call"),
         pytest.param(SEPARATE_NODES, LATE_CRASH, id="outage of independent nodes"),
-        pytest.param(
-            read("granted_call").replace("require granted", "require asked"),
-            SILENT_REST,
-            id="require that ignores the reply",
-        ),
         pytest.param(
             read("late_save").replace("when not closed", ""), MERGED_CALL, id="unconditional fault"
         ),

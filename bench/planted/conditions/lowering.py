@@ -129,6 +129,10 @@ def _build_fault(name: str, edit: Edit | Skip) -> Fault:
 
 
 FAULTS = {f"lowering: {name}": _build_fault(name, edit) for name, edit in _EDITS.items()}
+FAULTS["lowering: note_features: a program has none"] = Fault(
+    f"{_TEST}[note_features]",
+    Edit("ir.features", "features=list_features(program)", "features=frozenset()"),
+)
 FAULTS["lowering: store_saga_stages: the marks of steps stay"] = Fault(
     f"{_TEST}[store_saga_stages]",
     Edit("released.saga_starts.stages", "rewrite(step.body)", "step.body"),
