@@ -66,7 +66,7 @@ def _add_advice(report: Report, options: Options) -> Report:
             report = replace(report, notes=(*report.notes, *explain_ticks(report, options)))
         report = replace(report, notes=(*report.notes, *explain_refusals(report)))
         report = _note_stopped_advice(report, caught.reason)
-    if _has_lost_node(report):  # the size of the instance is not the cause
+    if report.has_lost_node:  # the size of the instance is not the cause
         return replace(report, notes=(*report.notes, _LOST_NODE))
     if report.is_limited:
         from dsmc.checker.explanations.explosion import explain_explosion
@@ -75,12 +75,6 @@ def _add_advice(report: Report, options: Options) -> Report:
             report = replace(report, explosion=explain_explosion(report, options))
         report = _note_stopped_advice(report, caught.reason)
     return report
-
-
-def _has_lost_node(report: Report) -> bool:
-    """Return whether a result is unknown because a part of the cluster was lost."""
-    stops = (report.statistics.stopped, *(result.note for result in report.results))
-    return report.is_limited and any(cause_of(stop) is Cause.PARTITION_LOST for stop in stops)
 
 
 @contextmanager

@@ -41,7 +41,7 @@ def add_strict_failures(report: Report, options: Options) -> Report:
                 unmet += _refuse_excuses(report, result)
             elif not _has_other_cause(report.job, result):
                 unmet.append(demand_holding(result))
-    if report.interrupted:
+    if report.interrupted or report.has_lost_node:  # a higher limit would not help
         unmet = [replace(surprise, is_interrupted=surprise.is_cut_short) for surprise in unmet]
     return replace(report, surprises=tuple(unmet))
 
