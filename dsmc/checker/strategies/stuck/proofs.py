@@ -38,7 +38,7 @@ class Termination(Method):
     name = "termination of work"
     exemptions = {  # noqa: RUF012
         Condition.COMPLETE_GRAPH: "it reasons about the code, and builds no graph",
-        Condition.HARMLESS_COPIES: "it counts a merged send as a step, and claims no particular way out",
+        Condition.HARMLESS_COPIES: "its ranking covers any number of copies, and counts a merged send too",
         Condition.NO_BOUND: "it covers the states beyond the bound too, so no loop can hide there",
     }
 
