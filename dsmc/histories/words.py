@@ -57,11 +57,13 @@ def value(one: Any) -> str:
 
 def sort_values(values: Iterable[Any]) -> list[Any]:
     """Return the numbers in ascending order, and then the other values in the order of their texts."""
-    numbers = []
-    others = []
+    numbers: list[Any] = []
+    others: list[Any] = []
     for one in values:
-        is_number = isinstance(one, int | float | Fraction) and not isinstance(one, bool)
-        (numbers if is_number else others).append(one)
+        if isinstance(one, int | float | Fraction) and not isinstance(one, bool):
+            numbers.append(one)
+        else:
+            others.append(one)
     return [*sorted(numbers), *sorted(others, key=_value)]
 
 
