@@ -66,6 +66,7 @@ def server() -> Iterator[Path]:
     quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
     subprocess.run([initdb, *options], check=True, user=user, cwd=folder, **quiet)  # type: ignore[call-overload]
     listen = ["-c", "listen_addresses=", "-c", "fsync=off", "-k", str(folder)]
+    listen += ["-c", "max_prepared_transactions=4"]
     running = subprocess.Popen([postgres, "-D", str(data), *listen], user=user, cwd=folder, **quiet)  # type: ignore[call-overload]
     try:
         waited((folder / ".s.PGSQL.5432").exists)

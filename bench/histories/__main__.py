@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 
+from bench.histories import events
 from bench.histories.cases import CASES
 from bench.histories.scaling import SCALING, measure, render_growth
 from bench.histories.table import Row, render
@@ -20,6 +21,11 @@ def main() -> None:
     growth = [measure(name) for name in filter(wanted.only.search, SCALING)]
     if growth:
         put(wanted.output, render_growth([*heading(None), f"one run of each; {others}"], growth))
+    of_events = [events.measure(name) for name in filter(wanted.only.search, events.WORKLOADS)]
+    if of_events:
+        about = [*heading(None), f"one run of each; {others}"]
+        put(wanted.output, events.render_growth(about, of_events))
+    growth += of_events
     for name in filter(wanted.only.search, CASES):
         for row in CASES[name](name):
             print(row, flush=True)

@@ -116,38 +116,50 @@ def generate(workload: str, size: int, seed: int = 1) -> str:
     return "".join(lines)
 
 
+class Cost(NamedTuple):
+    """The CPU seconds and the peak MiB of one command."""
+
+    seconds: float
+    memory: float
+
+
+def run_command(arguments: Sequence[str], exit_code: int) -> Cost:
+    """Run `dsmc history check` in a process of its own, which must end with the given code."""
+    command = [sys.executable, "-m", "dsmc", "history", "check", *arguments, "--max-time", "600"]
+    child = os.spawnv(os.P_NOWAIT, sys.executable, command)
+    _, status, usage = os.wait4(child, 0)
+    if os.waitstatus_to_exitcode(status) != exit_code:
+        sys.exit(f"wrong verdict: {' '.join(command)}")
+    memory = usage.ru_maxrss / (1 << (20 if sys.platform == "darwin" else 10))
+    return Cost(usage.ru_utime + usage.ru_stime, memory)
+
+
 def measure(name: str) -> Growth:
-    """Run the command at each size, in a process of its own."""
+    """Run the command at each size."""
     workload, guarantee = SCALING[name]
-    seconds, memory = [], []
+    costs = []
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "history.edn")
-        command = [sys.executable, "-m", "dsmc", "history", "check", str(path), "-g", guarantee]
-        command += ["-o", "unordered_queue"] * (workload == "unordered queue")
+        arguments = [str(path), "-g", guarantee]
+        if workload == "unordered queue":
+            arguments += ["-o", "unordered_queue"]
         for size in SIZES:
             path.write_text(generate(workload, size), encoding="utf-8")
-            child = os.spawnv(os.P_NOWAIT, sys.executable, [*command, "--max-time", "600"])
-            _, status, usage = os.wait4(child, 0)
-            if os.waitstatus_to_exitcode(status) != (workload == "stale read"):
-                sys.exit(f"{name}: {guarantee} has the wrong verdict for {size:,} operations")
-            seconds.append(usage.ru_utime + usage.ru_stime)
-            memory.append(usage.ru_maxrss / (1 << (20 if sys.platform == "darwin" else 10)))
-    return Growth(name, tuple(seconds), tuple(memory))
+            costs.append(run_command(arguments, exit_code=1 if workload == "stale read" else 0))
+    return Growth(name, tuple(cost.seconds for cost in costs), tuple(cost.memory for cost in costs))
+
+
+def format_growth(row: Growth) -> list[str]:
+    """Return the cells for the time and the memory, each with its ratio."""
+    cells = []
+    for small, large in (row.seconds, row.memory):
+        cells += [f"{digits(small)} → {digits(large)}", f"{large / small:.1f}"]
+    return cells
 
 
 def render_growth(heading: Sequence[str], rows: Sequence[Growth]) -> str:
     """The Markdown section."""
-    cells = [
-        [
-            *SCALING[row.name],
-            *(
-                cell
-                for small, large in (row.seconds, row.memory)
-                for cell in (f"{digits(small)} → {digits(large)}", f"{large / small:.1f}")
-            ),
-        ]
-        for row in rows
-    ]
+    cells = [[*SCALING[row.name], *format_growth(row)] for row in rows]
     columns = ["workload", "guarantee", "CPU seconds", "ratio", "peak MiB", "ratio"]
     note = (
         f"`python -m bench.histories --only scaling` checks {SIZES[0]:,} and {SIZES[1]:,} operations"

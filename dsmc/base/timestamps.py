@@ -34,7 +34,7 @@ ZONES: Mapping[str, float] = {
 #: Supplies what a timestamp leaves out. It is in a leap year, so that February 29 exists.
 DEFAULT_DATE = datetime(2000, 1, 1, tzinfo=UTC)
 #: A larger number counts a smaller unit: as seconds, it would be after the year 5000.
-_LATEST = 1e11
+_LATEST = 10**11
 _LONGEST = 100
 _NUMBER = re.compile(r"-?\d{1,30}(\.\d+)?([eE][-+]?\d{1,2})?")
 #: A time such as `20240131_235959`, up to its fraction.
@@ -82,11 +82,15 @@ def parse_time(value: object, format: str = "", zones: Mapping[str, float] = ZON
 
 
 def _scale(number: float, unit: str) -> float:
-    if unit:
-        return number / UNITS[unit]
-    while abs(number) >= _LATEST:
-        number /= 1000
-    return number
+    return number / (UNITS[unit] if unit else find_divisor(number))
+
+
+def find_divisor(number: float) -> int:
+    """Return how many of the units that a timestamp counts make a second, judging by its size."""
+    divisor = 1
+    while abs(number) >= _LATEST * divisor:
+        divisor *= 1000
+    return divisor
 
 
 def _parse_by_format(text: str, format: str, zones: Mapping[str, float]) -> float:

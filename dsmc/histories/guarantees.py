@@ -7,6 +7,7 @@ from enum import Enum
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen
 from dsmc.histories.declarations import DECLARATIONS, Declaration, Family, Subject
+from dsmc.histories.events.guarantees import GUARANTEES, Guarantee, list_recordable
 from dsmc.histories.fitting import normalise
 from dsmc.histories.formats.mistakes import UNKNOWN, refuse_all
 
@@ -20,6 +21,9 @@ class Kind(Enum):
     WORKLOAD = "Jepsen workloads"
     LEVEL = "transaction isolation levels"
     ANOMALY = "absence of transaction anomalies"
+    SAGA = "sagas"
+    COMMIT = "atomic commit"
+    BROADCAST = "broadcast"
 
 
 class Known(Frozen):
@@ -64,6 +68,31 @@ KNOWN = tuple(
 )
 
 
+def _describe_for_events(declaration: Declaration) -> Known:
+    name = Guarantee(declaration).name
+    parts = [declaration.safety] if declaration.safety else []
+    if declaration.progress:
+        parts.append(f"With --complete: {declaration.progress}")
+    meaning = f"{'. '.join(parts)} ({declaration.source})"
+    if declaration.modifiers:
+        meaning += (
+            f". The name may end in {', '.join(f'_{word}' for word in declaration.modifiers)}"
+        )
+    return Known(name, Kind[declaration.subject.name], meaning)
+
+
+KNOWN_OF_EVENTS = tuple(
+    _describe_for_events(declared)
+    for subject in GUARANTEES
+    for declared in list_recordable(subject)
+)
+
+
+def is_of_events(word: str) -> bool:
+    """Return whether a word names a guarantee of sagas, commits or broadcasts."""
+    return any(normalise(word) in names for names in GUARANTEES.values())
+
+
 def named(word: str) -> tuple[Known, ...]:
     """The guarantees that a word means; some are asked both of operations and of transactions.
 
@@ -72,8 +101,11 @@ def named(word: str) -> tuple[Known, ...]:
     """
     plain = normalise(word)
     found = tuple(one for one in KNOWN if plain in (one.name, *one.others))
+    if is_of_events(word):
+        help = "`dsmc manual histories events` shows how to record them"
+        refuse_all(f"`{word}` applies to the events of sagas, commits or broadcasts", help)
     if not found:
-        words = [name for one in KNOWN for name in (one.name, *one.others)]
+        words = [name for one in (*KNOWN, *KNOWN_OF_EVENTS) for name in (one.name, *one.others)]
         help = did_you_mean(plain, words) or "`dsmc history guarantees` lists the names"
         refuse_all(f"unknown guarantee `{word}`", help, UNKNOWN)
     return tuple(one for one in found if one.kind is Kind.WORKLOAD) or found

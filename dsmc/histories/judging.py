@@ -16,6 +16,8 @@ from dsmc.base.limits import enforce
 from dsmc.histories import check
 from dsmc.histories.budget import LIMITS, Budget, run_limited
 from dsmc.histories.declarations.operations import REAL_TIME_MODELS
+from dsmc.histories.events.judging import RecordedEvents, make_assumptions
+from dsmc.histories.events.model import METHODS, Assumptions, Events
 from dsmc.histories.findings import Finding, Weaker
 from dsmc.histories.fitting import normalise, parse_initial, specification
 from dsmc.histories.formats.log_clocks import LinesDecide
@@ -52,16 +54,35 @@ _WITHOUT_SESSIONS = {"serializable": "pl_3", "snapshot_isolation": "generalized_
 _HINT_SECONDS = 5.0
 #: The time for finding the other keys that fail.
 _KEYS_SECONDS = 20.0
+_ONLY_FOR_EVENTS = "the history has no events of sagas, commits or broadcasts"
 _NOTHING_SUCCEEDED = Undecided("no operation succeeded")
 
 
-def decide(history: Transactions, level: str, budget: float | None = 60.0) -> Verdict:
-    """Check an isolation level, or the absence of an anomaly, as `dsmc history check` does.
+def decide(
+    history: Transactions | Events,
+    level: str,
+    budget: float | None = 60.0,
+    *,
+    steps: Sequence[str | int] = (),
+    nodes: Sequence[str | int] = (),
+    skew: float = 0.0,
+    complete: bool = False,
+) -> Verdict:
+    """Check a guarantee of transactions or of events, as `dsmc history check` does.
 
-    `budget` is in seconds. Raises `Mistakes` if the name is unknown, or if the verdict depends on which
-    of a file's conflicting event orders is right.
+    `budget` and `skew` are in seconds, and the keywords are the command's options for events. Raises
+    `Mistakes` if the name is unknown, or if the verdict depends on which of a file's conflicting event
+    orders is right.
     """
+    assumptions = make_assumptions(steps=steps, nodes=nodes, skew=skew, complete=complete)
+    if isinstance(history, Events) and level != ALL:
+        recorded = RecordedEvents(history, assumptions)
+        (guarantee,) = recorded.select(level)
+        return recorded.judge(guarantee, budget).verdict
+
     named(level)  # rejects `all` too, which has no single verdict
+    assert isinstance(history, Transactions)
+    _refuse_vain(_ONLY_FOR_EVENTS, assumptions.list_options())
     if not history.transactions:
         return _NOTHING_SUCCEEDED
     origin = history.origin
@@ -106,6 +127,23 @@ class Recorded:
             other.order: Recorded(path, form, object, initial, keyed=keyed, record=other)
             for other in others
         }
+
+    def prepare_events(self, assumptions: Assumptions) -> RecordedEvents | None:
+        """Return the judge of the file's events, if it has events. Raises `Mistakes`."""
+        record = self._record
+        wanted = normalise(self._object or "")
+        if not isinstance(record, Events):
+            options = assumptions.list_options()
+            if any(wanted == subject.value for subject in METHODS):
+                options.append(_OBJECT)
+            _refuse_vain(_ONLY_FOR_EVENTS, options)
+            return None
+
+        options = self._given(_INITIAL, _KEYED)
+        if self._is_transactional or wanted not in ("", record.subject.value):
+            options.append(_OBJECT)
+        _refuse_vain(f"`{self._path}` records the events of a {record.subject.value}", options)
+        return RecordedEvents(record, assumptions)
 
     @cached_property
     def has_transactions(self) -> bool:

@@ -19,7 +19,7 @@ ITEMS = range(1, 7)
 ENDINGS = ("ack", "reject", "close", "kill", "lose_ack", "race")
 
 
-def _connect(port):
+def connect(port):
     timeouts = {"heartbeat": 0, "socket_timeout": PATIENCE, "stack_timeout": PATIENCE}
     return pika.BlockingConnection(pika.ConnectionParameters(HOST, port, **timeouts))
 
@@ -62,7 +62,7 @@ class Consumer:
         """Wait for an item, which must be ready."""
         if self._link is None:
             self._link = Link(self._port)
-            self._connection = _connect(self._link.port)
+            self._connection = connect(self._link.port)
             self._channel = self._connection.channel()
             self._channel.basic_qos(prefetch_count=1)
         self._subscription = self._channel.basic_consume(self._queue, self._receive)
@@ -101,7 +101,7 @@ def run_program(port, rng, length=16):
 
     One consumer must see the items in order; two compete for them. At the end, they drain the queue.
     """
-    with _connect(port) as connection:
+    with connect(port) as connection:
         channel = connection.channel()
         channel.confirm_delivery()
         queue = channel.queue_declare(f"jobs-{rng.getrandbits(64)}", durable=True).method.queue

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import sys
 from collections.abc import Callable, Iterable, Sequence
@@ -32,13 +33,36 @@ from dsmc.cli.viewing import Page, page_options
 from dsmc.cli.writing import write_all
 
 if TYPE_CHECKING:
+    from dsmc.histories.events.findings import EventFinding
+    from dsmc.histories.events.judging import RecordedEvents
+    from dsmc.histories.events.model import Assumptions
     from dsmc.histories.findings import Finding
     from dsmc.histories.judging import Recorded
     from dsmc.histories.model import Operation, Transaction
     from dsmc.traces.page.document import Cell
+    from dsmc.traces.record.data import Anomaly
     from dsmc.traces.render.happenings import Happenings
 
 _SECONDS = 60.0
+
+
+def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) -> list[str]:
+    names = [name.strip() for text in lists for name in text.split(",")]
+    if not all(names):
+        raise click.BadParameter("a name is empty; separate the names by single commas")
+    return names
+
+
+def _parse_skew(_: click.Context, __: click.Parameter, value: str | None) -> float:
+    if value is None:
+        return 0.0
+    from dsmc.analyses.conformance.skew import parse_skew
+
+    try:
+        seconds = parse_skew(value)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+    return math.inf if seconds is None else seconds
 
 
 @click.group()
@@ -60,7 +84,10 @@ def history() -> None:
     " ones that hold. Repeatable.",
 )
 @single_option(
-    "--object", "-o", metavar="NAME", help="Object type, such as cas_register. Default: inferred."
+    "--object",
+    "-o",
+    metavar="NAME",
+    help="Object type, such as cas_register or saga. Default: inferred.",
 )
 @single_option(
     "--initial",
@@ -69,6 +96,32 @@ def history() -> None:
 )
 @single_option("--format", "form", metavar="NAME", help="Input format. Default: detected.")
 @click.option("--keyed", is_flag=True, help="Read each value as a [key value] pair.")
+@click.option(
+    "--steps",
+    multiple=True,
+    callback=_split_names,
+    metavar="A,B,…",
+    help="The steps of each saga.",
+)
+@click.option(
+    "--nodes",
+    multiple=True,
+    callback=_split_names,
+    metavar="A,B,…",
+    help="The voters of each commit, or the members of each broadcast group. Default: inferred.",
+)
+@click.option(
+    "--skew",
+    callback=_parse_skew,
+    metavar="DURATION",
+    help="The most by which the clocks of a saga's nodes differ, such as 50ms. `any` ignores the"
+    " clocks. Default: they are exact.",
+)
+@click.option(
+    "--complete",
+    is_flag=True,
+    help="The system had no work left when the recording ended, so judge what is unfinished too.",
+)
 @max_time(f"Time limit for each guarantee. Default: {_SECONDS:g} s, not counting reading the file.")
 @MAX_MEMORY
 @click.option(
@@ -83,14 +136,18 @@ def history() -> None:
 def check(
     files: tuple[Path, ...], guarantees: tuple[str, ...], object: str | None, initial: str | None,
     form: str | None, keyed: bool, max_time: float | None, out: Path | None, as_json: bool,
-    max_memory: int | None = None,
+    max_memory: int | None = None, steps: Sequence[str] = (), nodes: Sequence[str] = (),
+    skew: float = 0.0, complete: bool = False,
 ) -> None:  # fmt: skip
     """Check recorded histories against consistency guarantees, and explain violations.
 
+    A history has operations, transactions, or the events of sagas, commits or broadcasts.
     Each of FILES is a history file, a Jepsen or Maelstrom store folder, or - for standard input.
     """
+    from dsmc.histories.events.judging import make_assumptions
     from dsmc.histories.judging import Recorded
 
+    assumptions = make_assumptions(steps=steps, nodes=nodes, skew=skew, complete=complete)
     reports: list[_Report] = []
     code, page = OK, Page()
     try:
@@ -98,7 +155,7 @@ def check(
             folder = None if out is None else _folder(file, files, out)
             reports.append(_Report(file, folder, page, quiet=as_json))
             read = partial(Recorded, file, form, object, initial, keyed=keyed)
-            reports[-1].judge(read, guarantees, max_time, max_memory)
+            reports[-1].judge(read, assumptions, guarantees, max_time, max_memory)
     except KeyboardInterrupt:
         code = LIMIT
         click.echo("interrupted", err=True)
@@ -115,10 +172,10 @@ def check(
 @history.command()
 def guarantees() -> None:
     """List the guarantees that --guarantee accepts."""
-    from dsmc.histories.guarantees import KNOWN
+    from dsmc.histories.guarantees import KNOWN, KNOWN_OF_EVENTS
     from dsmc.traces.render.history_text import listed
 
-    click.echo(listed(KNOWN), nl=False)
+    click.echo(listed((*KNOWN, *KNOWN_OF_EVENTS)), nl=False)
 
 
 #: Of all guarantees, a limit was met if nobody knows of one of these.
@@ -170,6 +227,7 @@ class _Report:
     def judge(
         self,
         read: Callable[[], Recorded],
+        assumptions: Assumptions,
         guarantees: Sequence[str],
         seconds: float | None,
         memory: int | None,
@@ -186,9 +244,14 @@ class _Report:
             with enforce(total, memory):
                 with enforce(seconds, memory):
                     recorded = read()
-                    for name in guarantees:
-                        recorded.expect(name)
-                    self._begin(recorded, guarantees[0])
+                    events = recorded.prepare_events(assumptions)
+                    if events is None:
+                        for name in guarantees:
+                            recorded.expect(name)
+                        self._begin(recorded, guarantees[0])
+                if events is not None:
+                    self._judge_events(events, remaining, seconds or _SECONDS)
+                    return
                 while remaining:
                     self._judge(recorded, remaining[0], seconds or _SECONDS)
                     remaining.pop(0)
@@ -221,15 +284,63 @@ class _Report:
             self._tell(history_text.line(one) if name == "all" else history_text.one(one))
             with overtime():
                 self.pictures.drawn(partial(self._draw, one, recorded, name))
-                if self._page.wanted:
-                    from dsmc.traces.page.history import build_row
-
-                    self._rows.append(build_row(one, partial(_happened, recorded, name)))
+                self._add_row(one, partial(_happened, recorded, name))
         if name == "all":
             self._tell(history_text.summary(every, recorded.weaker(name)))
         is_open = name == "all" or any(_code(name, one) == LIMIT for one in every)
         if is_open and recorded.is_multi_register and not recorded.are_asked(name):
             self._tell("To check isolation levels instead, add --object rw-register.\n")
+
+    def _judge_events(self, recorded: RecordedEvents, remaining: list[str], seconds: float) -> None:
+        """Report a table of verdicts, and then their explanations. Removes the names that are done."""
+        from dsmc.base.limits import overtime
+        from dsmc.traces.render import event_text
+
+        recording = recorded.recording
+        selected = {one.name: one for word in remaining for one in recorded.select(word)}
+        remaining[:] = selected
+        self._tell(f"{self._file}: {event_text.describe_size(recording)}\n")
+        self.data |= {"file": str(self._file), "events": recording.size, "guarantees": []}
+
+        findings = []
+        for name, guarantee in selected.items():
+            finding = recorded.judge(guarantee, seconds)
+            with overtime():
+                findings.append(finding)
+                remaining.remove(name)
+                self.codes.add(_code(name, finding))
+                self.data["guarantees"].append(event_text.as_data(finding))
+                keep(
+                    entries={str(self._file): self.data}, codes={code: code for code in self.codes}
+                )
+                self._tell(event_text.format_row(finding, recording))
+                self._show_anomalies(finding)
+
+        notes = list(dict.fromkeys(note for finding in findings for note in finding.notes))
+        self.data |= {"skipped": [], "notes": notes}
+        self._notes = event_text.list_remarks(findings, recording)
+        self._tell(event_text.explain_all(findings, recording) + "\n")
+
+    def _show_anomalies(self, finding: EventFinding) -> None:
+        """Draw the example of each anomaly, and add the finding to the page."""
+        from dsmc.histories.findings import Finding
+        from dsmc.traces.render import event_text
+        from dsmc.traces.render.happenings import of_events
+
+        for number, anomaly in enumerate(finding.anomalies):
+            example = Finding(finding.guarantee, anomaly.example)
+            suffix = f".{anomaly.name.replace(' ', '_')}" if number else ""
+            text = event_text.explain_anomaly(finding.guarantee, anomaly)
+            self.pictures.drawn(partial(self._write, example, of_events(anomaly), text, suffix))
+            self._add_row(example, partial(of_events, anomaly))
+        if not finding.anomalies:
+            self._add_row(finding, None)
+
+    def _add_row(self, finding: Finding, describe: Callable[[], Happenings] | None) -> None:
+        if self._page.wanted:
+            from dsmc.traces.page.history import build_row
+
+            self._rows.append(build_row(finding, describe))
 
     def _begin(self, recorded: Recorded, name: str) -> None:
         """Report the size of the history, once."""
@@ -274,31 +385,51 @@ class _Report:
 
     def _draw(self, one: Finding, recorded: Recorded, asked: str, folder: Path) -> str:
         """A page and a picture for a violation that was looked for itself; its report says it all."""
-        from dsmc.base.files import write_file
         from dsmc.histories.verdict import Violated
-        from dsmc.traces.page import history as history_html
         from dsmc.traces.record.anomaly import find_anomaly
-        from dsmc.traces.render import history_svg, history_text
+        from dsmc.traces.render import history_text
 
         if one.by or not isinstance(one.verdict, Violated):
             return ""
+        cycle = None
+        if recorded.are_asked(asked):
+            cycle = find_anomaly(recorded.transactions, one.verdict)
+        happened = _happened(recorded, asked)
+        return self._write(one, happened, history_text.one(one), "", folder, cycle)
+
+    def _write(
+        self,
+        finding: Finding,
+        happened: Happenings,
+        text: str,
+        suffix: str,
+        folder: Path,
+        cycle: Anomaly | None = None,
+    ) -> str:
+        """Write a violation in the selected formats, and return the files' name without an extension."""
+        from dsmc.base.files import write_file
+        from dsmc.histories.verdict import Violated
+        from dsmc.traces.page import history as history_html
+        from dsmc.traces.render import history_svg
+
+        assert isinstance(finding.verdict, Violated)
         make_folder(folder)
         name = "stdin" if str(self._file) == "-" else self._file.name or "history"
-        to = find_free_stem(folder / f"{name}.{one.guarantee}", self.pictures.extensions)
-        told = name, one.guarantee, _happened(recorded, asked), one.verdict
-        renderers = {
-            "txt": partial(history_text.one, one),
+        to = find_free_stem(
+            folder / f"{name}.{finding.guarantee}{suffix}", self.pictures.extensions
+        )
+        told = name, finding.guarantee, happened, finding.verdict
+        renderers: dict[str, Callable[[], str]] = {
+            "txt": lambda: text,
             "svg": partial(history_svg.render, *told),
             "html": partial(history_html.render, *told),
         }
         selected = [extension for extension in self.pictures.extensions if extension in renderers]
         for extension in selected:
             write_file(Path(f"{to}.{extension}"), renderers[extension]())
-        if recorded.are_asked(asked) and (
-            cycle := find_anomaly(recorded.transactions, one.verdict)
-        ):
-            write_cycle(to, one.guarantee, cycle, self.pictures.extensions)
+        if cycle:
+            write_cycle(to, finding.guarantee, cycle, self.pictures.extensions)
         elif not selected:
-            message = f"{one.guarantee} has no dependency cycle; use --trace-format svg"
+            message = f"{finding.guarantee} has no dependency cycle; use --trace-format svg"
             click.echo(f"warning: nothing was drawn: {message}", err=True)
         return str(to)

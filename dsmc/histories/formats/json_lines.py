@@ -22,7 +22,7 @@ from dsmc.histories.model import PENDING, Operation, Operations, Status, Value
 _KEYS = frozenset({"session", "object", "f", "arg", "result", "status", "invoked", "returned"})
 _NEEDED = ("session", "f", "invoked")
 #: What else may be told of an operation: it says nothing about how it came out.
-_MORE = frozenset({
+ANNOTATIONS = frozenset({
     "comment", "duration", "error", "host", "id", "index", "latency", "node", "thread", "time", "trace",
 })  # fmt: skip
 
@@ -54,13 +54,13 @@ def _checked(source: Source, row: Any) -> Map:
         )
     for key in _NEEDED:
         if key not in row:
-            refuse(
-                source, at, f'the operation has no "{key}"', f"each line needs {_quoted(_NEEDED)}"
+            help = (
+                f"each line needs {_quoted(_NEEDED)}, unless all are events of sagas, commits or"
+                " broadcasts (`dsmc manual histories events`)"
             )
-    for key in sorted(row.keys() - _KEYS - _MORE):
-        help = (
-            f"the keys are {_quoted(sorted(_KEYS))}, plus the annotations {_quoted(sorted(_MORE))}"
-        )
+            refuse(source, at, f'the operation has no "{key}"', help)
+    for key in sorted(row.keys() - _KEYS - ANNOTATIONS):
+        help = f"the keys are {_quoted(sorted(_KEYS))}, plus the annotations {_quoted(sorted(ANNOTATIONS))}"
         refuse(source, at, f'unknown key "{key}"', help)
     if row.get("error") is not None and "status" not in row:
         refuse(

@@ -18,6 +18,7 @@ from dsmc.histories.model import Truth
 _ACCESSES = (":r", ":w", ":read", ":write", ":append")
 _BRACE = re.compile(r'"(?:[^"\\]+|\\.)*+"|\{')  # matches strings too, to pass over their braces
 _SPACE = re.compile(r"\s*")
+_SEPARATOR = re.compile(r"\s*,?\s*")
 
 
 def _collect_pairs(pairs: list[tuple[str, Any]]) -> tuple[tuple[str, Any], ...]:
@@ -29,6 +30,16 @@ def _collect_pairs(pairs: list[tuple[str, Any]]) -> tuple[tuple[str, Any], ...]:
 _DECODER = json.JSONDecoder(
     object_pairs_hook=_collect_pairs, parse_int=parse_integer, parse_float=parse_float
 )
+
+
+def _build_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    fields = dict(pairs)
+    if len(fields) < len(pairs):
+        raise ValueError("a key occurs twice")
+    return fields
+
+
+_PLAIN_DECODER = json.JSONDecoder(object_pairs_hook=_build_object)
 
 
 def read(source: Source) -> tuple[Any, ...]:
@@ -55,6 +66,36 @@ def _decode(source: Source, at: int) -> tuple[Any, int]:
         refuse(source, at, "a number is too long")
     except RecursionError:
         refuse(source, at, "this value is nested too deeply")
+
+
+def iterate_plain_rows(source: Source) -> Iterator[tuple[int, Any]]:
+    """Yield the offset and the plain Python value of each row. It is much faster than `read`.
+
+    Raises `Mistakes`.
+    """
+    text = source.text
+    at = _after_space(text, 0)
+    end = len(text)
+    if text.startswith("[", at):
+        end = len(text.rstrip()) - 1
+        if text[end] != "]":
+            refuse(source, end, "invalid JSON: the array is not closed", "is the file truncated?")
+        at = _after_space(text, at + 1)
+
+    while at < end:
+        poll()
+        try:
+            row, after = _PLAIN_DECODER.raw_decode(text, at)
+        except json.JSONDecodeError as error:
+            # The decoder may have run on into the next line, so point at the start of the row.
+            refuse(source, at, f"invalid JSON: {error.msg}", "is the line truncated?")
+        except (ValueError, RecursionError):
+            _decode(source, at)  # this names the cause
+            refuse(source, at, "invalid JSON")
+        yield at, row
+        separator = _SEPARATOR.match(text, after)
+        assert separator is not None
+        at = separator.end()
 
 
 #: What says of an event, or of an operation, what it is.

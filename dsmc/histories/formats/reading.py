@@ -11,12 +11,14 @@ from typing import NoReturn, assert_never
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Source
+from dsmc.histories.events.model import Events
 from dsmc.histories.formats import (
     awdit,
     cobra,
     dbcop,
     edn,
     elle,
+    events,
     jepsen,
     jepsen_log,
     json_lines,
@@ -61,7 +63,7 @@ class Origin(Frozen):
     calls: Calls
 
 
-Record = Calls | Operations | Transactions
+Record = Calls | Operations | Transactions | Events
 Reader = Callable[[Path, bytes, Skip], Record]
 
 
@@ -128,10 +130,10 @@ def _text(read: Callable[[Source], Record]) -> Reader:
     return lambda path, content, _: read(decode(path, content))
 
 
-def _calls(events: Callable[[Source, Skip], Sequence[Event]]) -> Reader:
+def _calls(read_all: Callable[[Source, Skip], Sequence[Event]]) -> Reader:
     def read(path: Path, content: bytes, skip: Skip) -> Calls:
         source = decode(path, content)
-        return _pair_events(source, jepsen.find_orders(source, events(source, skip)), skip)
+        return _pair_events(source, jepsen.find_orders(source, read_all(source, skip)), skip)
 
     return read
 
@@ -148,6 +150,11 @@ def _read_log(path: Path, content: bytes, skip: Skip) -> Calls:
     )
     calls = _pair_events(source, orders, skip)
     return replace(calls, notes=log.notes, lines_decide=log.lines_decide, order_advice=advice)
+
+
+def _read_json_lines(path: Path, content: bytes, _: Skip) -> Operations | Events:
+    read = events.read if events.has_events(content) else json_lines.operations
+    return read(decode(path, content))
 
 
 def _pair_events(source: Source, orders: dict[str, Sequence[Event]], skip: Skip) -> Calls:
@@ -168,8 +175,8 @@ FORMATS = (
     Format("jepsen-json", "the same events, in JSON", _is_jepsen_json,
            _calls(lambda source, skip: jepsen.events(source, jsons.read(source), skip)),
            ("elle-json",)),
-    Format("json-lines", "one operation per line, in JSON", _is_json_lines,
-           _text(json_lines.operations)),
+    Format("json-lines", "one operation or event per line, in JSON", _is_json_lines,
+           _read_json_lines),
     Format("awdit", "AWDIT's test format", _is_awdit, _text(awdit.transactions)),
     Format("polysi-text", "the text format of PolySI, Plume and IsoVista", _is_polysi,
            _text(polysi_text.transactions), read_raw=_text(polysi_text.parse)),
@@ -203,6 +210,8 @@ def _detect(path: Path, content: bytes) -> Format:
     content = content.removeprefix(BOM_UTF8)
     if not content.strip() and not path.is_dir():
         refuse_all(f"`{path}` is empty", "was the history written?", UNREADABLE)
+    if events.has_events(content):  # a message may contain the keys of another format
+        return format_named("json-lines")
     heads = content[:_LOOKED_AT], content
     found = next((form for head in heads for form in FORMATS if form.seems(path, head)), None)
     if found is None:
@@ -232,7 +241,7 @@ def has_transactions(record: Record) -> bool:
             return True
         case Calls(_, calls):
             return elle.are_transactions(calls)
-        case Operations():
+        case Operations() | Events():
             return False
         case _:
             assert_never(record)
@@ -242,6 +251,8 @@ def as_operations(
     path: Path, record: Record, *, keyed: bool = False, skip: Skip = discard
 ) -> Operations:
     """What is recorded as operations; `keyed`: values are pairs of a key and a value."""
+    if isinstance(record, Events):
+        _refuse_events(path, record, "operations")
     if isinstance(record, Transactions):
         help = "`dsmc history guarantees` lists the guarantees for transactions"
         refuse_all(f"`{path}` records transactions, not operations", help, UNFIT)
@@ -252,6 +263,11 @@ def as_operations(
     return record
 
 
+def _refuse_events(path: Path, record: Events, wanted: str) -> NoReturn:
+    message = f"`{path}` records the events of a {record.subject.value}, not {wanted}"
+    refuse_all(message, "read it with `read_events`", UNFIT)
+
+
 def _refuse_empty(path: Path, what: str) -> NoReturn:
     """Events may be those of a nemesis alone; other formats have nothing but what clients did."""
     help = "if it is in another format, specify that with --format"
@@ -260,6 +276,8 @@ def _refuse_empty(path: Path, what: str) -> NoReturn:
 
 def as_transactions(path: Path, record: Record) -> Transactions:
     """What is recorded as transactions."""
+    if isinstance(record, Events):
+        _refuse_events(path, record, "transactions")
     if isinstance(record, Operations):
         help = "`dsmc history guarantees` lists the guarantees for operations"
         refuse_all(f"`{path}` records operations, not transactions", help, UNFIT)
@@ -273,6 +291,12 @@ def as_transactions(path: Path, record: Record) -> Transactions:
 def read_operations(path: Path, name: str | None = None, *, keyed: bool = False) -> Operations:
     """The operations that a file records. Raises `Mistakes`."""
     return as_operations(path, read_record(path, name), keyed=keyed)
+
+
+def read_events(path: Path) -> Events:
+    """Return the events of the sagas, commits or broadcasts that a file records. Raises `Mistakes`."""
+    path, content = _open(path)
+    return events.read(decode(path, content))
 
 
 def read_transactions(path: Path, name: str | None = None) -> Transactions:

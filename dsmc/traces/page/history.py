@@ -32,7 +32,7 @@ def build_section(name: str, rows: Sequence[Sequence[Cell]], notes: Sequence[str
     )
 
 
-def build_row(finding: Finding, describe: Callable[[], Happenings]) -> tuple[Cell, Cell]:
+def build_row(finding: Finding, describe: Callable[[], Happenings] | None) -> tuple[Cell, Cell]:
     """Return a verdict. A violation links to its view, unless it follows from another one."""
     verdict, note, view = finding.verdict, "", None
     if finding.by:
@@ -41,7 +41,7 @@ def build_row(finding: Finding, describe: Callable[[], Happenings]) -> tuple[Cel
         note = f" ({verdict.why})"
     elif isinstance(verdict, Violated):
         note = f": {gloss_anomaly(verdict)}"
-        view = _view_history(finding.guarantee, describe(), verdict)
+        view = describe and _view_history(finding.guarantee, describe(), verdict)
     return Cell(finding.guarantee), Cell(word(verdict) + note, word(verdict), view)
 
 

@@ -1,4 +1,4 @@
-"""What is drawn of a recorded history: its operations, or its transactions."""
+"""What is drawn of a recorded history: its operations, its transactions or its events."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from dsmc.base.frozen import Frozen
 from dsmc.histories import words
+from dsmc.histories.events.findings import Anomaly, describe_event
 from dsmc.histories.model import Operation, Operations, Status, Transaction, Transactions, Value
 
 _MOST = 4  # so many accesses of a transaction are written beside its bar
@@ -22,6 +23,8 @@ class Happening(Frozen):
     returned: int | None
     failed: bool
     accesses: tuple[str, ...] = ()
+    #: An event has no duration, so it gets a dot and no bar.
+    is_instant: bool = False
 
 
 class Happenings(Frozen):
@@ -48,6 +51,19 @@ def _operation(one: Operation) -> Happening:
     return Happening(
         one.id, one.session, short, (object, said), one.invoked, one.returned, failed
     )  # fmt: skip
+
+
+def of_events(anomaly: Anomaly) -> Happenings:
+    """Return the events of an anomaly's example, followed by the one that is missing, if any."""
+    labels = [(event.node, describe_event(event)) for event in anomaly.events]
+    breach = anomaly.example.explanation.breach
+    if breach and breach.absent and len(labels) + 1 in breach.cited:
+        labels.append(breach.absent)
+    events = (
+        Happening(number, node, text, (text,), number, number, failed=False, is_instant=True)
+        for number, (node, text) in enumerate(labels, start=1)
+    )
+    return Happenings("event", ("event",), tuple(events), timed=False)
 
 
 def of_transactions(history: Transactions) -> Happenings:

@@ -103,6 +103,18 @@ def _fit(text: str) -> list[str]:
     return textwrap.wrap(show_controls(text), _WIDE, initial_indent="  ", subsequent_indent="    ")
 
 
+def wrap(text: str, indent: str = "") -> str:
+    """Return a paragraph as lines that fit the report. Names with hyphens stay whole."""
+    lines = textwrap.wrap(
+        show_controls(text),
+        _WIDE,
+        initial_indent=indent,
+        subsequent_indent=f"{indent}  ",
+        break_on_hyphens=False,
+    )
+    return "".join(f"{line}\n" for line in lines)
+
+
 def summary(findings: Collection[Finding], weaker: Weaker) -> str:
     """Of all guarantees the strongest that hold, those that are not decided, then what breaks the next."""
     holding = ", ".join(strongest(findings, weaker)) or "none"

@@ -72,7 +72,7 @@ def timeline(happened: Iterable[Happening], violated: Violated) -> Timeline:
             one.id,
             xs[sessions.index(one.session)],
             rows[n, False],
-            rows.get((n, True), bottom),
+            rows[n, False] if one.is_instant else rows.get((n, True), bottom),
             one.returned is None,
             f"{one.short}  [{places[one.id]}]" if one.id in places else one.short,
             _kind(one, violated),
@@ -87,7 +87,9 @@ def timeline(happened: Iterable[Happening], violated: Violated) -> Timeline:
 def _rows(shown: Sequence[Happening]) -> dict[tuple[int, bool], float]:
     """The y of each event, by the index of its operation and whether it is the response."""
     events = [(one.invoked, False, n) for n, one in enumerate(shown)]
-    events += [(one.returned, True, n) for n, one in enumerate(shown) if one.returned is not None]
+    for n, one in enumerate(shown):
+        if one.returned is not None and not one.is_instant:
+            events.append((one.returned, True, n))
     return {(n, ends): TOP + 14 + ROW * row for row, (_, ends, n) in enumerate(sorted(events))}
 
 

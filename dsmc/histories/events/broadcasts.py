@@ -1,0 +1,204 @@
+"""Judges a recorded broadcast, of which only the order within each node is known.
+
+The nodes' lines are merged so that each message is sent before it is delivered. All such orders get the
+same verdict. If there is none, some delivery precedes its send in every order.
+
+The observer's state holds every message, so it cannot follow a long recording. But a violation needs
+only a few messages, and remains one if the others are left out. The observer therefore gets extracts:
+
+* For integrity and reliability, each message alone. Messages that fare alike are judged once.
+* For an order, the messages that `disorder.py` picks.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Collection, Hashable, Iterable, Sequence
+from typing import NamedTuple
+
+from dsmc.base.limits import poll, polled
+from dsmc.histories.declarations import Family
+from dsmc.histories.events.disorder import find_disorder
+from dsmc.histories.events.guarantees import Guarantee
+from dsmc.histories.events.model import FAILURES, Assumptions, Event, Events, Outcome, replay
+from dsmc.histories.model import Value
+from dsmc.histories.observing.delivery import Broadcast
+
+_NO_MEMBERS = "no node delivers a message, so the members are unknown; name them with --nodes"
+
+
+class Group(NamedTuple):
+    """The events of one group, prepared for all guarantees."""
+
+    members: Sequence[Value]
+    #: The sends and deliveries, merged.
+    order: Sequence[Event]
+    failures: Sequence[Event]
+    #: For each way in which a message can fare, the events of the first that does.
+    samples: dict[Hashable, Sequence[Event]]
+
+
+class Groups:
+    """Prepares each group of a recording once."""
+
+    def __init__(self, recording: Events, assumptions: Assumptions) -> None:
+        self._recording = recording
+        self._declared = assumptions.nodes
+        self._prepared: dict[Value, Group] = {}
+        #: A number for each fate, so that many small groups need not each store its description.
+        self._fates: dict[Hashable, int] = {}
+
+    def prepare(self, id: Value) -> Group:
+        """Return the group with an id."""
+        if id not in self._prepared:
+            self._prepared[id] = self._build(self._recording.by_id[id])
+        return self._prepared[id]
+
+    def _build(self, events: Sequence[Event]) -> Group:
+        order = merge_nodes([event for event in events if event.method not in FAILURES])
+        receivers = (event.node for event in order if event.method == "deliver")
+        members = self._declared or list(dict.fromkeys(receivers))
+
+        nodes = dict.fromkeys([*members, *(event.node for event in order)])
+        for event in order:
+            if event.destinations:
+                nodes.update(dict.fromkeys(event.destinations))
+        failures = [event for event in events if event.method in FAILURES and event.node in nodes]
+        failures = sorted(failures + self._recording.collect_failures(nodes))
+
+        by_message: dict[Value, list[Event]] = {}
+        for event in polled(order):
+            by_message.setdefault(event.value, []).append(event)
+        numbers = {node: number for number, node in enumerate(nodes)}
+        setting = (len(members), *((numbers[event.node], event.method) for event in failures))
+        setting_number = self._number(setting)
+        samples: dict[Hashable, Sequence[Event]] = {}
+        for own in polled(by_message.values()):
+            samples.setdefault(self._number((setting_number, _describe_fate(own, numbers))), own)
+        return Group(members, order, failures, samples)
+
+    def _number(self, description: Hashable) -> int:
+        return self._fates.setdefault(description, len(self._fates))
+
+
+def _describe_fate(events: Sequence[Event], numbers: dict[Value, int]) -> Hashable:
+    """Return who sent and delivered a message, with the nodes numbered, and if the send came first."""
+    receivers = tuple(sorted(numbers[event.node] for event in events if event.method == "deliver"))
+    send = next((event for event in events if event.method == "send"), None)
+    if send is None:
+        return (receivers,)
+    destinations = send.destinations and frozenset(numbers[node] for node in send.destinations)
+    return receivers, numbers[send.node], destinations, send is events[0]
+
+
+def merge_nodes(events: Sequence[Event]) -> list[Event]:
+    """Return the events with each node's in their order, and sends before deliveries where possible."""
+    unsent = {event.value: event.node for event in events if event.method == "send"}
+    #: The events that each node holds back, and the nodes whose first such event awaits a message.
+    queues: dict[Value, deque[Event]] = {}
+    waiting: dict[Value, list[Value]] = {}
+    merged: list[Event] = []
+
+    def release(first: Value) -> None:
+        ready = [first]
+        while ready:
+            node = ready.pop()
+            queue = queues[node]
+            while queue:
+                poll()
+                message = queue[0].value
+                if queue[0].method == "send":
+                    del unsent[message]
+                    ready += waiting.pop(message, ())
+                elif message in unsent:
+                    waiting.setdefault(message, []).append(node)
+                    break
+                merged.append(queue.popleft())
+            else:
+                del queues[node]
+
+    for event in events:
+        if event.node in queues:
+            queues[event.node].append(event)
+        else:
+            queues[event.node] = deque([event])
+            release(event.node)
+
+    while queues:
+        # Each remaining node waits for another, so following them leads into a cycle.
+        node = next(iter(queues))
+        visited = set()
+        while node not in visited:
+            visited.add(node)
+            node = unsent[queues[node][0].value]
+        early = queues[node].popleft()
+        waiting[early.value].remove(node)
+        merged.append(early)
+        release(node)
+    return merged
+
+
+class BroadcastJudge:
+    """Checks one guarantee of broadcast. See `Judge`."""
+
+    def __init__(self, groups: Groups, guarantee: Guarantee) -> None:
+        self._groups = groups
+        self._declaration = guarantee.declaration
+        self._modifiers = guarantee.modifiers
+        self._fates: dict[Hashable, Outcome] = {}
+
+    def find_shape(self, id: Value) -> Hashable:
+        """See `Judge`."""
+        if self._declaration.family is Family.ORDER:
+            return id
+        return tuple(self._groups.prepare(id).samples)
+
+    def judge(self, id: Value) -> Outcome:
+        """See `Judge`."""
+        group = self._groups.prepare(id)
+        if self._declaration.family is Family.ORDER:
+            return self._judge_order(group)
+        return self._judge_messages(group)
+
+    def _judge_messages(self, group: Group) -> Outcome:
+        for fate, events in group.samples.items():
+            if fate not in self._fates:
+                self._fates[fate] = self._observe(group, events)
+
+        faulty = [fate for fate in group.samples if self._fates[fate].breach]
+        faulty += [fate for fate in group.samples if self._fates[fate].omission]
+        if faulty:
+            # The stored outcome may have the names of another group.
+            return self._observe(group, group.samples[faulty[0]])
+        if not group.members and any(event.destinations is None for event in group.order):
+            return Outcome(doubt_at_rest=_NO_MEMBERS)
+        return Outcome()
+
+    def _judge_order(self, group: Group) -> Outcome:
+        name = self._declaration.name
+        is_global = "global" in self._modifiers
+        parts = _split_by_key(group.order) if "per_key" in self._modifiers else [group.order]
+        for events in parts:
+            if messages := find_disorder(name, events, is_global=is_global):
+                extract = [event for event in polled(events) if event.value in messages]
+                outcome = self._observe(group, extract)
+                assert outcome.breach, "the observer accepts the messages that are out of order"
+                return outcome
+        return Outcome()
+
+    def _observe(self, group: Group, events: Sequence[Event]) -> Outcome:
+        is_global = "global" in self._modifiers
+        observer = Broadcast(self._declaration.name, group.members, is_global=is_global)
+        # A failure matters only at rest, so its place among the other events does not.
+        failures = group.failures if self._declaration.progress else ()
+        counts_restarts = "recovered" in self._modifiers
+        return replay(observer, [*events, *failures], counts_restarts=counts_restarts)
+
+
+def _split_by_key(events: Iterable[Event]) -> Collection[Sequence[Event]]:
+    by_key: dict[Value, list[Event]] = {}
+    for event in polled(events):
+        assert isinstance(event.value, tuple)
+        key, _ = event.value
+        by_key.setdefault(key, []).append(event)
+    return by_key.values()

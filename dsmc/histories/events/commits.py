@@ -1,0 +1,141 @@
+"""Judges a recorded atomic commit, of which only the order within each node is known.
+
+Agreement, finality and termination do not depend on the order. The other two clauses have a best one:
+
+* Validity (AC2) is easiest to satisfy if yes votes come first, then commits, and no votes last.
+* Non-triviality (AC3) is easiest to satisfy if a node that has a reason for an abort goes first.
+
+A transaction that needs both orders has a commit and an abort, and so violates AC1 or AC4 anyway.
+
+Unless the user names the voters, they are the nodes that vote in the transaction. A node that votes only
+in other transactions may be a silent voter or no voter here. If that matters, the verdict is unknown.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from itertools import islice
+
+from dsmc.histories.declarations.clauses import NON_TRIVIALITY
+from dsmc.histories.events.guarantees import Guarantee
+from dsmc.histories.events.model import Assumptions, Event, Events, Outcome, replay
+from dsmc.histories.model import Value
+from dsmc.histories.observing.commitment import AtomicCommit
+
+_UNKNOWN_VOTERS = (
+    "the verdict depends on whether a node that has not voted is a voter;"
+    " name the voters with --nodes"
+)
+_ABORT_ADVICE = "If a timeout may abort, check atomicity. If a node failed, record a `crash`."
+_BEFORE_COMMIT, _AFTER_COMMIT, _AFTER_VETO = range(3)
+
+
+class CommitJudge:
+    """Checks `atomicity`, `atomic_commit` or one of its clauses. See `Judge`."""
+
+    def __init__(self, recording: Events, guarantee: Guarantee, assumptions: Assumptions) -> None:
+        self._recording = recording
+        self._guarantee = guarantee
+        self._declared = list(assumptions.nodes)
+        self._all_voters = dict.fromkeys(self._declared or _list_voters(recording.iterate_all()))
+        self._failed_nodes = [
+            node for node, own in recording.failures.items() if any(map(_excuses_abort, own))
+        ]
+
+    def find_shape(self, id: Value) -> Hashable:
+        """See `Judge`."""
+        chains: dict[Value, list[Value]] = {}
+        for event in self._collect_events(id):
+            chains.setdefault(event.node, []).append((event.method, event.value))
+        present = {event.node for event in self._recording.by_id[id]}
+        return tuple(
+            (node in self._all_voters, node in present, *chain) for node, chain in chains.items()
+        )
+
+    def judge(self, id: Value) -> Outcome:
+        """See `Judge`."""
+        events = self._collect_events(id)
+        voters = self._declared or _list_voters(events)
+        outcome = self._judge_among(voters, events)
+        if self._declared:
+            return outcome
+
+        if outcome.breach and outcome.breach.name in NON_TRIVIALITY.anomalies:
+            # A voter that stays silent is the usual reason for an abort.
+            if not voters or len(voters) < len(self._all_voters):
+                return Outcome(doubt=_UNKNOWN_VOTERS)
+            return outcome._replace(advice=_ABORT_ADVICE)
+
+        present = {event.node for event in self._recording.by_id[id]}
+        possible = [node for node in self._all_voters if node in present or not voters]
+        if outcome.breach is None and len(possible) > len(voters):
+            wider = self._judge_among(possible, events)
+            if wider.breach:
+                return outcome._replace(doubt=_UNKNOWN_VOTERS)
+            if wider.omission and not outcome.omission:
+                return outcome._replace(doubt_at_rest=_UNKNOWN_VOTERS)
+        return outcome
+
+    def _collect_events(self, id: Value) -> Sequence[Event]:
+        """Return the events of a transaction, with the failures that can concern it."""
+        events = self._recording.by_id[id]
+        if not self._recording.failures:
+            return events
+        nodes = {event.node for event in events}.union(self._declared)
+        # Any other node's failure only excuses an abort, for which one is enough.
+        others = (node for node in self._failed_nodes if node not in nodes)
+        nodes.update(islice(others, 1))
+        return sorted([*events, *self._recording.collect_failures(nodes)])
+
+    def _judge_among(self, voters: Sequence[Value], events: Sequence[Event]) -> Outcome:
+        """Return the outcome in the best order. It has an omission if a voter has not decided."""
+        declaration = self._guarantee.declaration
+        # Every guarantee lists the blocked transactions, although only AC5 forbids them.
+        clauses = [*(declaration.parts or [declaration.variant]), "ac5"]
+        decisions = {event.value for event in events if event.method == "decide"}
+        if declaration.parts and len(decisions) > 1:
+            # The disagreement is certain, and a needless abort must not hide it.
+            clauses = [clause for clause in clauses if clause != NON_TRIVIALITY.name]
+        observer = AtomicCommit(voters, tuple(clauses))
+        counts_restarts = "recovered" in self._guarantee.modifiers
+        outcomes = [
+            replay(observer, order, counts_restarts=counts_restarts)
+            for order in _list_best_orders(events, set(voters))
+        ]
+        return next((outcome for outcome in outcomes if not outcome.breach), outcomes[0])
+
+
+def _list_voters(events: Iterable[Event]) -> list[Value]:
+    return list(dict.fromkeys(event.node for event in events if event.method == "vote"))
+
+
+def _list_best_orders(events: Sequence[Event], voters: Collection[Value]) -> Iterator[list[Event]]:
+    """Yield orders of which one satisfies the guarantee, if any allowed order does."""
+    yield _put_commits_between_votes(events, voters)
+
+    excusing = dict.fromkeys(event.node for event in events if _excuses_abort(event))
+    for node in islice(excusing, 2):  # the first may be the only voter, and abort too early
+        own = [event for event in events if event.node == node]
+        yield own + [event for event in events if event.node != node]
+
+
+def _excuses_abort(event: Event) -> bool:
+    return event.method in ("crash", "fault") or (event.method == "vote" and not event.value)
+
+
+def _put_commits_between_votes(events: Sequence[Event], voters: Collection[Value]) -> list[Event]:
+    """Delay each node from its first commit on, and delay it further once it takes back a yes vote."""
+    stages: list[list[Event]] = [[], [], []]
+    reached: dict[Value, int] = {}
+    in_favour = set()
+    for event in events:
+        stage = reached.get(event.node, _BEFORE_COMMIT)
+        if event.method == "decide" and event.value:
+            stage = max(stage, _AFTER_COMMIT)
+        elif event.method == "vote" and event.value:
+            in_favour.add(event.node)
+        elif event.method == "vote" and event.node in in_favour and event.node in voters:
+            stage = _AFTER_VETO
+        reached[event.node] = stage
+        stages[stage].append(event)
+    return [event for stage_events in stages for event in stage_events]

@@ -1,0 +1,199 @@
+"""Judges each saga, transaction or group of a recording on its own, and sums up the outcomes."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Sequence
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.base.limits import enforce, overtime
+from dsmc.histories.budget import LIMITS, Budget, describe_limit
+from dsmc.histories.declarations import Subject
+from dsmc.histories.events.broadcasts import BroadcastJudge, Groups
+from dsmc.histories.events.commits import CommitJudge
+from dsmc.histories.events.findings import Anomaly, EventFinding, explain, name_ids
+from dsmc.histories.events.guarantees import GUARANTEES, Guarantee, list_defaults
+from dsmc.histories.events.model import NOUNS, Assumptions, Events, Judge, Outcome
+from dsmc.histories.events.notes import list_notes, suggest_skew
+from dsmc.histories.events.sagas import SagaJudge
+from dsmc.histories.fitting import normalise
+from dsmc.histories.formats.events import make_name, reject_event
+from dsmc.histories.formats.mistakes import refuse_all
+from dsmc.histories.guarantees import ALL, is_of_events, named
+from dsmc.histories.model import Value
+from dsmc.histories.verdict import Holds, Undecided, Verdict
+
+
+class _Status(NamedTuple):
+    """What an outcome means for its id. Ids of the same shape share it."""
+
+    anomaly: str = ""
+    doubt: str = ""
+    is_unfinished: bool = False
+
+
+def make_assumptions(
+    *, steps: Sequence[object], nodes: Sequence[object], skew: float, complete: bool
+) -> Assumptions:
+    """Return assumptions whose steps and nodes are named as the reader names them."""
+    return Assumptions(
+        steps=tuple(dict.fromkeys(map(make_name, steps))),
+        nodes=tuple(dict.fromkeys(map(make_name, nodes))),
+        skew=skew,
+        complete=complete,
+    )
+
+
+class RecordedEvents:
+    """A recording with the user's assumptions about it. Raises `Mistakes` if they do not fit."""
+
+    def __init__(self, recording: Events, assumptions: Assumptions) -> None:
+        self.recording = recording
+        self._assumptions = assumptions
+        self._groups = Groups(recording, assumptions)
+        _check_assumptions(recording, assumptions)
+
+    def select(self, word: str) -> list[Guarantee]:
+        """Return the guarantees that a word asks for. Raises `Mistakes`."""
+        subject = self.recording.subject
+        if word == ALL:
+            return list_defaults(subject, is_complete=self._assumptions.complete)
+        guarantee = GUARANTEES[subject].get(normalise(word))
+        if guarantee is None:
+            if not is_of_events(word):
+                named(word)  # it rejects an unknown word
+            plain = [name for name, form in GUARANTEES[subject].items() if not form.modifiers]
+            message = f"`{word}` does not apply to the events of a {subject.value}"
+            refuse_all(message, f"choose from {', '.join(plain)}")
+        if "per_key" in guarantee.modifiers:
+            _check_keys(self.recording)
+        return [guarantee]
+
+    def judge(self, guarantee: Guarantee, seconds: float | None) -> EventFinding:
+        """Return the verdict on a guarantee. After a limit, the remaining ids are undecided."""
+        budget = Budget(seconds)
+        statuses: dict[Value, _Status] = {}
+        anomalies: dict[str, Anomaly] = {}
+        unjudged = _Status()
+        notes: list[str] = []
+        try:
+            with enforce(seconds):
+                notes = list_notes(self.recording, guarantee, self._assumptions)
+                judge = self._make_judge(guarantee, budget)
+                for id, status in self._classify(judge, guarantee, budget):
+                    if status.anomaly in anomalies:
+                        anomalies[status.anomaly].ids.append(id)
+                    elif status.anomaly:
+                        anomalies[status.anomaly] = explain(self.recording, id, judge.judge(id))
+                    statuses[id] = status
+        except LIMITS as error:
+            unjudged = _Status(doubt=describe_limit(error))
+
+        with overtime():
+            undecided: dict[str, list[Value]] = {}
+            for id in self.recording.by_id:
+                if doubt := statuses.get(id, unjudged).doubt:
+                    undecided.setdefault(doubt, []).append(id)
+            unfinished = [id for id, status in statuses.items() if status.is_unfinished]
+            violating = [id for id, status in statuses.items() if status.anomaly]
+            notes += suggest_skew(self.recording, guarantee, self._assumptions, violating, budget)
+            found = list(anomalies.values())
+            verdict = _conclude(found, undecided)
+            return EventFinding(
+                guarantee.name,
+                verdict,
+                anomalies=found,
+                violating=violating,
+                undecided=undecided,
+                unfinished=unfinished,
+                notes=notes,
+            )
+
+    def _make_judge(self, guarantee: Guarantee, budget: Budget) -> Judge:
+        match self.recording.subject:
+            case Subject.SAGA:
+                return SagaJudge(self.recording, guarantee, self._assumptions, budget)
+            case Subject.COMMIT:
+                return CommitJudge(self.recording, guarantee, self._assumptions)
+            case _:
+                return BroadcastJudge(self._groups, guarantee)
+
+    def _classify(
+        self, judge: Judge, guarantee: Guarantee, budget: Budget
+    ) -> Iterator[tuple[Value, _Status]]:
+        """Most ids repeat a few shapes, so the observers see only a small part of a long recording."""
+        known: dict[Hashable, _Status] = {}
+        for id in self.recording.by_id:
+            budget.spend()
+            shape = judge.find_shape(id)
+            if shape not in known:
+                known[shape] = self._interpret(judge.judge(id), guarantee)
+            yield id, known[shape]
+
+    def _interpret(self, outcome: Outcome, guarantee: Guarantee) -> _Status:
+        declaration = guarantee.declaration
+        judges_rest = self._assumptions.complete and bool(declaration.progress)
+        breach = outcome.breach or (outcome.omission if judges_rest else None)
+        if breach:
+            return _Status(anomaly=breach.heading or breach.name)
+        if judges_rest:
+            return _Status(doubt=outcome.doubt or outcome.doubt_at_rest)
+
+        is_unfinished = bool(outcome.omission or outcome.doubt_at_rest)
+        if is_unfinished and not declaration.safety:
+            doubt = "it requires something only at rest, which is judged only with --complete"
+            return _Status(doubt=doubt, is_unfinished=True)
+        return _Status(doubt=outcome.doubt, is_unfinished=is_unfinished)
+
+
+def _conclude(anomalies: Sequence[Anomaly], undecided: dict[str, list[Value]]) -> Verdict:
+    if anomalies:
+        failing = tuple((id, anomaly.name) for anomaly in anomalies for id in anomaly.ids)
+        example = anomalies[0].example
+        return replace(example, explanation=replace(example.explanation, failing=failing))
+    if undecided:
+        reasons = (f"for {name_ids(ids)}, {reason}" for reason, ids in undecided.items())
+        return Undecided("; ".join(reasons))
+    return Holds()
+
+
+def _check_assumptions(recording: Events, assumptions: Assumptions) -> None:
+    """Reject an option for another kind of history, and an event that contradicts an option."""
+    subject = recording.subject
+    if assumptions.steps and subject is not Subject.SAGA:
+        refuse_all(f"a {NOUNS[subject]} has no steps", "remove --steps")
+    if assumptions.nodes and subject is Subject.SAGA:
+        refuse_all("a saga has no voters or members", "remove --nodes")
+
+    declared: Sequence[Value] = assumptions.steps
+    if not declared:
+        return
+    help = f"the steps are {', '.join(map(str, declared))}; add it to --steps, or correct the line"
+    known = set(declared)
+    strays = (
+        (event, step)
+        for event in recording.iterate_all()
+        for step in _list_named_steps(event.value)
+        if step not in known
+    )
+    if stray := min(strays, default=None):
+        event, step = stray
+        reject_event(recording, event, f"the step `{step}` is not declared", help)
+
+
+def _list_named_steps(argument: Value) -> Sequence[Value]:
+    match argument:
+        case str():
+            return (argument,)
+        case (_, frozenset() as needed):
+            return sorted(needed)
+        case _:
+            return ()
+
+
+def _check_keys(recording: Events) -> None:
+    for event in recording.iterate_all():
+        is_pair = isinstance(event.value, tuple) and len(event.value) == 2
+        if event.method in ("send", "deliver") and not is_pair:
+            help = 'for `per_key`, write "arg": [key, value]'
+            reject_event(recording, event, "this message has no key", help)

@@ -1,0 +1,259 @@
+"""`dsmc history check` on the events of sagas, commits and broadcasts: reports, limits and bad input."""
+
+import json
+import math
+
+import pytest
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.histories.events import sagas
+from dsmc.histories.formats.reading import read_events
+from dsmc.histories.judging import decide
+from dsmc.histories.verdict import Undecided
+from tests.support.common import ROOT
+from tests.support.recordings import format_rows, judge_rows, make_row, read_rows
+
+SHIPPED = ROOT / "specs/recordings/order_saga/events.jsonl"
+EARLY_END = [
+    make_row("api", "begin", time=10),
+    make_row("stock", "step", "reserve", 10.1),
+    make_row("stock", "compensate", "reserve", 10.52),
+    make_row("api", "end", False, 10.5),
+]
+UNFINISHED = EARLY_END[:2]
+LOST = [
+    make_row("a", "send", 1),
+    make_row("a", "send", 2),
+    make_row("b", "deliver", 1),
+]
+VOTE = make_row("a", "vote", True)
+
+
+@pytest.fixture
+def check(run_dsmc, tmp_path):
+    def run(rows, *options):
+        path = tmp_path / "events.jsonl"
+        path.write_text(rows if isinstance(rows, str) else format_rows(rows), encoding="utf-8")
+        return run_dsmc("history", "check", path, *options)
+
+    return run
+
+
+def flatten(text):
+    return " ".join(text.split())
+
+
+def with_times(rows, *times):
+    return [row | {"time": time} for row, time in zip(rows, times, strict=True)]
+
+
+def test_the_report_counts_the_anomalies_and_explains_the_first_of_each(check, tmp_path):
+    twice = [make_row("pay", "step", "charge", time, id) for id in (7, "b") for time in (1, 2)]
+    rows = [*twice, *EARLY_END, make_row("api", "end", False, 1, "fine")]
+    options = ("-g", "all_or_compensated")
+    result = check(rows, *options, "--out", tmp_path / "out")
+    assert result.exit_code == 1
+    assert "in 3 of 4 sagas: 2 duplicate step, 1 missing compensation" in result.stdout
+    assert "line 2 pay: step(charge) at +1 s ← the violation Likewise: b." in flatten(result.stdout)
+    assert "without --steps" in result.stdout
+
+    (found,) = json.loads(check(rows, *options, "--json").stdout)[0]["guarantees"]
+    assert found["violating"] == [7, "b", "x"]
+    assert [anomaly["ids"] for anomaly in found["anomalies"]] == [[7, "b"], ["x"]]
+    pictures = [path.read_text() for path in (tmp_path / "out").glob("*.svg")]
+    assert sorted("compensate(reserve)" in picture for picture in pictures) == [False, True]
+
+
+def test_the_shipped_recording():
+    recording = read_events(SHIPPED)
+    verdict = decide(recording, "all_or_compensated", steps=["reserve", "charge", "ship"])
+    assert verdict.explanation.failing == (("order-3", "late step"),)
+
+
+def test_only_a_skew_that_would_help_is_mentioned(check):
+    assert "--skew 100ms" in check(EARLY_END).stdout
+    assert check(EARLY_END, "--skew", "20ms").exit_code == 0
+    assert check(EARLY_END, "--skew", "19ms").exit_code == 1
+    assert "--skew" not in check(with_times(EARLY_END, 1, 2, 60, 3)).stdout
+
+
+@pytest.mark.parametrize(
+    ("times", "verdict"),
+    [
+        ((1, 2, 3, 3), "holds"),
+        ((None,) * 4, "unknown"),
+        ((1, 2, None, 4), "unknown"),
+        ((None, 2, 3, 4), "holds"),
+        ((1, 3, 2, 4), "holds"),  # the lines of one node count, although its clock goes back
+        ((1, 5, 2, 4), "unknown"),
+        ([1_800_000_000 * 10**9 + nanoseconds for nanoseconds in (0, 1, 3, 2)], "violated"),
+        ((1_800_000_000, 1_800_000_000_100, "2027-01-15T09:00:00.2+01:00", 1.8e9 + 0.3), "holds"),
+        ((1_800_000_000, 1_800_000_000_100, "2027-01-15 08:00:00,400", 1.8e9 + 0.3), "violated"),
+    ],
+)
+def test_times(times, verdict):
+    assert judge_rows(with_times(EARLY_END, *times), "all_or_compensated") == verdict
+
+
+def test_an_unknown_order_is_explained(check):
+    result = check(EARLY_END, "--skew", "any")
+    assert result.exit_code == 3
+    assert "unknown for x: the verdict depends on the order" in result.stdout
+
+
+def test_what_is_required_at_rest_needs_a_complete_recording(check):
+    assert "unfinished sagas: x" in check(UNFINISHED).stdout
+    assert check(UNFINISHED).exit_code == 0
+    assert check(UNFINISHED, "--complete").exit_code == 1
+
+    assert "unfinished groups: x" in check(LOST).stdout
+    assert check(LOST).exit_code == 0
+    assert judge_rows(LOST, "reliable") == "unknown"
+    assert judge_rows(LOST, "reliable", complete=True) == "violated"
+    assert "unfinished transactions: x" in check([VOTE], "-g", "atomicity").stdout
+
+
+def test_a_stated_success_may_skip_a_step_as_in_a_spec(check):
+    def end(argument):
+        return check([*UNFINISHED, make_row("api", "end", argument, 11)], "--steps", "reserve,ship")
+
+    assert end(True).exit_code == 0
+    assert "some are skipped in x" in flatten(end(True).stdout)
+    assert "Incomplete saga" in end(None).stdout
+    assert "False success" in end([True, ["ship"]]).stdout
+
+
+def test_the_voters_are_inferred_for_each_transaction():
+    def commit(id, voters, deciders, outcome=True):
+        votes = [make_row(node, "vote", True, id=id) for node in voters]
+        return votes + [make_row(node, "decide", outcome, id=id) for node in deciders]
+
+    sharded = commit("t1", "ab", "cab") + commit("t2", "a", "ca")
+    assert judge_rows(sharded, "atomic_commit") == "holds"
+    assert judge_rows(sharded, "atomic_commit_ac5", complete=True) == "holds"
+    assert judge_rows(sharded, "atomicity", nodes=["a", "b"]) == "violated"
+    # Here b may be a voter that commits without a vote, or this transaction's coordinator.
+    assert judge_rows(sharded + commit("t3", "a", "ab"), "atomicity") == "unknown"
+    assert judge_rows(sharded + commit("t3", "a", "a", False), "atomic_commit") == "unknown"
+    assert judge_rows(sharded + commit("t3", "ab", "a", False), "atomic_commit") == "violated"
+
+
+def test_a_crash_concerns_its_own_id_or_else_all():
+    def judge(crash, guarantee="reliable", later=()):
+        other = [make_row("a", "send", 1, id="y"), make_row("b", "deliver", 1, id="y")]
+        return judge_rows([*other, *LOST, crash, *later], guarantee, complete=True)
+
+    assert judge(make_row("b", "crash")) == "holds"
+    assert judge(make_row("b", "crash", id=None)) == "holds"
+    assert judge(make_row("b", "crash", id="y")) == "violated"
+    # A node that goes on has restarted, even if no line says so.
+    later = [make_row("b", "send", 9, id="y"), make_row("b", "deliver", 9, id="y")]
+    assert judge(make_row("b", "crash"), "reliable_recovered") == "holds"
+    assert judge(make_row("b", "crash"), "reliable_recovered", later) == "violated"
+
+
+def test_a_group_without_deliveries_has_no_known_members():
+    assert judge_rows(LOST[:2], "reliable", complete=True) == "unknown"
+    assert judge_rows(LOST[:2], "reliable", complete=True, nodes=["b"]) == "violated"
+
+
+def test_only_a_global_order_forbids_a_cycle_through_three_nodes():
+    logs = {"p": "ab", "q": "bc", "r": "ca"}
+    rows = [make_row(node, "deliver", message) for node, log in logs.items() for message in log]
+    assert judge_rows(rows, "total_order") == "holds"
+    assert judge_rows(rows, "total_order_global") == "violated"
+
+
+def test_a_cause_counts_even_through_a_message_to_other_nodes():
+    rows = [
+        make_row("a", "send", 1, to="c"),
+        make_row("a", "send", 2, to="b"),
+        make_row("b", "deliver", 2),
+        make_row("b", "send", 3, to="c"),
+        make_row("c", "deliver", 3),
+    ]
+    assert judge_rows(rows, "causal_order") == "violated"
+
+
+def test_a_limit_names_the_ids(monkeypatch):
+    recording = read_rows(EARLY_END)
+    assert decide(recording, "exactly_once", 1e-9) == Undecided(
+        "for x, the limit of 1e-09 seconds was reached"
+    )
+
+    monkeypatch.setattr(sagas, "MAX_STATES", 20)
+    parallel = [make_row(step, "step", step, 1) for step in "abcdef"]
+    verdict = decide(read_rows(parallel), "all_or_compensated", skew=math.inf)
+    assert verdict.why.startswith("for x, the limit of 20 states")
+    assert (
+        judge_rows([*parallel, make_row("g", "step", "a", 1)], "all_or_compensated") == "violated"
+    )
+
+
+@pytest.mark.parametrize(
+    ("rows", "options", "code", "line", "words"),
+    [
+        ([*UNFINISHED, make_row("a", "stpe", "x")], (), "D713", 3, "did you mean `step`"),
+        ([make_row("a", "stpe", "x"), *UNFINISHED], (), "D713", 1, "unknown event `stpe`"),
+        ([*UNFINISHED, VOTE], (), "D713", 3, "a file of its own"),
+        (UNFINISHED, ("--steps", "charge"), "D713", 2, "`reserve` is not declared"),
+        (format_rows(EARLY_END)[:-9], (), "D712", 4, "truncated"),
+        (format_rows(UNFINISHED)[:-2] + "\n" + format_rows(UNFINISHED), (), "D712", 2, "truncated"),
+        ([VOTE, make_row("a", "decide", "no")], (), "D713", 2, "true or false"),
+        ([VOTE, make_row("a", "decide")], (), "D712", 2, 'no "arg"'),
+        ([VOTE, VOTE | {"status": "info"}], (), "D712", 2, "only if it has happened"),
+        ([VOTE, make_row("a", "vote", True, id=None)], (), "D712", 2, 'no "object"'),
+        ([VOTE, make_row("a", "read", invoked=1)], (), "D712", 2, "separate files"),
+        ([VOTE, make_row(None, "vote", True)], (), "D712", 2, 'no "session"'),
+        (format_rows([VOTE]) + '{"f": 1, "f": 2}', (), "D712", 2, "f"),
+        ([*LOST, make_row("c", "send", 1)], (), "D713", 4, "sent twice"),
+        (LOST, ("-g", "fifo_order_per_key"), "D713", 1, "no key"),
+        (with_times(UNFINISHED, 1, "soon"), (), "D775", 2, "cannot read the timestamp"),
+        (with_times(UNFINISHED, 1, math.nan), (), "D775", 2, "cannot read the timestamp"),
+        (with_times(UNFINISHED, 10**11 - 1, 10**11), (), "D775", 2, "cannot be compared"),
+    ],
+)
+def test_a_bad_line_is_named(check, rows, options, code, line, words):
+    result = check(rows, *options)
+    assert result.exit_code == 2
+    assert code in result.stderr
+    assert f"events.jsonl:{line}:" in result.stderr
+    assert words in flatten(result.stderr)
+
+
+@pytest.mark.parametrize(
+    ("rows", "options", "words"),
+    [
+        ([VOTE], ("--steps", "a"), "remove --steps"),
+        ([VOTE], ("--object", "saga"), "remove --object"),
+        ([VOTE], ("-g", "linearizable"), "choose from atomicity"),
+        ([VOTE], ("-g", "fifo_order"), "choose from atomicity"),
+        ([VOTE], ("-g", "atomicty"), "did you mean `atomicity`"),
+        (UNFINISHED, ("--nodes", "a"), "remove --nodes"),
+        ([make_row("a", "read", invoked=1)], ("--complete",), "remove --complete"),
+        ([make_row("a", "read", invoked=1)], ("-g", "atomicity"), "applies to the events"),
+    ],
+)
+def test_an_option_for_another_kind_of_history_is_rejected(check, rows, options, words):
+    result = check(rows, *options)
+    assert result.exit_code == 2
+    assert words in result.stderr
+
+
+def test_decide_rejects_all():
+    with pytest.raises(Mistakes):
+        decide(read_rows(LOST), "all")
+
+
+def test_other_spellings_of_a_file(check):
+    rows = [
+        make_row("a", "send", {"type": "x"}, id=1),
+        make_row(2, "deliver", {"type": "x"}, id="1"),
+    ]
+    for text in (
+        json.dumps(rows, indent=1),
+        "\ufeff" + format_rows(rows).replace("\n", "\r\n\r\n"),
+    ):
+        result = check(text, "--complete", "--object", "broadcast")
+        assert result.exit_code == 0
+        assert "2 events of 1 group at 2 nodes" in result.stdout
