@@ -199,7 +199,7 @@ CORRECTED = {
     "0.13.0: `time_format` drops the zone": Fault(
         "analyses/conformance/test_time_formats.py"
         "::test_a_format_gives_the_same_instant_as_the_shape[UTC]",
-        Edit("analyses.conformance.reading.times", "leap_seconds - offset", "leap_seconds"),
+        Edit("base.timestamps", "leap_seconds - offset", "leap_seconds"),
     ),
     "0.13.0: the exit code of a library is a verdict": Fault(
         "cli/test_supervisor.py::test_only_an_announced_exit_code_counts",
