@@ -146,6 +146,16 @@ def test_a_blocked_call_does_not_wait_for_an_unrelated_run(checked, lock):
     assert (report.result("fails_first").word == "reachable") == is_blocked
 
 
+def test_a_budget_needs_no_caller(checked):
+    text = """import "std/rpc.dsm"
+    use rpc: RemoteCall<Client, Server, bool, bool> { const SLOW_TIMEOUTS = 0 }
+    role Client { }
+    role Server { on rpc.serve(_, _) { return true } }
+    invariant is_idle { Client.rpc.calls == 0 }
+    """
+    assert checked(text).result("is_idle").word == "holds"
+
+
 def test_the_condition_of_a_row_prints_at_a_readable_size():
     (job,) = load(locate("row_mutex"))
     assert len(print_system(compile_job(job))) < 1_000_000

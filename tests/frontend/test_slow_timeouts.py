@@ -56,6 +56,7 @@ WAITS = {
     "poll": "await true; while not is_open { skip }",
     "require in a thread": "await true; atomic { require is_open }",
     "require in one step": "require is_open",
+    "pick": "pick n in 0..1 where is_open",
     "synchronous": "send Hello to Backup",
 }
 #: The server cannot start, or go on, until the backup has done something.
@@ -177,6 +178,7 @@ def test_any_fault_may_hold_up_a_wait(checked, fault):
         (REPLICATE, None),
         (REPLICATE, "crash Backup at most 1 when Client.failed"),
         ("await true; if is_open { is_open := false }", "crash Backup at most 1"),
+        ("while is_open { is_open := false }", "crash Backup at most 1"),
     ],
 )
 def test_a_timeout_is_free_only_after_a_fault_and_during_a_wait(checked, serve, faults):
@@ -201,7 +203,7 @@ def test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled(checked, 
         pytest.param(write_blocked("one lock twice"), id="one lock twice"),
         *(
             pytest.param(WAITING.format(serve=WAITS[wait]), id=wait)
-            for wait in ("receive", "await", "lock", "poll", "require in one step")
+            for wait in ("receive", "await", "lock", "poll", "require in one step", "pick")
         ),
     ],
 )

@@ -5,6 +5,7 @@ from random import Random
 import pytest
 
 from dsmc.ir.faults import FAULTS
+from tests.support.generator.shapes import call_waits
 from tests.support.generator.shapes.remote import write_call_loops, write_timed_calls
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
@@ -65,6 +66,24 @@ def test_a_timed_call_means_its_expansion(fault):
 @pytest.mark.parametrize("fault", FAULTS)
 def test_the_interpreter_agrees(fault):
     with open_text(write_spec(fault, 0)) as sample:
+        outcome = compare(sample, 10_000)
+    assert outcome.agrees, str(outcome)
+
+
+@pytest.mark.parametrize(
+    ("write", "seed"),
+    [(call_waits.write_locking_servers, 43), (call_waits.write_altered_numbers, 7)],
+)
+def test_no_call_stays_pending_after_a_fault(write, seed):
+    trial = run_trial(Spec("waits", write(Random(seed))), [LAWS["pending-calls"]])
+    assert [outcome.agrees for outcome in trial.outcomes["pending-calls"]] == [True, True]
+
+
+@pytest.mark.parametrize(
+    ("write", "seed"), [(call_waits.write_calling_peers, 15), (call_waits.write_nested_calls, 49)]
+)
+def test_the_interpreter_follows_nested_calls(write, seed):
+    with open_text(write(Random(seed))) as sample:
         outcome = compare(sample, 10_000)
     assert outcome.agrees, str(outcome)
 

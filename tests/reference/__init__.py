@@ -18,7 +18,7 @@ It raises `Unsupported` for:
 * an integer parameter of a generic function that is used as a value, or a type parameter that is
   enumerated and is not the key type of a map argument;
 * enumerating a type with more than 100,000 values;
-* a quorum inside `atomic`, a callback with a guard, and synchronous sends nested more than 12 deep;
+* a quorum inside `atomic`, and synchronous sends nested more than 12 deep;
 * `partition servers`, unless the spec has one role, two nodes, or evident servers and clients;
 * the causal models and session guarantees of queues, sets and locks.
 

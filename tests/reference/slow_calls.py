@@ -5,11 +5,11 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from tests.reference import calls, declarations, faults, processes, roles, scopes, statements
-from tests.reference.dispatch import walk
+from tests.reference.dispatch import Unsupported, walk
 from tests.reference.state import WORK
 from tests.reference.values import RwLock
 
-_WAITS = ast.Receive | ast.AwaitStatement | ast.Require | ast.Pick | ast.Sleep
+_WAITS = ast.Receive | ast.AwaitStatement | ast.Require | ast.Sleep
 _SENDS = ast.Send | ast.Broadcast | ast.Reply
 _STOPPING = ("crash", "restart", "outage", "byzantine", "cascade")
 #: The constants of the standard components that are fault budgets (components.md).
@@ -156,7 +156,7 @@ class Waits:
         waits = [part for part in own_parts if self._may_wait(part)]
         polls = any(isinstance(part, ast.WhileStatement | ast.Loop) for part in own_parts)
         if not handler.threads:
-            return not (waits or polls)
+            return not waits
 
         busy = [worker for worker in _list_workers(call) if self._get(worker)]
         if polls:
@@ -170,7 +170,16 @@ class Waits:
     def _may_wait(self, part):
         """Can a statement wait for anything but a lock?"""
         has_synchronous = any(form.network == "synchronous" for form in self._spec.messages)
+        if isinstance(part, ast.Pick):
+            return part.where is not None or not self._is_constant(part.domain)
         return isinstance(part, _WAITS) or (isinstance(part, _SENDS) and has_synchronous)
+
+    def _is_constant(self, expression):
+        try:
+            self._spec.scope.compute(expression)
+        except Unsupported:
+            return False
+        return True
 
     def _has_private_locks(self, handler, role):
         locks, rows = _list_locks(handler), _list_components(handler)

@@ -21,6 +21,7 @@ from itertools import filterfalse
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.optional import limits_slow_timeouts
 from dsmc.frontend.prelude.components import REMOTE_CALL
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
@@ -45,6 +46,8 @@ def note_serve_waits(program: Program) -> Program:
 
     This includes the instances without a budget of timeouts, since a `serve` with one may call them.
     """
+    if not limits_slow_timeouts(program):
+        return program
     analysis = _WaitAnalysis(program)
 
     def note(instance: CallInstance) -> CallInstance:
@@ -60,6 +63,10 @@ class _Wait(NamedTuple):
     statement: s.Statement
     #: The instance of a standard component, if the statement belongs to one of its operations.
     component: str | None
+
+    @property
+    def is_loop(self) -> bool:
+        return isinstance(self.statement, s.While | s.Loop)
 
     @property
     def is_for_lock(self) -> bool:
@@ -78,8 +85,9 @@ class _WaitAnalysis:
         """Yield how each handler of a kind of request may wait."""
         for code in self._program.codes:
             for handler in code.handlers:
-                # A handler of one step leaves the request in flight while it is blocked.
-                if handler.pattern.kind == kind and self._list_waits(handler.body):
+                # A handler of one step leaves the request in flight while it is blocked. It cannot poll.
+                waits = self._list_waits(handler.body) if handler.pattern.kind == kind else []
+                if not all(wait.is_loop for wait in waits):
                     yield ServeWaits.AT_ANY_TIME
             for process in code.processes:
                 if _handles(process, kind):
@@ -89,8 +97,8 @@ class _WaitAnalysis:
         waits = self._list_waits(process.body)
         if not waits:
             return ServeWaits.NEVER
-        others = [wait.statement for wait in waits if not wait.is_for_lock]
-        if any(isinstance(statement, s.While | s.Loop) for statement in others):
+        others = [wait for wait in waits if not wait.is_for_lock]
+        if any(wait.is_loop for wait in others):
             return ServeWaits.AT_ANY_TIME  # it may poll, without ever being blocked
         if others or not self._are_locks_private(code, process):
             return ServeWaits.WHEN_BLOCKED

@@ -55,6 +55,8 @@ _WorkerTest: TypeAlias = Callable[[HandledMessage, Keys], x.Expr]
 def limit_slow_timeouts(program: Program) -> Program:
     """Let each timeout of a call that is only slow spend the budget of its instance."""
     instances = {i.request: i for i in program.call_instances if i.slow_timeouts is not None}
+    if not instances:
+        return program
     counters = {kind: _declare_counter(instance) for kind, instance in instances.items()}
     tests = _SlownessTests(program)
 

@@ -13,7 +13,7 @@ from tests.support.laws.stuck_methods import WAYS, prove
 from tests.support.laws.subject import get_verdict, identify
 from tests.support.meaning.outcome import describe_rejection
 
-_OF_NODES = ("crash", "restart", "outage", "pause", "slow")
+_OF_NODES = ("crash", "restart", "outage", "pause", "slow", "byzantine")
 _OMISSIONS = ("omit send", "omit receive")
 
 

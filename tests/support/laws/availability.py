@@ -117,11 +117,8 @@ def _classify(subject, text):
 
 def keep_availability(subject, rng):
     """A rewrite keeps the verdict of each `available`, and the class."""
-    kinds = {
-        one.type.span.text.partition("<")[0] for one in find_nodes(subject.syntax, ast.History)
-    }
     names = [name for name in subject.verdicts if name.startswith("available")]
-    if not names or kinds.isdisjoint(("transactions", "replicas")):
+    if not names:
         return
     subject = subject.unbounded
     expected = {name: subject.verdicts[name] for name in names}

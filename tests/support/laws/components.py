@@ -23,8 +23,9 @@ def list_instances(subject):
     A joined table has the budget of its leader, and `call_and_wait` rejects cancellations.
     """
     own = {item.name.text for item in subject.syntax.items if isinstance(item, ast.Component)}
-    kinds = BUDGETS.keys() - own - ({"RemoteCall"} if "call_and_wait" in subject.text else set())
+    kinds = BUDGETS.keys() - own
     uses = [node for node in inside(subject.syntax) if isinstance(node, ast.Use)]
+    uses = [use for use in uses if f"{use.name.text}.call_and_wait" not in subject.text]
     return [use for use in uses if use.component.text in kinds and not use.leader]
 
 
