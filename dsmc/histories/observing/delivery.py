@@ -33,9 +33,10 @@ class NodeLog(NamedTuple):
     sent: tuple[Value, ...] = ()
     delivered: tuple[Value, ...] = ()
     has_crashed: bool = False
-    #: What a worker has delivered for its pool, and what a node has acted on before its delivery was
-    #: committed. Tracked only for causal order.
+    #: What a worker has delivered for its pool. Tracked only for causal order.
     handled: frozenset[Value] = frozenset()
+    #: What it has acted on while the delivery waited for a commit. Tracked only for causal order.
+    acted_on: frozenset[Value] = frozenset()
 
     @property
     def name(self) -> str:
@@ -137,15 +138,16 @@ class Broadcast:
             return VIOLATED
 
         if log.node in self._pools:
-            state = self._record_cause(state, log, event.value)
+            if self._guarantee == "causal_order":
+                state = state.update(log._replace(handled=log.handled | {event.value}))
             log = state.find_log(self._pools[log.node])
         return state.update(log._replace(delivered=(*log.delivered, event.value)))
 
     def _record_cause(self, traffic: Traffic, log: NodeLog, message: Value) -> Traffic:
-        """Make a message a cause of a node's later ones, although it is not among the node's deliveries."""
+        """Make a message a cause of a node's later ones, although its delivery is not yet committed."""
         if self._guarantee != "causal_order":
             return traffic
-        return traffic.update(log._replace(handled=log.handled | {message}))
+        return traffic.update(log._replace(acted_on=log.acted_on | {message}))
 
     def _get_receiver(self, node: Value) -> Value:
         return self._pools.get(node, node)
@@ -165,7 +167,8 @@ class Broadcast:
             raise MisuseError(
                 f"{words.value(message)} is sent twice: each message needs a distinct value"
             )
-        causes = (*log.sent, *log.delivered) if self._guarantee == "causal_order" else ()
+        is_causal = self._guarantee == "causal_order"
+        causes = (*log.sent, *log.delivered, *log.acted_on) if is_causal else ()
         destinations = event.destinations
         if destinations is not None:
             destinations = frozenset(map(self._get_receiver, destinations))
@@ -325,12 +328,17 @@ def _report_overtaking(
     cited: list[Value] = [(None, "send", chain[0])]
     for cause, effect in pairwise(chain):
         sender = traffic.find_sender(effect)
-        verb = "sent" if cause in sender.sent else "delivered"
+        if cause in sender.sent:
+            verb = "sent"
+        elif cause in sender.acted_on:
+            verb = "acted on"
+            cited.append((sender.node, "handle", cause))
+        else:
+            verb = "delivered"
+            cited += sender.cite_deliveries(cause)
         links.append(
             f"{sender.name} had {verb} {words.value(cause)} before it sent {words.value(effect)}"
         )
-        if verb == "delivered":
-            cited += (*sender.cite_deliveries(cause), (sender.node, "handle", cause))
         cited.append((None, "send", effect))
     missing = words.value(chain[0])
     return Breach(

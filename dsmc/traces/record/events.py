@@ -30,7 +30,7 @@ OPERATION_KINDS = ("begin", "end", "refused", "unknown")
 _WORDS = {
     "send": ("broadcasts {}", "send {}"),
     "deliver": ("delivers {}", "deliver {}"),
-    HANDLE: ("acts on {}, whose delivery is not yet committed", "act on {}"),
+    HANDLE: ("acts on the uncommitted delivery of {}", "act on {}"),
     "step": ("performs step {}", "step {}"),
     "compensate": ("compensates step {}", "compensate {}"),
     "cancel": ("cancels step {}", "cancel {}"),

@@ -28,6 +28,8 @@ _METHODS = {
     "sent": "send",
     "delivers": "deliver",
     "delivered": "deliver",
+    "acted on": "handle",
+    "acts on the uncommitted delivery of": "handle",
     "performs step": "step",
     "compensates step": "compensate",
     "cancels step": "cancel",
@@ -148,7 +150,7 @@ def is_delivered_before(history, client, first, second, links=None):
     return early and not is_before(late, early) and check_all(history, links)
 
 
-@LINK("{client} had <sent|delivered> {value} before it sent {value}")
+@LINK("{client} had <sent|delivered|acted on> {value} before it sent {value}")
 def is_sent_after(history, client, verb, cause, effect):
     causes = history.find(client, _METHODS[verb], cause)
     return is_before(causes, history.find(client, "send", effect))
@@ -239,6 +241,18 @@ def is_undecided(history, client, has_voted):
 @ANOMALY("[in the end ]{client} shows {value}", "{client} has never shown a value")
 def shows_last(history, client, *texts):
     return tuple(one.texts[0] for one in history.find(client, "show")[-1:]) == texts
+
+
+@ANOMALY("{client} shows no value")
+def is_silent(history, client):
+    crashes = [position for node, position in history.crashes if node == client]
+    return all(view.position < max(crashes, default=0) for view in history.find(client, "show"))
+
+
+@ANOMALY("an update was applied", "in the end no replica shows a value")
+def is_forgotten_everywhere(history):
+    replicas = {view.node for view in history.find(None, "show")}
+    return history.find(None, "apply") and all(is_silent(history, node) for node in replicas)
 
 
 @ANOMALY("{client} shows {value}, but the same updates, {value}, gave {value} before")
