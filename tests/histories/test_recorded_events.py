@@ -1,7 +1,11 @@
 """`dsmc history check` on the events of sagas, commits and broadcasts: reports, limits and bad input."""
 
+import io
 import json
 import math
+import re
+import threading
+import time
 
 import pytest
 
@@ -13,6 +17,7 @@ from dsmc.histories.verdict import Undecided
 from tests.support.common import ROOT
 from tests.support.recordings import format_rows, judge_rows, make_row, read_rows
 
+MANUAL = (ROOT / "docs/histories.md").read_text(encoding="utf-8")
 SHIPPED = ROOT / "specs/recordings/order_saga/events.jsonl"
 EARLY_END = [
     make_row("api", "begin", time=10),
@@ -70,6 +75,24 @@ def test_the_shipped_recording():
     assert verdict.explanation.failing == (("order-3", "late step"),)
 
 
+def test_the_report_in_the_manual(run_dsmc, monkeypatch):
+    command, output = re.search(r"(?s)```console\n\$ dsmc (.*?)\n(.*?)```", MANUAL).groups()
+    monkeypatch.chdir(ROOT)
+    assert run_dsmc(*command.split()).stdout.strip() == output.strip()
+
+
+def test_the_recorder_in_the_manual_leaves_a_timeout_open(check):
+    def time_out():
+        raise TimeoutError
+
+    history = io.StringIO()
+    names = {"json": json, "time": time, "lock": threading.Lock(), "history": history}
+    exec(re.search(r"(?s)```python\n(def record.*?)```", MANUAL)[1], names)
+    names["record"]("a", "x", "write", time_out, arg=1)
+    assert names["record"]("b", "x", "read", lambda: 1) == 1
+    assert check(history.getvalue(), "-g", "linearizable").exit_code == 0
+
+
 def test_only_a_skew_that_would_help_is_mentioned(check):
     assert "--skew 100ms" in check(EARLY_END).stdout
     assert check(EARLY_END, "--skew", "20ms").exit_code == 0
@@ -93,6 +116,17 @@ def test_only_a_skew_that_would_help_is_mentioned(check):
 )
 def test_times(times, verdict):
     assert judge_rows(with_times(EARLY_END, *times), "all_or_compensated") == verdict
+
+
+def test_times_that_contradict_the_lines_are_reported(check):
+    assert (
+        "contradict the order of its lines in x" in check(with_times(EARLY_END, 1, 3, 2, 4)).stdout
+    )
+    assert "contradict" not in check(EARLY_END).stdout
+
+
+def test_names_that_look_alike_are_reported(check):
+    assert '"a" and "A " look alike' in check([VOTE, make_row("A ", "decide", True)]).stdout
 
 
 def test_an_unknown_order_is_explained(check):

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+import unicodedata
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from dsmc.base.frozen import replace
+from dsmc.base.limits import polled
 from dsmc.histories.budget import LIMITS, Budget
 from dsmc.histories.declarations import Subject
 from dsmc.histories.events.findings import name_ids
@@ -34,6 +36,15 @@ def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions
     if assumptions.skew and subject is not Subject.SAGA:
         notes.append(f"--skew has no effect, because the times of a {subject.value} are not used")
 
+    for names in (recording.nodes, recording.by_id):
+        if twins := _find_similar_names(names):
+            notes.append(f"{twins} look alike, but count as different names")
+    if ids := [id for id, events in polled(recording.by_id.items()) if _goes_back(events)]:
+        notes.append(
+            f"a node's times contradict the order of its lines in {name_ids(ids)}; the lines count,"
+            ' so sort them, or give each process a "session" of its own'
+        )
+
     if guarantee.declaration.name == "all_or_compensated":
         notes += _note_steps(recording, assumptions.steps)
     elif subject is Subject.COMMIT and not assumptions.nodes:
@@ -41,6 +52,26 @@ def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions
     elif guarantee.declaration.progress and not assumptions.nodes:
         notes.append("without --nodes, a member that delivers nothing goes unnoticed")
     return notes
+
+
+def _find_similar_names(names: Iterable[Value]) -> str:
+    """Return two names that differ only in case, surrounding spaces or Unicode form, if there are any."""
+    spellings: dict[str, str] = {}
+    for name in polled(map(str, names)):
+        folded = unicodedata.normalize("NFKC", name).casefold().strip()
+        if spellings.setdefault(folded, name) != name:
+            return f'"{spellings[folded]}" and "{name}"'
+    return ""
+
+
+def _goes_back(events: Sequence[Event]) -> bool:
+    latest: dict[Value, int] = {}
+    for event in events:
+        if event.time is not None:
+            if event.time < latest.get(event.node, event.time):
+                return True
+            latest[event.node] = event.time
+    return False
 
 
 def _note_steps(recording: Events, steps: Sequence[Value]) -> Iterator[str]:

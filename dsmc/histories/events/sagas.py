@@ -89,7 +89,8 @@ def _bound_times(times: Sequence[int | None]) -> tuple[list[float], list[float]]
     lower = [-math.inf, *reversed(minima_from_end)]
     upper = [*accumulate(known, max), math.inf]
 
-    earliest, latest = [], []
+    earliest = []
+    latest = []
     passed = 0
     for time in times:
         latest.append(upper[passed])

@@ -63,7 +63,9 @@ def explain_anomaly(guarantee: str, anomaly: Anomaly) -> str:
 
 def list_remarks(findings: Sequence[EventFinding], recording: Events) -> list[str]:
     """Return the undecided ids, the unfinished ones, and the notes."""
-    undecided, unfinished, notes = [], [], []
+    undecided = []
+    unfinished = []
+    notes = []
     for finding in findings:
         for reason, ids in finding.undecided.items():
             undecided.append(f"{finding.guarantee} is unknown for {name_ids(ids)}: {reason}")
