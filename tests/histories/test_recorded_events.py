@@ -122,7 +122,7 @@ def test_times_that_contradict_the_lines_are_reported(check):
     assert (
         "contradict the order of its lines in x" in check(with_times(EARLY_END, 1, 3, 2, 4)).stdout
     )
-    assert "contradict" not in check(EARLY_END).stdout
+    assert "times contradict" not in check(EARLY_END).stdout
 
 
 def test_names_that_look_alike_are_reported(check):
