@@ -37,6 +37,12 @@ def write_shop(network="unordered", faults="duplicate Pay", shop="", bank="skip"
     return SHOP.format(network=network, faults=faults, shop=shop, bank=bank)
 
 
+def write_log(folder, lines):
+    log = folder / "run.jsonl"
+    log.write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    return log
+
+
 SCRIPTS = {
     "one of two is lost": (
         write_shop(faults="duplicate Pay; lose Pay"),
@@ -110,10 +116,40 @@ def test_a_scenario_is_unknown_if_only_merging_ends_its_gap(checked, monkeypatch
 )
 def test_a_log_sees_every_copy(spec, tmp_path, network, faults, total, verdict):
     lines = [{"node": "Shop", "event": "sent"}, {"node": "Bank", "event": "total", "n": total}]
-    log = tmp_path / "run.jsonl"
-    log.write_text("".join(f"{json.dumps(line)}\n" for line in lines))
-    report = check_logs(spec(write_shop(network, faults)), [log], complete=True)
+    report = check_logs(
+        spec(write_shop(network, faults)), write_log(tmp_path, lines), complete=True
+    )
     assert report.verdict.value == verdict
+
+
+ORDERS_PAID = """symbols Order[2]
+message Pay(order: Order)
+event placed(order: Order)
+event paid(order: Order)
+role Shop {{
+  var is_placed: map<Order, bool>
+  action place(order in Order) when not is_placed[order] {{
+    is_placed[order] := true
+    for attempt in 1..{sends} {{ send Pay(order) to Bank }}
+    emit placed(order)
+  }}
+}}
+role Bank {{ on Pay(order) {{ emit paid(order) }} }}
+faults {{ duplicate Pay }}
+"""
+
+
+@pytest.mark.parametrize("sends", [1, 2])
+def test_complete_logs_state_that_a_merged_copy_may_leave_work(spec, tmp_path, sends):
+    lines = [
+        {"node": "Shop", "event": "placed", "order": "a"},
+        {"node": "Bank", "event": "paid", "order": "a"},
+    ]
+    report = check_logs(
+        spec(ORDERS_PAID.format(sends=sends)), write_log(tmp_path, lines), complete=True
+    )
+    assert report.conforms
+    assert any("a further copy" in text for text in report.assumptions) == (sends == 2)
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,7 @@ from typing import NamedTuple, cast
 from dsmc.analyses.conformance.gaps import MissingLine, find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
 from dsmc.analyses.conformance.ids.finishing import (
+    assume_copies_need_no_work,
     assume_in_progress,
     assume_values_suffice,
     finish_together,
@@ -271,6 +272,8 @@ class _Check:
                 else:
                     next_events[id] = event
         if not next_events:
+            runs = (script.run for script in self._scripts.values())
+            report = assume_copies_need_no_work(report, runs)
             return assume_values_suffice(report, self._single)
 
         # Prefer an id for which it can be proved that no other run finishes it.

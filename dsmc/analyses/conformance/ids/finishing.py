@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.explain import show_event
 from dsmc.analyses.conformance.gaps import make_line
 from dsmc.analyses.conformance.ids.resizing import list_id_fields
 from dsmc.analyses.conformance.moves import Moves, Point, find_plain_bags
-from dsmc.analyses.conformance.raw import RawMark, find_emitter, get_action_number, list_all_emits
+from dsmc.analyses.conformance.raw import (
+    RawMark,
+    find_emitter,
+    get_action_number,
+    get_kind,
+    get_marks,
+    list_all_emits,
+)
 from dsmc.analyses.conformance.reading import Entry
 from dsmc.analyses.conformance.replay import Replay, list_steps, restore_end, without_bags
 from dsmc.analyses.conformance.report import LogReport, LogVerdict, Unexplained
@@ -153,6 +160,15 @@ def assume_values_suffice(report: LogReport, checker: SystemChecker) -> LogRepor
     return replace(report, assumptions=(*report.assumptions, assumed))
 
 
+def assume_copies_need_no_work(report: LogReport, runs: Iterable[Replay]) -> LogReport:
+    """State the doubt if a run has merged identical messages, and so lacks the work that each would cause."""
+    marks = (mark for run in runs for step in run.steps for mark in get_marks(step))
+    if not any(get_kind(mark) == "merge" for mark in marks):
+        return report
+    assumed = "no id has work left for a further copy of a message; to check that, give `duplicate` a budget"
+    return replace(report, assumptions=(*report.assumptions, assumed))
+
+
 class _LoggedId(NamedTuple):
     """An id in a line. The name is empty if the line leaves it open."""
 
@@ -224,4 +240,5 @@ def finish_together(
         why = "some events name no id" if work.has_anonymous else "the spec goes on after the logs"
         assumed = f"no id has work left; that is undecided, because {why}"
         return replace(report, assumptions=(*report.assumptions, assumed))
+    report = assume_copies_need_no_work(report, [run])
     return assume_values_suffice(report, checker)
