@@ -64,10 +64,10 @@ _EDITS: dict[str, Edit | Skip] = {
     ),
     "broadcast: FIFO order": Skip(_DELIVERY, "_check_fifo", "None"),
     "broadcast: a sent message is a cause": Edit(
-        _DELIVERY, "(*log.sent, *log.delivered)", "log.delivered"
+        _DELIVERY, "(*log.sent, *log.delivered, *log.acted_on)", "log.delivered"
     ),
     "broadcast: a delivered message is a cause": Edit(
-        _DELIVERY, "(*log.sent, *log.delivered)", "log.sent"
+        _DELIVERY, "(*log.sent, *log.delivered, *log.acted_on)", "log.sent"
     ),
     "broadcast: causes are transitive": Edit(_DELIVERY, "chains.append((cause, *chain))", "pass"),
     "broadcast: total order": Skip(_DELIVERY, "_check_total_order", "None"),
