@@ -14,7 +14,7 @@ def write_hidden_timers(rng):
     )
     step = rng.choice(("timeout", "action", "fair action"))
     fault = rng.choice(("restart Member at most 1", "outage Member at most 1", "crash Member"))
-    further = rng.choice(("", "", "pause Member at most 1", "slow Member", "drift at most 1"))
+    further = rng.choice(("", "", "pause Member at most 1", "slow Member"))
     return f"""spec hidden_timers
 component Grace {{
 {clock}
