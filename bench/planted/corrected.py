@@ -161,7 +161,7 @@ CORRECTED = {
     ),
     "0.13.0: a lock of `serve` never blocks it": Fault(
         f"{_CALL_WAITS}a_corrected_verdict[lock_file]",
-        Edit("frontend.lower.serve_waits", "*(s.Leave, s.Return,", "*(s.Lock, s.Leave, s.Return,"),
+        Skip("frontend.lower.serve_waits", "_WaitAnalysis._classify_thread", "ServeWaits.NEVER"),
     ),
     "0.13.0: a statement of a database never blocks `serve`": Fault(
         f"{_CALL_WAITS}a_corrected_verdict[row_mutex]",

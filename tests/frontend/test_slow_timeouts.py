@@ -136,6 +136,16 @@ def test_a_timeout_after_a_fault_is_free(checked, fault, failures):
     assert count_failures(checked, constants, f"{fault} at most 1") == failures
 
 
+def test_a_cut_link_to_the_server_frees_the_timeout(checked):
+    fault = "partition {Client} | {Server} at most 1 asymmetric"
+    assert count_failures(checked, "const SLOW_TIMEOUTS = 0", fault) == 2
+
+
+def test_no_timeout_hides_a_deadlock_of_serve_before_the_first_fault(checked):
+    report = checked(write_blocked("one lock twice"), "crash Backup at most 1 when Client.failed")
+    assert report.result("fails").word == "unreachable"
+
+
 @pytest.mark.parametrize("fault", ["", "lose back.Call", "lose back.Reply", "crash Server"])
 def test_a_fault_behind_the_server_frees_the_timeout(checked, fault):
     report = checked(NESTED, fault and f"{fault} at most 1")

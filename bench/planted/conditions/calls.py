@@ -59,7 +59,7 @@ FAULTS = {
         Edit("checker.plan.variants.unbounded", "if not other.has_counterexample:", "if True:"),
     ),
     "remote calls: a timeout during a partition is free": Fault(
-        f"{_BUDGET}a_timeout_after_a_fault_is_free[partition-2]",
+        f"{_BUDGET}a_cut_link_to_the_server_frees_the_timeout",
         Skip(_SLOW, "_SlownessTests._is_linked", "x.TRUE"),
     ),
     "remote calls: a timeout during a pause is free": Fault(
@@ -75,7 +75,7 @@ FAULTS = {
         Skip(_SLOW, "_SlownessTests._has_failed_call", "x.FALSE"),
     ),
     "remote calls: a deadlock of `serve` frees no timeout before a fault": Fault(
-        f"{_BUDGET}after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled[one lock twice]",
+        f"{_BUDGET}no_timeout_hides_a_deadlock_of_serve_before_the_first_fault",
         Skip("frontend.lower.serve_waits", "_WaitAnalysis._nests_mutexes", "False"),
     ),
     "remote calls: a timeout in a circle is free": Fault(
