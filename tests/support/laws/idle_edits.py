@@ -20,14 +20,9 @@ from tests.support.meaning.outcome import describe_rejection
 from tests.support.meaning.rewrites import edit_text, find_nodes, replace_node
 
 _TRUE_PROPERTY, _HIDE, _SELECTION = _RULES = ("true property", "hide", "selection")
-#: Each form of property that holds if its condition is always true.
-_FORMS = (
-    "transition idle_ {{ {} }}",
-    "transition idle_ {{ {} }}",
-    "invariant idle_ {{ {} }}",
-    "quiescent idle_ {{ {} }}",
-    "always eventually idle_ {{ {} }}",
-)
+#: The forms of property that hold if their condition is always true. The first can tell the most runs apart.
+_TRANSITION = "transition"
+_OTHER_FORMS = ("invariant", "quiescent", "always eventually")
 #: The error for a property that looks at messages which `duplicate` merges.
 _OBSERVES_MERGED = "D604"
 
@@ -38,8 +33,10 @@ def add_true_property(subject, rng):
     conditions = [f"(forall n_ in {role.name}: n_.up or not n_.up)" for role in program.roles]
     if program.messages and rng.random() < 0.3:
         conditions.append("(network.len == 0 or network.len > 0)")
-    line = rng.choice(_FORMS).format(" and ".join(conditions) or "true")
-    yield from _compare(subject, f"{subject.text}\n{line}\n", f"with `{line}`")
+    condition = " and ".join(conditions) or "true"
+    for form in (_TRANSITION, rng.choice(_OTHER_FORMS)):
+        line = f"{form} idle_ {{ {condition} }}"
+        yield from _compare(subject, f"{subject.text}\n{line}\n", f"with `{line}`")
 
 
 def toggle_hiding(subject, _):
