@@ -319,10 +319,13 @@ QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
         (CALL.format(0, "on start { send Beat to self }; on Beat { skip }"), ["starved-component"]),
         (CALL.format(0, "var y: bool") + "faults { lose; crash S }", []),
         (CALL.format(0, "var y: bool") + "faults { byzantine S at most 1 }", ["stray-reply"]),
-        (CALL.format(0, "var y: bool") + "faults { corrupt at most 1 }", ["stray-reply"]),
+        (
+            CALL.format(0, "var y: bool") + "faults { corrupt at most 1 }",
+            ["stray-reply", "visible-call-number", "altered-call-number"],
+        ),
         (
             CALL.format(0, "on start { send rpc.Reply(1, true) to C.1 }"),
-            ["stray-reply", "visible-call-number"],
+            ["stray-reply", "visible-call-number", "altered-call-number"],
         ),
         (TOPIC.format("x := item"), []),
         (TOPIC.format("if item { throw }"), ["revoked-after-throw"]),
