@@ -70,6 +70,10 @@ CORRECTED = {
             "if not group[0].origin.is_server_step or program.timers:",
         ),
     ),
+    "0.13.0: an index ignores its set of nodes": Fault(
+        "frontend/test_indexed_sets.py::test_an_index_selects_a_member[others]",
+        Edit("frontend.typecheck.expressions", " and not _is_whole_role(of):", " and False:"),
+    ),
     "0.13.0: a timer that nothing assigns is a constant": Fault(
         "frontend/test_contacts.py::test_a_client_that_needs_both_replicas_is_unavailable[a timer]",
         Edit("frontend.lower.writers", "*program.timers, ", ""),

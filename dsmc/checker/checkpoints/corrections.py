@@ -781,6 +781,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         spellings.has_idle_member,
     ),
     Correction(
+        "indexed-set",
+        "an index into a set of nodes, as in `others[0]`, ignored the set",
+        spellings.indexes_set_of_nodes,
+    ),
+    Correction(
         "nested-log",
         "unsynced appends never survived in a sequence inside a buffered variable",
         spellings.has_nested_log,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.base.frozen import Frozen
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.faults.disk import has_log
 from dsmc.frontend.lower.procs import procs
@@ -16,6 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
 from dsmc.ir.faults import PAUSE, SLOW, STOPPING
 from dsmc.ir.fresh import code_of, list_blocks
+from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program, Recorder
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import NoDeadlock, Storage, System
@@ -104,6 +106,23 @@ def repeats_atomic_events(job: Job, system: System) -> bool:
             kinds = set(map(type, s.walk(statement.body)))
             if {s.Atomic, s.Event} <= kinds and traffic.isdisjoint(kinds):
                 return True
+    return False
+
+
+def indexes_set_of_nodes(job: Job, _: System) -> bool:
+    """Return whether a spec may index a set of nodes other than a role, as in `others[0]`.
+
+    Earlier releases ignored the set, and took the node at that index of the whole role.
+    """
+    pending: list[object] = [unchosen(job)]
+    while pending:
+        match pending.pop():
+            case x.Apply(Op.AT, (x.Fold(x.Quantifier.SEQ, _, x.Local()), _), t.Role()):
+                return True
+            case Frozen() as record:
+                pending += (getattr(record, name) for name in record._fields)
+            case tuple() as parts:
+                pending += parts
     return False
 
 

@@ -153,6 +153,8 @@ def _index(scope: Scope, e: ast.Index, env: Env) -> x.Expr:
         case t.Map() | t.Seq() | t.Set(t.Role()), _:
             if isinstance(of.type, t.Map):
                 key = convert(scope, key, of.type.key, e.key.span, "the key")
+            elif isinstance(of.type, t.Set) and not _is_whole_role(of):
+                of = _list_members(scope, of)
             found = operators.apply(scope, (Form.INDEXED, "[]"), [of, key], e.span)
             return partial_maps.unwrap(found) if t.is_entry(found.type) else found
         case _:
@@ -161,6 +163,22 @@ def _index(scope: Scope, e: ast.Index, env: Env) -> x.Expr:
                 help = f"name a symbol by its number, starting at `{named.name}.1`"
             scope.problems.add("D307", e.span, f"`{t.show(of.type)}` cannot be indexed", help=help)
             return POISON
+
+
+def _is_whole_role(nodes: x.Expr) -> bool:
+    """Return whether a set has all nodes of its role in every state. Only then is `S[i]` the node `R[i]`."""
+    (role,) = t.parts(nodes.type)
+    if isinstance(nodes, x.Lit):
+        return len(nodes.value) == t.size(role)
+    return nodes == x.whole(role)
+
+
+def _list_members(scope: Scope, nodes: x.Expr) -> x.Expr:
+    """Return `[p for p in nodes]`, so that an index selects a member of the set."""
+    (role,) = t.parts(nodes.type)
+    member = x.Local(scope.fresh("member"), role)
+    binder = x.Binder(member.name, role, nodes, x.TRUE)
+    return x.Fold(x.Quantifier.SEQ, (binder,), member, t.Seq(role, t.size(role))).at(nodes.span)
 
 
 def _open_slice(scope: Scope, e: ast.OpenSlice, env: Env) -> x.Expr:

@@ -182,7 +182,11 @@ UPDATES = {
     "partial": ("@partial[$bit] := $int", "@partial -= $bit", "@partial := $partial"),
     "record": ("@record.low := $bit", "@record := $record"),
     "symbol": ("if true { pick X in Token; @symbol := some(X) }",),
-    "peer": ("@peer := $peer", "if true { pick X in $role; @peer := some(X) }"),
+    "peer": (
+        "@peer := $peer",
+        "if true { pick X in $role; @peer := some(X) }",
+        "if @peers != {} { @peer := some(@peers[0]) }",
+    ),
     "peers": ("@peers += self", "for X in others { @peers += X }", "@peers := $role"),
     "seen": ("@peer := $peer; @seen += @peer", "@peer := none; @seen += @peer"),
     "stamp": ("if @stamp < 2 { @stamp.tick() }",),
