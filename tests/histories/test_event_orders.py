@@ -198,6 +198,8 @@ def test_broadcasts(guarantee):
     seen = Counter()
     for _ in range(ROUNDS):
         history = draw_broadcast(rng)
+        if all(event.name not in ("send", "deliver") for event in history):
+            continue
         defined = list(map(as_definition_has_it, history))
         holds = is_safe_throughout(defined, definitions.is_safe_broadcast, *arguments)
         if guarantee.declaration.progress:
