@@ -439,7 +439,10 @@ def _checks_availability_with_aborts(job: Job, system: System) -> bool:
 def _may_miss_crash_point(job: Job, _: System) -> bool:
     """Return whether anything could tell a crash within a step from one beside it."""
     features = list_features(unchosen(job))
-    can_tell = {"synchronous", "outage", "Transition", "Temporal", "Scenario", "explore while"}
+    can_tell = {"synchronous", "outage", "Transition", "Scenario", "explore while"}
+    if "Temporal" in features:
+        # Earlier versions kept the crash points that a temporal property sees through variables.
+        can_tell |= {"strong fair", "fair", "unlimited restart", "network", "enabled", "next"}
     return _has_fault(job, "crash", "restart", "outage") and bool(features & can_tell)
 
 
