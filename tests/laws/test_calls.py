@@ -79,6 +79,13 @@ def test_no_call_stays_pending_after_a_fault(write, seed):
     assert [outcome.agrees for outcome in trial.outcomes["pending-calls"]] == [True, True]
 
 
+def test_no_call_stays_pending_behind_a_row():
+    text = call_waits.write_locking_servers(Random(241))
+    assert "db.begin" in text
+    trial = run_trial(Spec("row", text), [LAWS["pending-calls"]])
+    assert trial.outcomes["pending-calls"][0].agrees
+
+
 @pytest.mark.parametrize(
     ("write", "seed"), [(call_waits.write_calling_peers, 15), (call_waits.write_nested_calls, 49)]
 )

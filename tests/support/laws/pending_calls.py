@@ -58,8 +58,10 @@ def _compare_budget(subject, uses, budget):
         return
 
     larger = _build_machine(subject, uses, budget + 1)
+    # Lowering may have removed a variable that never changes, such as a counter with the limit 0.
+    unchanged = larger.decode(larger.initial()[0][0])
     for values in resting:
-        *_, is_at_rest = _expand(larger, larger.encode(values))
+        *_, is_at_rest = _expand(larger, larger.encode(unchanged | values))
         if not is_at_rest:
             yield differ("a call is pending at rest", f"SLOW_TIMEOUTS={budget}")
             return
