@@ -113,6 +113,10 @@ CORRECTED = {
         f"{_COVERS}[tolerates too much]",
         Skip("checker.comparison.tolerance.results", "Profile.conjoin", "self"),
     ),
+    "0.13.0: a bag is not among the values of its type": Fault(
+        "symbolic/test_against_reference.py::test_case[a_bag_in_its_type]",
+        Edit("backends.symbolic.expressions", "self._sort_bags(value, element.type)", "value"),
+    ),
     "0.13.0: a crash moves out of a synchronous handler": Fault(
         f"{_PLAIN}[sync_confirm]", Skip(_POINTS, "CrashPoints._is_isolated")
     ),

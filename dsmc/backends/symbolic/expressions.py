@@ -147,7 +147,7 @@ class Expressions:
         known = self._settle(self.write(key), key.type, "a key of a map", key)
         if isinstance(of, t.SCALARS):
             return f"{known} - {self.refer(of.low)}" if isinstance(of, t.Int) else known
-        return f"{self.refer(t.rank_values(of))}[{known}]"
+        return f"{self.refer(t.rank_values(of))}[{self._sort_bags(known, of)}]"
 
     def list_elements(self, domain: x.Expr, *, is_ordered: bool, use: str = _LOOP) -> str:
         """Return the code for the elements of a domain as a sequence, in type order if `is_ordered`."""
@@ -162,7 +162,7 @@ class Expressions:
             case _, t.Set(of):
                 return self.call(run.sort_set, self.refer(of), self.write(domain))
             case _, t.Bag() if is_ordered:
-                return self.call(run.sort_bags, self.refer(domain.type), self.write(domain))
+                return self._sort_bags(self.write(domain), domain.type)
         return self.write(domain)
 
     # ------------------------------------------------------------ operators
@@ -236,9 +236,13 @@ class Expressions:
         if ends := ends_of(among):
             return self.call(run.is_between, value, *map(self.write, ends))
         if not has_wide_integer(element.type, self.narrow):
-            return f"({value} in {self.write(among)})"
+            return f"({self._sort_bags(value, element.type)} in {self.write(among)})"
         elements = self.list_elements(among, is_ordered=False)
         return self.call(run.contains, self.refer(element.type), value, elements)
+
+    def _sort_bags(self, code: str, of: Type) -> str:
+        """Sort the bags in a value. Steps leave them unsorted, but a lookup by hash needs type order."""
+        return self.call(run.sort_bags, self.refer(of), code) if run.has_bag(of) else code
 
     def _settle(self, code: str, of: Type, use: str, e: x.Expr) -> str:
         if not has_wide_integer(of, self.narrow):

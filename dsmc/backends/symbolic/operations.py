@@ -150,8 +150,12 @@ def count_round(rounds: int) -> int:
 
 @functools.cache
 def has_bag(of: Type) -> bool:
-    """Return whether equal values of a type may list their parts in different orders."""
-    return any(isinstance(part, t.Bag) for part in t.inside(of))
+    """Return whether equal values of a type may list their parts in different orders.
+
+    The keys of a map do not count, because its value has only the entries.
+    """
+    parts = (of.value,) if isinstance(of, t.Map) else t.parts(of)
+    return isinstance(of, t.Bag) or any(map(has_bag, parts))
 
 
 def are_equal(of: Type, left: Value, right: Value) -> bool:

@@ -205,6 +205,8 @@ def _membership(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
                 return _compare_with_ends(scope, left, ends, e.span)
             if present := partial_maps.has_key(scope, left, right):
                 return present.at(e.span)
+            if _needs_set_of_bags(left.type, right.type):
+                return _compare_with_members(scope, left, right, e.span)
             if not few and isinstance(right.type, t.Set):
                 return _narrowed(scope, left, right, e.span)
             return apply(scope, (Form.INFIX, "in"), [left, right], e.span)
@@ -220,6 +222,13 @@ def _compare_with_ends(scope: Scope, value: x.Expr, ends: Sequence[x.Expr], span
         return apply(scope, (Form.INFIX, "and"), [above, below], span)
 
     return share(scope, compare, value)
+
+
+def _needs_set_of_bags(element: t.Type, domain: t.Type) -> bool:
+    """Return whether a test for membership would convert the set of all values of a type with bags."""
+    if not isinstance(domain, t.Set) or t.fixed(domain.of):
+        return False
+    return join(element, domain.of) not in (None, domain.of)
 
 
 def _narrowed(scope: Scope, left: x.Expr, right: x.Expr, span: Span) -> x.Expr:

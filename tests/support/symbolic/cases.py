@@ -92,6 +92,18 @@ CASES = {
           atomic { pick v in 0..4; begin h.read; y := v; end h.read -> v }
         } }
         guarantee linearizable(h)""",
+    "a bag in its type": """
+        type Pair = bag<bool, 2>
+        var pair: Pair = [true]
+        action put(v in Amount) when n == 0 { pair += false; x := v; n := if pair in Pair then 1 else 2 }""",
+    "a bag in a narrower type": """
+        type Pair = bag<0..1, 2>
+        var pair: bag<0..2, 2> = [1]
+        action put(v in 0..2) when n == 0 { pair += v; n := if pair in Pair then 1 else 2 }""",
+    "a bag as a key": """
+        var pair: bag<bool, 2> = [true]
+        var seen: map<bag<bool, 2>, bool>
+        action put(v in Amount) when n == 0 { n := 1; x := v; pair += false; seen[pair] := true }""",
     "a false variable ends the search": """
         var goes_on: bool = false
         action put(v in Amount) when n < 2 { n += 1; x := v }

@@ -219,7 +219,8 @@ def box_register(type: Type, reference: int, leaves: Leaves) -> tuple[Register, 
 
 def _from_leaves(type: Type, found: list[int], leaves: Leaves) -> tuple[Register, ...]:
     match type:
-        case t.Map(key, of) if 0 < (keys := t.size(key) or 0) <= _LEAF_BITS:  # see `fold_sparse`
+        case t.Map(key, of) if not t.fixed(of) and 0 < (keys := t.size(key) or 0) <= _LEAF_BITS:
+            # See `compress_sparse` in `runtime/storage/boxes.c`.
             entries = iter(found[1:])
             references = (next(entries) if found[0] >> i & 1 else 0 for i in range(keys))
             return tuple(box_register(of, reference, leaves) for reference in references)

@@ -127,6 +127,9 @@ def _subsets(emit: Expressions, e: Apply) -> str:
 def _in(emit: Expressions, e: Apply) -> str:
     element, whole = e.args
     assert isinstance(whole.type, t.Set)
+    if form(whole.type) is Form.BOX and whole == Apply(Op.ALL, (), whole.type):
+        # C has no set of bags. The element is still evaluated, since that may be a range error.
+        return f"((void)({emit.value(element)}), 1)"
     found = emit.access(whole)
     if found is None and form(whole.type) is Form.WORD:
         text = emit.value(whole)

@@ -131,7 +131,13 @@ _CONTAINERS = {
     ),
     "seq<bag<Amount, 2>, 1>": (
         "[]",
-        ("box := [[$name, $name]]", "if box != [] { for e in box.first { $target := e } }"),
+        (
+            "box := [[$name, $name]]",
+            "if box != [] { for e in box.first { $target := e } }",
+            "if true { var p: Flags = [true]; p += $bool;"
+            " var seen: map<Flags, bool> = [k: false for k in Flags];"
+            " seen[p] := p in Flags; flag := seen[[false, true]] }",
+        ),
         ("box == [[$name, $name]]", "(exists e in box: $name in e)"),
     ),
     **{
@@ -251,6 +257,7 @@ def write_amounts(rng, *, has_properties=False):
             )
         )
         text += inside.expand(template) + "\n"
+    text += "type Flags = bag<bool, 2>\n" * ("Flags" in text)
     return text + (_write_properties(rng, outside) if has_properties else "")
 
 
