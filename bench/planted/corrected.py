@@ -153,7 +153,7 @@ CORRECTED = {
         f"{_PLAIN}[caught_write]", Edit(_FAIL, "s.If | s.Choose)", "s.If | s.Choose | s.Try)")
     ),
     "0.13.0: `next` counts a merged call as one step": Fault(
-        f"{_PLAIN}[counted_steps]", Edit("ir.shortcuts", 'reply of", "next"}', 'reply of"}')
+        f"{_PLAIN}[counted_steps]", Edit(_FAIL, "despite=harmless", 'despite=[*harmless, "next"]')
     ),
     "0.12.0: a reduction removes the loop at the bound": Fault(
         "checker/test_never_stuck.py::test_with_reductions[unread loop at the bound]",

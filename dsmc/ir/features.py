@@ -61,19 +61,13 @@ def name_fault_forms(*faults: str) -> frozenset[str]:
 
 def list_all_features() -> frozenset[str]:
     """Return every feature that a program can have."""
-    property_forms = str(y.Property).split(" | ")
-    return frozenset(
-        (
-            *name_fault_forms(*FAULTS),
-            *(word for form in FAULTS.values() for word in form.words),
-            *(kind.value for kind in NetworkKind),
-            *MESSAGE_FLAGS,
-            *(storage.value for storage in y.Storage),
-            *(CODE_FEATURES[field] for field in RoleCode._fields if field != "role"),
-            *property_forms,
-            *_OTHERS,
-        )
-    )
+    features = {*name_fault_forms(*FAULTS), *MESSAGE_FLAGS, *_OTHERS}
+    features.update(word for form in FAULTS.values() for word in form.words)
+    features.update(kind.value for kind in NetworkKind)
+    features.update(storage.value for storage in y.Storage)
+    features.update(CODE_FEATURES[field] for field in RoleCode._fields if field != "role")
+    features.update(str(y.Property).split(" | "))
+    return frozenset(features)
 
 
 def list_features(program: Program) -> frozenset[str]:

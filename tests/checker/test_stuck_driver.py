@@ -67,7 +67,8 @@ UNMET = {
     Condition.COMPLETE_GRAPH: (_SMALL, False),
     Condition.NO_BOUND: (_SMALL + "explore while not done", True),
     Condition.HARMLESS_COPIES: (
-        _SMALL + "message Ping fifo\nrole Pinger { start { send Ping to self }; on Ping { skip } }\n"
+        _SMALL
+        + "message Ping fifo\nrole Pinger { start { send Ping to self }; on Ping { skip } }\n"
         "faults { duplicate Ping }",
         True,
     ),

@@ -9,6 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.compile import unchosen
 from dsmc.ir.features import list_all_features, list_features
 from dsmc.ir.shortcuts import REVIEWED, SHORTCUTS, Shortcut
+from tests.support.common import ROOT
 
 STORE = """
 message Put fifo
@@ -36,6 +37,11 @@ def test_a_row_either_allows_or_declines_each_feature(row):
     assert row.allows | row.declines == list_all_features()
     assert not row.allows & row.declines
     assert importlib.util.find_spec(f"dsmc.{row.module}")
+
+
+def test_the_design_note_names_every_row():
+    note = (ROOT / "docs" / "design" / "shortcuts.md").read_text(encoding="utf-8").lower()
+    assert [row.name for row in SHORTCUTS if row.name not in note] == []
 
 
 def test_the_features_of_a_spec(spec):

@@ -62,38 +62,36 @@ class CrashPoints:
 
     def insert(self, step: Step, fault: Fault, *, finishes_broadcasts: bool) -> s.Block:
         """Return the body of a step with a `STOP` at each point that is kept. See `Cutter`."""
-        can_postpone = self._can_postpone(step, fault)
+        keeps_all = not EQUAL_CRASH_POINTS.applies(self._program)
+        can_postpone = not keeps_all and self._can_postpone(step, fault)
+        keeps_last = not can_postpone or (self._is_crash_seen and self._is_step_seen(step))
+
         effects = self._lasting_variables
         if self._is_crash_seen or not can_postpone:
             effects = effects | self._volatile_variables
+        # The step of a thread is one statement, although its code may have several.
         thread_state = self._find_thread_state(step.body)
-        keeps_last = not can_postpone or (self._is_crash_seen and self._is_step_seen(step))
-        keeps_all = not EQUAL_CRASH_POINTS.applies(self._program)
+        has_statements = not thread_state and has_statement(step.body)
+
+        # A final crash drops the messages to its node, so it does not matter whether one was taken.
+        loses_message = step.receive is not None and (keeps_all or not _is_final(fault))
+        if takes_synchronous(step, self._program) and not self._can_advance(step):
+            keeps_receipt = True
+        elif has_statements or not loses_message:
+            keeps_receipt = False  # if it is needed, the cutter puts it before a statement
+        else:
+            is_receipt_seen = self._is_crash_seen and NETWORK in self._followed
+            keeps_receipt = is_receipt_seen or not can_postpone or bool(thread_state & effects)
 
         is_once = self._is_once(step, fault)
         cutter = Cutter(
             effects - thread_state,
             self._fresh,
             at_emits=self._program.cuts_at_emits,
-            # The step of a thread is one statement, although its code may have several.
-            is_once=is_once or (keeps_all and not thread_state),
-            keeps_last=keeps_last and not thread_state,
+            is_once=is_once or (keeps_all and has_statements),
+            keeps_last=keeps_last and has_statements,
             finishes_broadcasts=finishes_broadcasts,
         )
-        # A final crash drops the messages to its node, so it does not matter whether one was taken.
-        loses_message = step.receive is not None and (keeps_all or not _is_final(fault))
-        if takes_synchronous(step, self._program) and not self._can_advance(step):
-            keeps_receipt = True
-        elif thread_state & effects:
-            keeps_receipt = loses_message
-        elif thread_state or not has_statement(
-            step.body
-        ):  # the cutter finds no place for that point
-            is_receipt_seen = self._is_crash_seen and NETWORK in self._followed
-            keeps_receipt = loses_message and (is_receipt_seen or not can_postpone)
-        else:
-            keeps_receipt = False
-
         receipt = (s.Choose(((), (STOP,))),) if keeps_receipt else ()
         begun = step.body[:1] if is_once else ()  # the assignment that records it
         cut, _ = cutter.cut(step.body[len(begun) :], loses_message and not keeps_receipt)
@@ -174,8 +172,7 @@ class CrashPoints:
     def _can_postpone(self, step: Step, fault: Fault) -> bool:
         """Can a crash after the last effect wait until the step has ended, provided that nobody sees it?"""
         harmless = set(self._list_harmless_features(step, fault))
-        is_merging = EQUAL_CRASH_POINTS.applies(self._program)
-        return is_merging and LATE_CRASH.applies(self._program, despite=harmless)
+        return LATE_CRASH.applies(self._program, despite=harmless)
 
     def _can_advance(self, step: Step) -> bool:
         """Can a crash on taking a synchronous message precede the step of the sender?"""
@@ -225,7 +222,8 @@ class CrashPoints:
     def _is_isolated(self, handler: Step) -> bool:
         """Does a crash in a synchronous handler commute with all other code of the steps that call it?"""
         assert handler.receive is not None
-        program, kind = self._program, handler.receive.kind
+        program = self._program
+        kind = handler.receive.kind
         if not self._features <= EARLY_CRASH.allows:
             return False  # the crash may concern more than the state of its node
         if list_synchronous_sends(handler.body, program):

@@ -1,6 +1,7 @@
 """Steps whose crash points, and calls whose lost replies, meet what can break the shortcuts for them.
 
 Each shape draws a storage class for its variables, and hooks, conditions and budgets for its faults.
+Unlike most shapes, these state a property, because only one combination of variables shows a missing run.
 """
 
 _STORAGE = ("var", "stable", "buffered", "ghost")
@@ -11,9 +12,11 @@ def _maybe(rng, text, chance=0.5):
     return text if rng.random() < chance else ""
 
 
-def _write_statements(rng, *others):
+def _write_statements(rng):
     """Return a few statements, which often end without a lasting effect."""
-    statements = ("kept := true", "kept := true", "either_kind := true", "mark := true", *others)
+    if rng.random() < 0.4:
+        return "kept := true; cached := true"
+    statements = ("kept := true", "either_kind := true", "mark := true")
     endings = ("cached := true", "cached := true", "if cached { kept := false }", "let n = cached")
     body = rng.sample(statements, rng.choice((1, 1, 2)))
     if rng.random() < 0.8:
@@ -36,7 +39,7 @@ def _write_fault(rng, role, kinds):
 def _write_hooks(rng):
     on_crash = rng.choice(("mark := false", "noted := mark and not kept", "noted := cached"))
     on_restart = rng.choice(("kept := false", "cached := kept"))
-    return f"""{_maybe(rng, f"on crash {{ {on_crash} }}", 0.3)}
+    return f"""{_maybe(rng, f"on crash {{ {on_crash} }}", 0.4)}
 {_maybe(rng, f"on restart {{ {on_restart} }}", 0.3)}"""
 
 
@@ -49,7 +52,8 @@ def write_crash_points(rng):
         "transition alone { old(Worker.up) != Worker.up implies old(Worker.kept) == Worker.kept }",
     )
     if is_starved:
-        hooks, fault = "on restart { kept := false }", "restart Worker"
+        hooks = "on restart { kept := false }"
+        fault = "restart Worker"
     else:
         hooks = _write_hooks(rng)
         fault = _write_fault(rng, "Worker", ("crash", "crash", "restart", "outage"))
@@ -57,13 +61,13 @@ def write_crash_points(rng):
 message Note {rng.choice(("", "", "fifo", "fair"))}
 var mark: bool = false
 var noted: bool = false
-role Peer {{ start {{ send Note to Worker.1 }} }}
+role Peer {{ start {{ send Note to Worker.1 }}; on Note {{ skip }} }}
 role Worker {{
 {_write_variables(rng)}
 stable done: bool = false
-{rng.choice(_FAIRNESS)} prepare when not kept {{ {_write_statements(rng)} }}
-{rng.choice(_FAIRNESS[1:])} finish when kept and not done {{ done := true }}
-on Note {{ {_write_statements(rng)} }}
+{rng.choice(_FAIRNESS[:2] if is_starved else _FAIRNESS)} prepare when not kept {{ {_write_statements(rng)} }}
+{"strong fair action" if is_starved else rng.choice(_FAIRNESS)} finish when kept and not done {{ done := true }}
+{_maybe(rng, f"on Note {{ {_write_statements(rng)} }}")}
 {hooks}
 }}
 faults {{ {fault} }}
@@ -73,10 +77,11 @@ faults {{ {fault} }}
 
 def write_crashing_handlers(rng):
     """A synchronous handler and its sender, either of which may crash."""
-    before = rng.choice(("", "asked := true;", "asked := true;", "mark := true;"))
+    before = rng.choice(("", "asked := true;", "mark := true;"))
     call = rng.choice(("send Ask to Server.1", "send Ask to Server.1", "broadcast Ask to Server"))
+    again = "send Ask to Server.1;"
     after = rng.choice(
-        ("", "send Ask to Server.1;", "noted := mark;", "require granted;", "require not granted;")
+        ("", again, again, again, "noted := mark;", "require granted;", "require not granted;")
     )
     is_replying = "granted" in after or rng.random() < 0.2
     reply = rng.choice(("reply Grant", "if not cached { reply Grant }"))
@@ -100,11 +105,12 @@ on Grant {{ granted := true }}
 }}
 role Server[{rng.choice("112")}] {{
 {_write_variables(rng)}
-on Ask {rng.choice(("", "when not kept", "when not cached"))} {{ {handled} }}
+on Ask {rng.choice(("", "when not kept", "when not kept", "when not cached"))} {{ {handled} }}
 {_maybe(rng, f"action work when not kept {{ {_write_statements(rng)} }}", 0.3)}
 {_write_hooks(rng)}
 }}
 faults {{ {fault} }}
+invariant unconfirmed {{ not (Client.done and Server.1.kept) }}
 """
 
 
@@ -113,12 +119,13 @@ def write_power_failures(rng):
     is_shared = rng.random() < 0.3
     tell = "mark := true" if is_shared else "send Commit to Participant.1"
     head = "action follow when mark and" if is_shared else "on Commit when"
+    start = f"{tell}; logged := true" if rng.random() < 0.8 else f"logged := true; {tell}"
     return f"""spec power_failures
 message Commit {rng.choice(("", "fifo"))}
 var mark: bool = false
 role Coordinator {{
 stable logged: bool = false
-on start {{ {rng.choice((f"{tell}; logged := true", f"logged := true; {tell}"))} }}
+on start {{ {start} }}
 }}
 role Participant {{
 {_write_variables(rng)}
@@ -127,6 +134,7 @@ stable restarted: bool = false
 on restart {{ {rng.choice(("restarted := true", "restarted := true", "cached := kept"))} }}
 }}
 faults {{ outage Coordinator, Participant together at most {rng.choice("112")} }}
+invariant logged_first {{ Participant.kept implies Coordinator.logged }}
 """
 
 
@@ -137,6 +145,7 @@ def write_lost_replies(rng):
             "let v = load(); counter := min(2, v + 1)",
             "let v = load(); counter := min(2, v + 1)",
             "var t = 0; t := 1; late := closed",
+            "var t = 0; t := 1; late := closed",
             "var t = 0; t := 1; counter := t",
             "let v = counter; late := v > 0",
             "try { counter := 1; throw } catch { late := closed }",
@@ -144,6 +153,7 @@ def write_lost_replies(rng):
         )
     )
     condition = _maybe(rng, rng.choice(("when not closed", "when counter == 0")), 0.4)
+    closes = "when counter == 1" if "try" in body else ""
     return f"""spec lost_replies
 var counter: 0..2 = 0
 var closed: bool = false
@@ -154,6 +164,8 @@ proc load(): 0..2 {{ return counter }}
 proc save() {{ {body} }}
 process {{ try {{ call: save() }} catch {{ lost := true }} }}
 }}
-{_maybe(rng, "action close when counter < 2 { closed := true }", 0.2 if "load" in body else 0.9)}
+{_maybe(rng, f"action close {closes} {{ closed := true }}", 0.2 if "load" in body else 0.9)}
 faults {{ lose reply of call {rng.choice(("", "at most 1", "at most 2"))} {condition} }}
+invariant counted {{ (forall w in Worker: w.lost) implies counter == 2 }}
+invariant early {{ (forall w in Worker: w.lost) implies not late }}
 """
