@@ -51,6 +51,8 @@ def write_crash_points(rng):
         "transition drops { old(Worker.kept) != Worker.kept implies old(network.len) <= network.len }",
         "transition alone { old(Worker.up) != Worker.up implies old(Worker.kept) == Worker.kept }",
     )
+    prepare = rng.choice(_FAIRNESS[:2] if is_starved else _FAIRNESS)
+    finish = "strong fair action" if is_starved else rng.choice(_FAIRNESS)
     if is_starved:
         hooks = "on restart { kept := false }"
         fault = "restart Worker"
@@ -65,8 +67,8 @@ role Peer {{ start {{ send Note to Worker.1 }}; on Note {{ skip }} }}
 role Worker {{
 {_write_variables(rng)}
 stable done: bool = false
-{rng.choice(_FAIRNESS[:2] if is_starved else _FAIRNESS)} prepare when not kept {{ {_write_statements(rng)} }}
-{"strong fair action" if is_starved else rng.choice(_FAIRNESS)} finish when kept and not done {{ done := true }}
+{prepare} prepare when not kept {{ {_write_statements(rng)} }}
+{finish} finish when kept and not done {{ done := true }}
 {_maybe(rng, f"on Note {{ {_write_statements(rng)} }}")}
 {hooks}
 }}
