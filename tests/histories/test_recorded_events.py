@@ -58,7 +58,7 @@ def test_the_report_counts_the_anomalies_and_explains_the_first_of_each(check, t
     options = ("-g", "all_or_compensated")
     result = check(rows, *options, "--out", tmp_path / "out")
     assert result.exit_code == 1
-    assert "in 3 of 4 sagas: 2 duplicate step, 1 missing compensation" in result.stdout
+    assert "in 3 of 4 sagas: 2 × duplicate step, 1 × missing compensation" in result.stdout
     assert "line 2 pay: step(charge) at +1 s ← the violation Likewise: b." in flatten(result.stdout)
     assert "without --steps" in result.stdout
 
@@ -152,7 +152,7 @@ def test_a_stated_success_may_skip_a_step_as_in_a_spec(check):
         return check([*UNFINISHED, make_row("api", "end", argument, 11)], "--steps", "reserve,ship")
 
     assert end(True).exit_code == 0
-    assert "some are skipped in x" in flatten(end(True).stdout)
+    assert "a step is missing in x" in flatten(end(True).stdout)
     assert "Incomplete saga" in end(None).stdout
     assert "False success" in end([True, ["ship"]]).stdout
 

@@ -56,6 +56,8 @@ class Violation(Frozen):
     name: str
     place: str
     trace: Trace
+    #: If the ids were checked alone: all whose runs violate it. The trace is that of the first.
+    ids: tuple[str, ...] = ()
 
 
 class UncheckedProperty(Frozen):
@@ -265,6 +267,8 @@ class LogReport(Frozen):
             if violation.place:
                 title += f" at {violation.place}"
             reasons = [f"  {reason}" for reason in violation.trace.reasons]
+            if violation.ids:
+                title += f", for {_count(len(violation.ids), 'id')}: {_join_first(violation.ids)}"
             parts.append([title, *reasons, *_list_steps(violation.trace)])
         parts.append(self.describe_inputs())
 
@@ -282,7 +286,7 @@ class LogReport(Frozen):
             for line in self.unexplained
         ]
         violations = [
-            _pick(violation, "name", "place") | {"trace": _load_trace(violation.trace)}
+            _pick(violation, "name", "place", "ids") | {"trace": _load_trace(violation.trace)}
             for violation in self.violations
         ]
         trace = _load_trace(self.trace) if self.trace else None

@@ -72,11 +72,14 @@ def explain(recording: Events, id: Value, outcome: Outcome) -> Anomaly:
     clause = breach.clause
     if id is not None and recording.subject is not Subject.SAGA:  # those name their id already
         clause = f"in {NOUNS[recording.subject]} {words.value(id)}, {clause}"
-    explanation = Explanation(replace(breach, clause=clause, cited=tuple(cited)), tuple(citations))
+    # A recording has no released names to keep, so the more exact one is used everywhere.
+    name = breach.heading or breach.name
+    breach = replace(breach, name=name, clause=clause, cited=tuple(cited))
+    explanation = Explanation(breach, tuple(citations))
     advice = (outcome.advice,) if outcome.advice else ()
     arrows = tuple(_list_transfers(numbered))
-    example = Violated(breach.name, advice, arrows, tuple(cited), explanation)
-    return Anomaly(breach.heading or breach.name, [id], example, outcome.order)
+    example = Violated(name, advice, arrows, tuple(cited), explanation)
+    return Anomaly(name, [id], example, outcome.order)
 
 
 def _is_cited(id: Value, event: Event, breach: Breach) -> bool:

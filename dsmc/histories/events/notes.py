@@ -39,6 +39,8 @@ def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions
     for names in (recording.nodes, recording.by_id):
         if twins := _find_similar_names(names):
             notes.append(f"{twins} look alike, but count as different names")
+    if silent := [node for node in assumptions.nodes if node not in recording.nodes]:
+        notes.append(f"--nodes names {name_ids(silent)}, but no line has that session")
     if ids := [id for id, events in polled(recording.by_id.items()) if _goes_back(events)]:
         notes.append(
             f"a node's times contradict the order of its lines in {name_ids(ids)}; the lines count,"
@@ -79,8 +81,8 @@ def _note_steps(recording: Events, steps: Sequence[Value]) -> Iterator[str]:
         yield "without --steps, it is unchecked whether a saga that succeeds has all its steps"
     elif ids := [id for id, events in recording.by_id.items() if _skips_step(events, steps)]:
         yield (
-            f"`end(true)` allows optional steps, so it is unchecked that some are skipped in"
-            f' {name_ids(ids)}; to require all, record `end` without an "arg"'
+            f"a step is missing in {name_ids(ids)}, but `end(true)` allows optional steps;"
+            ' to require all, record `end` without an "arg"'
         )
 
 

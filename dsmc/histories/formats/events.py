@@ -149,7 +149,10 @@ class _Reader:
         if subject is not None:
             help = f"it is an event of a {subject.value}; record each kind in a file of its own"
         else:
-            help = did_you_mean(str(method), known) or f"the events are {', '.join(known)}"
+            help = f"the events are {', '.join(known)}"
+            # A failure is rarely what was meant: `start` resembles `restart`, but means `begin`.
+            events = [name for name in known if name not in FAILURES]
+            help = did_you_mean(str(method), events) or help
         raise LineError(UNFIT, message, help)
 
     def _read_name(self, value: Any, what: str) -> Name:

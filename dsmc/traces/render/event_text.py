@@ -26,7 +26,7 @@ def _count(number: int, noun: str) -> str:
 def format_row(finding: EventFinding, recording: Events) -> str:
     """Return the line of a guarantee in the table of verdicts."""
     noun = NOUNS[recording.subject]
-    counts = [f"{len(anomaly.ids):,} {anomaly.name}" for anomaly in finding.anomalies]
+    counts = [f"{len(anomaly.ids):,} × {anomaly.name}" for anomaly in finding.anomalies]
     details = []
     if counts:
         total = _count(len(recording.by_id), noun)

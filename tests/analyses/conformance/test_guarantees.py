@@ -117,6 +117,13 @@ def test_guarantees_are_judged_for_each_id(check_log, text):
 
     faulty = check_log(text, log_orders(30, twice=20))
     assert list_violations(faulty) == {"all_or_compensated": 41, "no_duplication": 41}
+    assert [violation.ids for violation in faulty.violations] == [("20",), ("20",)]
+
+
+def test_every_violating_id_is_named(check_log):
+    lines = [*log_orders(30, twice=20), CHARGED | {"order": 3}]
+    report = check_log(SYMBOLS.replace("at most 1", "at most 2"), lines)
+    assert "for 2 ids: 3, 20" in str(report)
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,7 @@ from dsmc.analyses.conformance.ids.finishing import (
     finish_together,
 )
 from dsmc.analyses.conformance.ids.guiding import guide_by_id, guide_one_id
+from dsmc.analyses.conformance.ids.judging import ScriptJudge
 from dsmc.analyses.conformance.ids.merging import Merger
 from dsmc.analyses.conformance.ids.ownership import Ownership
 from dsmc.analyses.conformance.ids.resizing import IdType, resize
@@ -27,13 +28,11 @@ from dsmc.analyses.conformance.ids.splitting import COMMON, Split, widen
 from dsmc.analyses.conformance.late import ADVICE, LATE, find_late_nodes
 from dsmc.analyses.conformance.raw import get_action_number
 from dsmc.analyses.conformance.reading import Entry, Logs
-from dsmc.analyses.conformance.replay import Replay, find_violations
 from dsmc.analyses.conformance.report import (
     IdCounts,
     LogReport,
     LogVerdict,
     UncheckedProperty,
-    Violation,
 )
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import (
@@ -570,40 +569,28 @@ class _Check:
         return show_controls(self._names.get(id) or show(self._spec.wide, id))
 
     def _judge_properties(self, report: LogReport) -> LogReport:
-        """Add the first violation of each property. A run from the start is found to draw it."""
-        violations: dict[str, Violation] = {}
-        unchecked: dict[str, UncheckedProperty] = {}
-        tried: set[str] = set()
-        judged: set[Hashable] = set()
-        for owner, run in self._list_distinct_runs():
-            violated = {prop.name for prop, _ in find_violations(self._single.machine, run)}
-            judge = self._single.judge
-            if judge and (history := judge.summarise(run)) not in judged:
-                judged.add(history)
-                self._single.offer_values(self._split.select(owner))
-                judgement = judge.judge(run)
-                violated |= {prop.name for prop, _ in judgement.violations}
-                unchecked |= {prop.name: prop for prop in judgement.unchecked}
+        """Add the violated properties with their ids. A run from the start is found to draw the first."""
+        judge = ScriptJudge(self._single, self._split)
+        owners: dict[str, list[int]] = {}
+        for id, script in self._scripts.items():
+            for name in judge.list_violated(id, script.run):
+                owners.setdefault(name, []).append(id)
 
-            if violated - tried:
-                tried |= violated
-                for violation in self._describe_group([owner]).violations:
-                    violations.setdefault(violation.name, violation)
-
-        # The run that was found for drawing may differ from the one that had the violation.
-        unchecked |= {name: UncheckedProperty(name, _NOT_CONFIRMED) for name in sorted(tried)}
-        remaining = (prop for name, prop in unchecked.items() if name not in violations)
+        violations = []
+        unchecked = dict(judge.unchecked)
+        for name, ids in owners.items():
+            drawn = self._describe_group(ids[:1]).violations
+            violation = next((violation for violation in drawn if violation.name == name), None)
+            if violation is None:
+                unchecked[name] = UncheckedProperty(name, _NOT_CONFIRMED)
+                continue
+            unchecked.pop(name, None)
+            # If the lines without an id violate it, the runs of all ids do too.
+            named = () if COMMON in ids else tuple(map(self._name_id, ids))
+            violations.append(replace(violation, ids=named))
         return replace(
-            report, violations=tuple(violations.values()), unchecked=(*remaining, *report.unchecked)
+            report, violations=tuple(violations), unchecked=(*unchecked.values(), *report.unchecked)
         )
-
-    def _list_distinct_runs(self) -> Iterator[tuple[int, Replay]]:
-        """Yield each run with the first id that has it. Similar ids share one run."""
-        seen: set[int] = set()
-        for owner, script in self._scripts.items():
-            if id(script.run) not in seen:
-                seen.add(id(script.run))
-                yield owner, script.run
 
     def _count_ids(self) -> IdCounts:
         """Count the ids by their outcome, and cite the last line of each unfinished one."""
