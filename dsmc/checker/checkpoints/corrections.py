@@ -441,9 +441,24 @@ def _may_miss_crash_point(job: Job, _: System) -> bool:
     features = list_features(unchosen(job))
     can_tell = {"synchronous", "outage", "Transition", "Scenario", "explore while"}
     if "Temporal" in features:
-        # Earlier versions kept the crash points that a temporal property sees through variables.
+        # Earlier versions kept the crash points before the assignments that a temporal property sees.
         can_tell |= {"strong fair", "fair", "unlimited restart", "network", "enabled", "next"}
+        if any(map(_may_end_without_effect, _list_nodes(job))):
+            can_tell.add("Temporal")
     return _has_fault(job, "crash", "restart", "outage") and bool(features & can_tell)
+
+
+def _may_end_without_effect(node: Node) -> bool:
+    """Return whether a node is the code of a step whose last statement may have no effect."""
+    if not isinstance(node, ast.Handler | ast.QuorumHandler | ast.Action | ast.Timeout | ast.Hook):
+        return False
+    match node.body.items[-1:]:
+        case () | (ast.Assign() | ast.Send() | ast.Broadcast() | ast.Reply() | ast.Sync(),):
+            return False
+        case (ast.ReturnStatement(value),):
+            return value is None  # only a callback returns a value, and that runs in a thread
+        case _:
+            return True
 
 
 def _may_merge_call(job: Job, _: System) -> bool:
