@@ -45,6 +45,15 @@ CORRECTED = {
         f"{_SCENARIO}[one of two is omitted]",
         Edit("traces.scenarios.enact", " if before[name] != after[name]", ""),
     ),
+    "0.13.0: a duplicate stands for a merged message at another place of its queue": Fault(
+        "frontend/test_merged_copies.py::test_the_loss_of_a_later_message_does_not_join_two_batches",
+        Edit("traces.runs.alike", "self._relies_on_order = True", "pass"),
+    ),
+    "0.13.0: a merged message need not arrive after an earlier duplicate": Fault(
+        "frontend/test_merged_copies.py"
+        "::test_an_earlier_duplicate_does_not_deliver_the_last_message_of_a_queue",
+        Skip("traces.runs.alike", "_Queue.begins_with_merged", "False"),
+    ),
     "0.13.0: a log lets a merged copy vanish": Fault(
         "frontend/test_merged_copies.py::test_a_log_sees_every_copy[vanished]",
         Skip("analyses.conformance.whole", "SystemChecker._depends_on_merging", "False"),

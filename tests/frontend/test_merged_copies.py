@@ -122,6 +122,59 @@ def test_a_log_sees_every_copy(spec, tmp_path, network, faults, total, verdict):
     assert report.verdict.value == verdict
 
 
+#: The first `Pay` can be duplicated, but its copy cannot stand for one of those behind `Close`.
+TWO_BATCHES = """network fifo
+message Pay
+message Close(v: bool)
+message Done
+role Shop {{ start {{ {sends} }} }}
+role Bank {{
+  var is_closed: bool = false
+  var is_done: bool = false
+  var early: 0..2 = 0
+  var late: 0..2 = 0
+  on Pay {{ if is_closed {{ late := min(late + 1, 2) }} else {{ early := min(early + 1, 2) }} }}
+  on Close {{ is_closed := true }}
+  on Done {{ is_done := true }}
+}}
+faults {{ duplicate Pay; {fault} }}
+"""
+BATCHES = {
+    "no further fault": ("Pay Close(true) Pay Pay Done", ""),
+    "corruption": ("Pay Close(true) Pay Pay Done", "corrupt Close at most 1"),
+    "loss": ("Pay Close(true) Pay Pay Close(true) Done", "lose Close at most 1"),
+}
+
+
+def write_batches(messages, fault):
+    sends = "; ".join(f"send {message} to Bank" for message in messages.split())
+    return TWO_BATCHES.format(sends=sends, fault=fault)
+
+
+@pytest.mark.parametrize("name", BATCHES)
+def test_a_duplicate_stands_only_for_a_message_next_to_it(checked, name):
+    report = checked(
+        write_batches(*BATCHES[name])
+        + "reachable short { Bank.is_done and Bank.early == 2 and Bank.late == 1 }\n"
+        + "reachable full { Bank.is_done and Bank.early == 2 and Bank.late == 2 }\n"
+    )
+    assert report.result("short").verdict.value == "violated"
+    assert report.result("full").verdict.value == "holds"
+
+
+def test_the_loss_of_a_later_message_does_not_join_two_batches(checked):
+    arrivals = "; ".join(f"Bank on {kind}" for kind in ("Pay", "Pay", "Close", "Pay", "Done"))
+    scenario = f"scenario short impossible {{ lose Close; {arrivals} }}\n"
+    report = checked(write_batches(*BATCHES["loss"]) + scenario)
+    assert report.result("short").verdict.value == "holds"
+
+
+def test_an_earlier_duplicate_does_not_deliver_the_last_message_of_a_queue(checked):
+    text = write_batches("Pay Close(true) Pay Pay", "")
+    report = checked(f"{text}quiescent paid {{ Bank.early == 2 implies Bank.late == 2 }}\n")
+    assert report.result("paid").verdict.value == "holds"
+
+
 ORDERS_PAID = """symbols Order[2]
 message Pay(order: Order)
 event placed(order: Order)

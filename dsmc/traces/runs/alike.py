@@ -7,7 +7,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from itertools import chain
-from typing import Any
+from typing import Any, NamedTuple
 
 from dsmc.backends.python.events import Envelope, Event, MessageEvent, Purged, Renumbered, Sent
 from dsmc.frontend.lower.faults.merging import Conclusion, can_conclude
@@ -17,7 +17,8 @@ from dsmc.ir.protocol import Program
 from dsmc.ir.stmt import TAKES_MERGED
 from dsmc.ir.system import System
 
-_OF_MESSAGES = ("send", "duplicate", "receive", "lose", "drop", "reorder")
+#: The events that take a message from its place in a queue.
+_MOVING = ("receive", "lose", "drop", "reorder")
 
 
 def is_real_run(
@@ -73,37 +74,87 @@ def arrive_as_one(story: Iterable[tuple[Event, ...]], mark: str = "merge") -> bo
     return False
 
 
-def overtakes_merged(system: System, story: Iterable[tuple[Event, ...]], mark: str) -> bool:
-    """Does a message arrive while an earlier one in its FIFO queue, merged by a `mark`, has not?"""
+def overtakes_merged(
+    system: System, story: Iterable[tuple[Event, ...]], mark: str, *, must_arrive: bool = False
+) -> bool:
+    """Does a message arrive while an earlier one in its FIFO queue, merged by a `mark`, has not?
+
+    If merged messages `must_arrive`, it also counts if one is left at the head of its queue.
+    """
     ordered = find_queued_kinds(system)
-    # For each link, its messages in the order of sending, and whether each was merged.
-    queues = defaultdict[tuple[Any, ...], list[tuple[Any, bool]]](list)
+    queues = defaultdict[tuple[Any, ...], _Queue](_Queue)
     is_merged = False
-    for event in chain.from_iterable(story):
-        if isinstance(event, Purged):
-            for link in [link for link in queues if event.covers(*link)]:
-                del queues[link]
-        elif (
-            isinstance(event, MessageEvent) and event.kind in _OF_MESSAGES and event.name in ordered
-        ):
-            queue = queues[event.link]
-            message = event.content
-            if event.kind == "send":
-                queue.append((message, is_merged))
-            elif event.kind == "duplicate":  # the copy stands for a merged message, if there is one
-                if (message, True) in queue:
-                    queue[queue.index((message, True))] = (message, False)
-                elif (message, False) in queue:
-                    queue.insert(queue.index((message, False)), (message, False))
-            elif (message, False) in queue:
-                place = queue.index((message, False))
-                skipped = {other for other, merged in queue[:place] if merged} - {message}
-                if event.kind == "receive" and skipped:
+    for events in story:
+        may_corrupt = any(event.kind == "lose" for event in events)
+        for event in events:
+            if isinstance(event, Purged):
+                for link in [link for link in queues if event.covers(*link)]:
+                    del queues[link]
+            elif isinstance(event, MessageEvent) and event.name in ordered:
+                queue = queues[event.link]
+                if event.kind == "receive" and queue.is_overtaken_by(event.content):
                     return True
-                del queue[place]
-                queue[:0] = [(message, False)] * (event.kind == "reorder")
-        is_merged = event.kind == mark
-    return False
+                queue.follow(event, is_merged=is_merged, may_corrupt=may_corrupt)
+            is_merged = event.kind == mark
+    return must_arrive and any(queue.begins_with_merged() for queue in queues.values())
+
+
+class _Entry(NamedTuple):
+    content: Any
+    is_merged: bool = False
+
+
+class _Queue:
+    """The messages that a FIFO link would hold without merging, in the order of sending.
+
+    An event does not say which of several equal messages it concerns, so the first one is assumed.
+    """
+
+    def __init__(self) -> None:
+        self._entries: list[_Entry] = []
+        #: A duplicate was taken for a merged message, which is right only if the order here is.
+        self._relies_on_order = False
+
+    def begins_with_merged(self) -> bool:
+        return bool(self._entries) and self._entries[0].is_merged
+
+    def is_overtaken_by(self, content: Any) -> bool:
+        """Return whether the arrival of a message passes another that must arrive before it."""
+        if _Entry(content) not in self._entries:
+            return False
+        ahead = self._entries[: self._entries.index(_Entry(content))]
+        passed = [entry for entry in ahead if entry.content != content]
+        return any(entry.is_merged or self._relies_on_order for entry in passed)
+
+    def follow(self, event: MessageEvent, *, is_merged: bool, may_corrupt: bool) -> None:
+        entry = _Entry(event.content)
+        if event.kind == "send":
+            self._entries.append(_Entry(event.content, is_merged))
+        elif event.kind == "duplicate":
+            # A copy that is corrupted at once may be at any place, so it stands for no other message.
+            has_replaced = not may_corrupt and self._replace_merged(entry)
+            if not has_replaced and entry in self._entries:
+                self._entries.insert(self._entries.index(entry), entry)
+        elif event.kind in _MOVING and entry in self._entries:
+            self._entries.remove(entry)
+            if event.kind == "reorder":
+                self._entries.insert(0, entry)
+            if not self._entries:
+                self._relies_on_order = False
+
+    def _replace_merged(self, copy: _Entry) -> bool:
+        """Let a copy stand for a merged message, if no other message is between that and its original."""
+        has_begun = False
+        for place, entry in enumerate(self._entries):
+            if entry.content == copy.content:
+                has_begun = True
+                if entry.is_merged:
+                    self._entries[place] = copy
+                    self._relies_on_order = True
+                    return True
+            elif has_begun:
+                break
+        return False
 
 
 def find_queued_kinds(system: System) -> frozenset[str]:

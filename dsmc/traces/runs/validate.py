@@ -217,7 +217,7 @@ def _find_artefacts(
         yield Artefact.TAKES_MERGED
     for mark, artefact in _MARKS.items():
         is_skipped = is_about_end and arrive_as_one(story, mark)
-        if is_skipped or overtakes_merged(machine.system, story, mark):
+        if is_skipped or overtakes_merged(machine.system, story, mark, must_arrive=is_about_end):
             yield artefact
     if is_about_end and _ignores_merged_send(machine, prop, run):
         yield Artefact.MISSING_STEP
@@ -241,7 +241,9 @@ def _find_stuck_artefacts(
     return frozenset(
         artefact
         for mark, artefact in _MARKS.items()
-        if arrive_as_one(before, mark) or overtakes_merged(machine.system, story, mark)
+        if arrive_as_one(before, mark)
+        or overtakes_merged(machine.system, before, mark, must_arrive=True)
+        or overtakes_merged(machine.system, story, mark)
     )
 
 

@@ -158,6 +158,7 @@ SHAPES = {
     ),
     "bounded beats": Shape(hidden_loops.write_bounded_beats, 2, mixes=((),), additions=0.3),
     "counted copies": Shape(copies.write_counted_copies, 2, mixes=_LOOSE, additions=0.3),
+    "separated copies": Shape(copies.write_separated_copies, 1, mixes=_LOOSE, additions=0.3),
     "corrupted copies": Shape(copies.write_corrupted_copies, 2, mixes=_LOOSE, additions=0.3),
     "hidden timers": Shape(later_passes.write_hidden_timers, 2, mixes=_LOOSE, additions=0.3),
     "double events": Shape(later_passes.write_double_events, 2, mixes=((),), additions=0.3),

@@ -92,3 +92,30 @@ last := v
 }}
 faults {{ duplicate Set; corrupt Set at most 1{condition}; {further} }}
 """
+
+
+def write_separated_copies(rng):
+    """Equal messages stand at two places of a queue. Scenarios count those that arrive from each."""
+    fault = rng.choice(("", "", "lose Done at most 1", "reorder Done at most 1"))
+    queue = ["Pay", "Done"] + ["Pay"] * 2 + ["Done"] * rng.randint(1, 2)
+    scenarios = []
+    for number in range(3):
+        arrivals = ["Pay"] * rng.randint(1, 2) + ["Done"] + ["Pay"] * rng.randint(1, 2) + ["Done"]
+        script = "; ".join(f"Bank on {message}" for message in arrivals)
+        scenarios.append(
+            f"scenario script{number} {rng.choice(('', 'impossible'))} {{ Shop.start; {script} }}\n"
+        )
+    return f"""spec separated_copies
+network fifo
+message Pay
+message Done
+role Shop {{
+on start {{ {"; ".join(f"send {message} to Bank" for message in queue)} }}
+}}
+role Bank {{
+var cash: 0..3 = 0
+on Pay {{ cash := min(cash + 1, 3) }}
+on Done {{ cash := 0 }}
+}}
+faults {{ duplicate Pay; {fault} }}
+{"".join(scenarios)}"""
