@@ -103,6 +103,26 @@ CORRECTED = {
         f"{_UNSEEN}::test_a_waiting_delivery_causes_the_answer[atomic-python]",
         Skip("histories.observing.delivery", "Broadcast._record_cause", "traffic"),
     ),
+    "0.13.0: another database carries an answer that waits": Fault(
+        f"{_UNSEEN}::test_an_answer_does_not_wait_if_another_database_can_carry_it",
+        Skip("frontend.lower.transactions.analysis", "_works_alone", "True"),
+    ),
+    "0.13.0: a rollback erases an answer whose message still leaves": Fault(
+        f"{_UNSEEN}::test_an_answer_does_not_wait_if_it_can_be_delivered_without_the_commit",
+        Skip("frontend.lower.transactions.analysis", "Transactions._abandon", "_close(facts)"),
+    ),
+    "0.13.0: `available` ignores a top-level request": Fault(
+        f"{_UNSEEN}::test_a_top_level_request_needs_a_response",
+        Skip("frontend.lower.clients", "group_clients", "[Clients(program, history)]"),
+    ),
+    "0.13.0: other rows catch up for a mirror": Fault(
+        "checker/test_mirrors.py::test_other_rows_cannot_catch_up_for_a_mirror",
+        Edit(
+            "frontend.mirrors",
+            "set(_list_recovered(program, code, history))",
+            "list(_list_recovered(program, code, history))[:1]",
+        ),
+    ),
     "0.13.0: isolation is judged only when a transaction ends": Fault(
         f"{_UNSEEN}::test_an_access_of_a_transaction_that_counts_is_judged",
         Skip("histories.observing.transacting", "TransactionLog.may_count", "False"),

@@ -1,8 +1,8 @@
 """Finds the mirrors of a history of transactions, and their rows.
 
-A *mirror* is one of several stores. Its `tx.recover` lists every key, from variables that a handler or a
-process assigns, so a copy that is in flight can still change them. Its recovery may therefore lack an
-uncommitted transaction (`histories/observing/mirrors.py`), if it then catches up
+A *mirror* is one of several stores. Each of its `tx.recover` has the same rows. They list every key, from
+variables that a handler or a process assigns, so a copy that is in flight can still change them. Its recovery
+may therefore lack an uncommitted transaction (`histories/observing/mirrors.py`), if it then catches up
 (`checker/strategies/stuck/mirrors.py`).
 """
 
@@ -32,24 +32,20 @@ def find_mirrors(program: Program, history: History) -> tuple[MirrorRole, ...]:
     if program.within != x.TRUE:
         return ()  # a run could leave the `explore while` bound before its lag is judged
 
-    recoveries = {
-        code.role: list(_list_recovered(program, code, history)) for code in program.codes
-    }
+    recoveries = {code.role: set(_list_recovered(program, code, history)) for code in program.codes}
     if sum(role.size for role, found in recoveries.items() if found) <= 1:
         return ()
 
     key_type, _ = history.get_row_types()
-    mirrors = {}
+    mirrors = []
     for code in program.codes:
-        for rows in recoveries[code.role]:
-            has_locals = bool(x.free_names(rows) - {SELF})
-            if (
-                not has_locals
-                and lists_all_keys(rows, key_type)
-                and _can_catch_up(program, code, rows)
-            ):
-                mirrors[code.role] = MirrorRole(code.role, rows)
-    return tuple(mirrors.values())
+        if len(recoveries[code.role]) != 1:
+            continue  # the rows that have lagged might not be the ones that catch up
+        (rows,) = recoveries[code.role]
+        has_locals = bool(x.free_names(rows) - {SELF})
+        if not has_locals and lists_all_keys(rows, key_type) and _can_catch_up(program, code, rows):
+            mirrors.append(MirrorRole(code.role, rows))
+    return tuple(mirrors)
 
 
 def _list_recovered(program: Program, code: RoleCode, history: History) -> Iterator[x.Expr]:

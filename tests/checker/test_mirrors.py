@@ -55,6 +55,31 @@ def test_a_mirror_may_lag(spec, further_role):
     assert words(report) == {"atomicity": "holds"}
 
 
+def test_other_rows_cannot_catch_up_for_a_mirror(spec):
+    text = """message Copy(v: 0..1)
+        message Again
+        history tx: transactions<1..1, 0..1> = 0
+        role Primary {
+          stable rows: map<1..1, 0..1>
+          on start { tx.begin; tx.write(1, 1); rows[1] := 1 }
+          on Again { reply Copy(rows[1]) }
+          on restart { send Copy(rows[1]) to Mirror; tx.recover(rows) }
+        }
+        role Mirror {
+          stable rows: map<1..1, 0..1>
+          stable spare: map<1..1, 0..1>
+          stable has_switched: bool = false
+          on Copy(v) { spare[1] := v }
+          on restart {
+            send Again to Primary
+            if has_switched { tx.recover(spare) } else { tx.recover(rows) }
+          }
+        }
+        faults { restart Primary between steps at most 1; restart Mirror between steps at most 1 }
+        guarantee atomicity(tx)"""
+    assert words(check(*load(spec(text)), ONLY_ATOMICITY)) == {"atomicity": "violated"}
+
+
 def test_an_interrupt_leaves_a_lag_undecided(spec, monkeypatch):
     def interrupt(_):
         raise KeyboardInterrupt

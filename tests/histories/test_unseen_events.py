@@ -10,6 +10,7 @@ from tests.support.meaning.sample import open_text
 from tests.support.specs.unseen_events import (
     write_outbox,
     write_restored_replica,
+    write_top_level_request,
     write_unfinished_writer,
 )
 
@@ -79,6 +80,79 @@ def test_a_rollback_erases_the_answer_with_its_cause(check):
     report = check(write_outbox(code, waits=True))
     assert report.result("causal_order").word == "holds"
     assert not report.surprises
+
+
+def test_an_answer_does_not_wait_if_another_database_can_carry_it(check):
+    report = check(f"""
+        import "std/database.dsm"
+        enum Post {{ question, answer }}
+        use db: Database<bool, bool>
+        use other: Database<bool, bool>
+        history b: broadcast<Post>
+        var is_read: bool = false
+        role Asker {{ on start {{ b.send(question) }} }}
+        role Responder {{ process {{
+          db.begin(); {_DELIVER}; {_SEND}; other.write(true, true); await is_read; db.commit()
+        }} }}
+        role Reader {{ process {{ await true in other.rows; b.deliver(answer); is_read := true }} }}
+        guarantee causal_order(b)
+    """)
+    assert report.result("causal_order").word == "violated"
+
+
+@pytest.mark.parametrize(
+    "ending",
+    ["atomic { b.deliver(3) }; db.commit()", "db.rollback(); send Go to self"],
+    ids=["atomic delivery", "rollback"],
+)
+def test_an_answer_does_not_wait_if_it_can_be_delivered_without_the_commit(check, ending):
+    report = check(f"""
+        import "std/database.dsm"
+        use db: Database<bool, bool>
+        history b: broadcast<1..3>
+        message Go
+        role Peer {{
+          process {{ b.send(1); b.send(2); db.begin(); b.deliver(1); b.send(3); {ending} }}
+          on Go {{ b.deliver(3) }}
+        }}
+        guarantee fifo_order(b)
+    """)
+    assert report.result("fifo_order").word == "violated"
+
+
+# ---------------------------------------------------------------- top-level clients
+
+
+@pytest.mark.parametrize("kind", ["operation", "transaction", "update"])
+@pytest.mark.parametrize(("is_answered", "verdict"), [(False, "violated"), (True, "holds")])
+def test_a_top_level_request_needs_a_response(check, kind, is_answered, verdict):
+    text = write_top_level_request(kind, is_answered=is_answered) + "guarantee available(h)"
+    assert check(text).result("available").word == verdict
+    with open_text(text) as sample:
+        assert compare(sample).agrees
+
+
+def test_a_top_level_update_answers_a_role_that_is_no_replica(check):
+    report = check("""
+        history c: replicas<bool, bool>
+        var asked: bool = false
+        role User { on start { c.request; asked := true } }
+        fair action update when asked { c.apply(true); asked := false }
+        guarantee available(c)
+    """)
+    assert report.result("available").word == "holds"
+
+
+def test_a_top_level_read_keeps_its_own_key(check):
+    report = check("""
+        history h: kv<bool, 0..1>
+        var is_reading: bool = false
+        fair action ask when not is_reading { is_reading := true; begin h.get(true) }
+        fair action answer when is_reading { is_reading := false; end h.get -> 1 }
+        role Client { process { loop { begin h.get(false); end h.get -> 0 } } }
+        guarantee convergent(h)
+    """)
+    assert report.result("convergent").word == "holds"
 
 
 # ---------------------------------------------------------------- late accesses

@@ -67,10 +67,12 @@ def record_event(run, recorder, client, name):
     if name == "apply":
         updates.note_action(run, recorder)
         replicas = {role for role, event, _ in recorder.written if event != "request"}
-        own = (
-            one for one in requests.waiting if one[0] is client[0] or one[0].group not in replicas
-        )
-        served = {n for n, _ in requests.queued if n is client[0] or n.group not in replicas}
+
+        def is_served(node):
+            return node is client[0] or (node and node.group) not in replicas
+
+        own = (one for one in requests.waiting if is_served(one[0]))
+        served = {node for node, _ in requests.queued if is_served(node)}
         return requests.answer(own).dequeue(served)
     if name == "begin":
         if client in requests.waiting:

@@ -301,7 +301,9 @@ def check_in_real_time(recorder, record, word, variants):
 
 
 def is_entitled(recorder, state, node, variants, clients):
-    """Must a node of one of the roles `clients` get a response in a state?"""
+    """Must a node of one of the roles `clients` get a response in a state? Top-level code always must."""
+    if node is None:
+        return True
     nodes = recorder.spec.nodes
     if state.of(node).status != "up":
         return False
@@ -333,11 +335,15 @@ def negate_available(recorder, variants):
         is_unanswered = is_same or client in record.denied
         return is_unanswered and is_entitled(recorder, state, node, variants, clients)
 
-    return [
-        eventually(always(make_test(partial(is_waiting, client=(node, thread), is_odd=bit), True)))
+    threads = [
+        (node, thread)
         for node in spec.nodes
         if node.group in clients
         for thread in range(max(1, len(node.group.threads)))
+    ]
+    return [
+        eventually(always(make_test(partial(is_waiting, client=client, is_odd=bit), True)))
+        for client in (*threads, (None, 0))  # the last is the code outside the roles
         for bit in (False, True)
     ]
 

@@ -597,6 +597,8 @@ def find_mirrored_rows(role):
                     for rows in arguments
                     if name == "recover"
                 }
+    if len(recovered) > 1:
+        return None
     return next((recovered[name] for name in recovered if name in assigned), None)
 
 

@@ -181,9 +181,12 @@ def is_noticed_early(run, context):
     ]
     if not inside or any(isinstance(part, ast.Assign) for part in inside):
         raise Unsupported("a send after a delivery, in a transaction with other effects")
+    databases = set(re.findall(r"(\w+)\.(?:begin|read|write)\(", routine.node.span.text))
+    if len(databases) > 1 or re.search(r"\b(lock|try|rollback)\b", routine.node.span.text):
+        raise Unsupported("a send after a delivery, beside a rollback, a lock or another database")
     at_once = [inner for part in inside if isinstance(part, ast.Atomic) for inner in walk(part)]
-    sends_at_once = any(find_event(part, context)[1] == "send" for part in at_once)
-    return sends_at_once or any(
+    records_at_once = any(find_event(part, context)[1] in ("send", "deliver") for part in at_once)
+    return records_at_once or any(
         isinstance(part, ast.Send | ast.Broadcast | ast.Reply) for part in inside
     )
 

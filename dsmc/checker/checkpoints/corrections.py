@@ -895,6 +895,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         unseen_events.may_defer_cause,
     ),
     Correction(
+        "top-level-client",
+        "`available` and `convergent` did not tell top-level code from the nodes of a history",
+        unseen_events.has_top_level_events,
+    ),
+    Correction(
+        "mirrored-rows",
+        "a mirror could recover from some rows, and catch up in others",
+        unseen_events.recovers_different_rows,
+    ),
+    Correction(
         "untimed-pl-ss",
         "`pl_ss` did not record the real-time order of transactions",
         _states_pl_ss,

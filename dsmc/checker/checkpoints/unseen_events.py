@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import is_recovery, is_temporal, list_events
+from dsmc.frontend.lower.clients import NO_NODE, get_node_type
 from dsmc.frontend.lower.transactions.analysis import list_marks
 from dsmc.frontend.project import Job
 from dsmc.histories.observing.attribution import can_check
@@ -16,6 +18,25 @@ def may_defer_cause(job: Job, _: System) -> bool:
     program = unchosen(job)
     has_broadcast = any(history.object == "broadcast" for history in program.histories)
     return has_broadcast and any(any(list_marks(block)) for block in code_of(program))
+
+
+def has_top_level_events(job: Job, _: System) -> bool:
+    """Return whether code outside the roles records events for `available` or `convergent`."""
+    program = unchosen(job)
+    histories = {promise.history for promise in program.promises if is_temporal(program, promise)}
+    events = (event for history in histories for event in list_events(program, history))
+    return bool(program.roles) and NO_NODE in map(get_node_type, events)
+
+
+def recovers_different_rows(job: Job, _: System) -> bool:
+    """Return whether one role records recoveries with different arguments."""
+    program = unchosen(job)
+    for history in program.histories:
+        events = filter(is_recovery, list_events(program, history.name))
+        recoveries = {(get_node_type(event), event.args) for event in events}
+        if len(recoveries) > len({role for role, _ in recoveries}):
+            return True
+    return False
 
 
 def checks_recorded_isolation(_: Job, system: System) -> bool:

@@ -35,20 +35,20 @@ _COUNT = t.Int(0, _MOST_REQUESTS)
 
 
 class Availability:
-    """The variables that track the pending requests of a history, and the property that none stays."""
+    """The variables that track the pending requests of some clients, and the property that none stays."""
 
-    def __init__(self, program: Program, promise: Promise) -> None:
+    def __init__(self, program: Program, promise: Promise, clients: Clients) -> None:
         self.promise = promise
         self._program = program
         history = find_history(program, promise)
         self._subject = find_subject(history)
-        clients = Clients(program, promise.history)
         self._addresses_sender = clients.addresses_sender
         self._find_pool = clients.find_pool
         self._clients, self._node, self._threads = clients.roles, clients.node, clients.threads
         self._remote = clients.list_remote()
         self._cut = next((v for v in program.variables if v.name == CUT), None)
-        name, flags = f"{promise.history}.{promise.property}", clients.each(t.BOOL)
+        name = f"{promise.history}.{promise.property}{clients.suffix}"
+        flags = clients.each(t.BOOL)
         self._open = internal(f"{name}.open", flags)
         #: The method of each client's pending operation, so that the end of another does not answer it.
         self._pending = None
@@ -96,8 +96,11 @@ class Availability:
 
     def event(self, event: s.Event, node: x.Expr, thread: x.Expr) -> s.Block:
         """Return the statements that follow an event."""
-        if event.history not in ("", self.promise.history) or node.type != self._node:
+        if event.history not in ("", self.promise.history):
             return ()
+        is_update = self._subject is Subject.REPLICAS and event.method == "apply"
+        if node.type != self._node and not is_update:
+            return ()  # of another group of clients, only an update can answer a request
         if self._undelivered is not None:
             if event.method == "deliver" and (pool := self._find_pool(event)):
                 worker = as_node(self._program, x.Local(_OTHER, pool))
@@ -119,7 +122,7 @@ class Availability:
 
     def note_send(self, send: s.Send | s.Broadcast) -> s.Block:
         """Return the statements that precede a send, which may be synchronous and answered at once."""
-        if self.promise.history not in send.requests:
+        if self.promise.history not in send.requests or not self._clients:
             return ()
         node = as_node(self._program, send.sender)
         return (assign(self._open, x.TRUE, node, lit(0, self._threads)),)
@@ -213,7 +216,8 @@ class Availability:
         return tuple(answers)
 
     def _list_answered(self, replica: x.Expr) -> tuple[x.Expr, ...]:
-        return (replica, *(lit(number, self._node) for number in _list_numbers(self._remote)))
+        remote = tuple(lit(number, self._node) for number in self._remote)
+        return (replica, *remote) if replica.type == self._node else remote
 
     def _track_broadcast(self, undelivered: Variable, event: s.Event, node: x.Expr) -> s.Block:
         own = read(undelivered, node)

@@ -15,13 +15,28 @@ from dsmc.ir.history import REQUEST
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 
+#: The type of the client in an event of top-level code, such as an `action` outside the roles.
+NO_NODE = t.Int(0, 0)
+
+
+def group_clients(program: Program, history: str) -> list[Clients]:
+    """Return the clients of a history. Top-level code that makes requests beside roles is a second group."""
+    clients = Clients(program, history)
+    top_level = [event for event in clients.events if get_node_type(event) == NO_NODE]
+    of_requests = (is_invocation, is_completion, is_update_request)
+    if clients.roles and any(is_part(event) for event in top_level for is_part in of_requests):
+        return [clients, Clients(program, history, is_top_level=True)]
+    return [clients]
+
 
 class Clients:
     """The `roles` whose nodes have events of a history or request its updates, the type of a client's
-    `node` and of its `threads`.
+    `node` and of its `threads`. With `is_top_level`, the only client is the code outside the roles.
     """
 
-    def __init__(self, program: Program, history: str) -> None:
+    def __init__(self, program: Program, history: str, *, is_top_level: bool = False) -> None:
+        #: Keeps the names of the variables of two groups apart.
+        self.suffix = ".top_level" if is_top_level else ""
         self._history = history
         self._program = program
         self.events = [
@@ -34,20 +49,24 @@ class Clients:
             for st in s.walk(block):
                 if isinstance(st, s.Send | s.Broadcast) and history in st.requests:
                     requesting.add(st.sender.type)
-        self.roles = [r for r in program.roles if r in requesting or self.has_events(r)]
-        self.node: t.Type = node_type(program) if self.roles else t.Int(0, 0)
+        candidates = () if is_top_level else program.roles
+        self.roles = [r for r in candidates if r in requesting or self.has_events(r)]
+        self.node: t.Type = node_type(program) if self.roles else NO_NODE
         self.threads = t.Int(0, max((_threads(e) for e in self.events), default=0))
 
     def has_events(self, role: t.Role) -> bool:
         """Return whether an event of the history may belong to a node of a role."""
         return any(_is_by(event, role) for event in self.events)
 
-    def list_remote(self) -> list[t.Role]:
-        """Return the roles that request updates of replicas, but are no replicas themselves."""
+    def list_remote(self) -> list[int]:
+        """Return the clients that request updates of replicas, but are no replicas themselves."""
         others = [event for event in self.events if not is_update_request(event)]
         written = {one.nodes for one in self._recorders if one.method != REQUEST}
+        if not self.roles:
+            return [] if NO_NODE in written else [0]
         roles = (role for role in self.roles if role not in written)
-        return [role for role in roles if not any(_is_by(event, role) for event in others)]
+        remote = [role for role in roles if not any(_is_by(event, role) for event in others)]
+        return sorted(number_nodes(remote))
 
     def find_pool(self, event: s.Event) -> t.Role | None:
         """Return the role that records an event of a broadcast, if it counts as one receiver."""
@@ -143,9 +162,14 @@ def _sends(statement: s.Statement) -> bool:
 
 
 def _is_by(event: s.Event, role: t.Role) -> bool:
-    assert isinstance(event.client, x.Make)
-    of = event.client.args[0].type
+    of = get_node_type(event)
     return of == role or (isinstance(of, t.NodeId) and is_invocation(event))
+
+
+def get_node_type(event: s.Event) -> t.Type:
+    """Return the role or other type of the node to which an event belongs."""
+    assert isinstance(event.client, x.Make)
+    return event.client.args[0].type
 
 
 def _threads(event: s.Event) -> int:

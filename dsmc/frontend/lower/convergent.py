@@ -7,7 +7,7 @@ returned, at any client. A run with finitely many reads satisfies that trivially
 from __future__ import annotations
 
 from dsmc.frontend.guarantees import list_reads, list_updates
-from dsmc.frontend.lower.clients import Clients, said
+from dsmc.frontend.lower.clients import group_clients, said
 from dsmc.frontend.lower.flips import build_flip
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -33,26 +33,25 @@ class Convergence:
 
     def __init__(self, program: Program, promise: Promise, history: History) -> None:
         self.promise = promise
-        self._clients = Clients(program, promise.history)
+        self._groups = {group.node: group for group in group_clients(program, promise.history)}
         self._updates = {method.name for method in list_updates(history)}
         name = f"{promise.history}.{promise.property}"
         self._updated = internal(f"{name}.updated", t.BOOL)
         self._changed = internal(f"{name}.changed", t.BOOL)
         #: For each reading method, its last results, and the arguments of each client's latest call.
         self._last: dict[str, Variable] = {}
-        self._arguments: dict[str, list[Variable]] = {}
+        self._arguments: dict[tuple[str, t.Type], list[Variable]] = {}
         self._is_set = history.definition is None and history.object == "set"
         for method in list_reads(history):
             if history.definition is not None:
                 self._declare(f"{name}.{method.name}", method)
             elif method.name != "contains":
                 self._declare(name, method)
-        if self._is_set and any(event.method == "contains" for event in self._clients.events):
+        events = (event for group in self._groups.values() for event in group.events)
+        if self._is_set and any(event.method == "contains" for event in events):
             whole = self._last["contains"] = self._last["read"]  # each must agree with the other
             assert isinstance(whole.type, t.Set)
-            self._arguments["contains"] = [
-                internal(f"{name}.asked", self._clients.each(whole.type.of))
-            ]
+            self._declare_arguments(name, "contains", (whole.type.of,))
 
     def _declare(self, prefix: str, method: Method) -> None:
         results = method.answers
@@ -60,10 +59,14 @@ class Convergence:
         for key in reversed(method.asks):
             results = t.Map(key, results)
         self._last[method.name] = internal(f"{prefix}.last", results)
-        self._arguments[method.name] = [
-            internal(f"{prefix}.asked{position or ''}", self._clients.each(key))
-            for position, key in enumerate(method.asks)
-        ]
+        self._declare_arguments(prefix, method.name, method.asks)
+
+    def _declare_arguments(self, prefix: str, method: str, keys: tuple[t.Type, ...]) -> None:
+        for node, group in self._groups.items():
+            self._arguments[method, node] = [
+                internal(f"{prefix}{group.suffix}.asked{position or ''}", group.each(key))
+                for position, key in enumerate(keys)
+            ]
 
     @property
     def variables(self) -> tuple[Variable, ...]:
@@ -75,17 +78,18 @@ class Convergence:
 
     def event(self, event: s.Event, node: x.Expr, thread: x.Expr) -> s.Block:
         """Return the statements that record an event of a client."""
-        if event.history != self.promise.history:
+        if event.history != self.promise.history or node.type not in self._groups:
             return ()
-        place = self._clients.place(node, thread)
+        place = self._groups[node.type].place(node, thread)
+        arguments = self._arguments.get((event.method, node.type), [])
         match event.kind:
             case "begin" if event.method in self._updates:
                 return (build_flip(self._updated),)
             case "begin" if event.method in self._last:
-                given = zip(self._arguments[event.method], event.args, strict=True)
+                given = zip(arguments, event.args, strict=True)
                 return tuple(assign(variable, value, *place) for variable, value in given)
             case "end" if event.method in self._last:
-                keys = [read(variable, *place) for variable in self._arguments[event.method]]
+                keys = [read(variable, *place) for variable in arguments]
                 return self._record_result(event.method, event.args[0], keys)
             case _:
                 return ()

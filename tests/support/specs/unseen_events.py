@@ -21,6 +21,21 @@ role Reader {{
 {stated}"""
 
 
+def write_top_level_request(kind, *, is_answered):
+    """A top-level action makes a request, beside a role that answers its own."""
+    history, request, response = {
+        "operation": ("register<bool>", "begin h.write(true)", "end h.write"),
+        "transaction": ("transactions<bool, bool>", "h.begin", "h.commit"),
+        "update": ("replicas<bool, bool>", "h.request", "h.apply(true)"),
+    }[kind]
+    return f"""history h: {history}
+var stage: 0..3 = 0
+role Client {{ on start {{ {request}; {response}; stage := 1 }} }}
+action ask when stage == 1 {{ {request}; stage := 2 }}
+fair action answer when stage == 2 and {str(is_answered).lower()} {{ {response}; stage := 3 }}
+"""
+
+
 def write_unfinished_writer(late_access, guarantee="", *, is_read=True):
     """A never ends, and makes its last access after B has committed. It counts if its write `is_read`."""
     read = "tx.read(2, 1); " if is_read else ""

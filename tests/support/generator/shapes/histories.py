@@ -2,7 +2,11 @@
 
 from dsmc.histories.isolation.levels import LEVELS
 from tests.support.guarantees import GUARANTEES, OF_REGISTERS
-from tests.support.specs.unseen_events import write_outbox, write_unfinished_writer
+from tests.support.specs.unseen_events import (
+    write_outbox,
+    write_top_level_request,
+    write_unfinished_writer,
+)
 
 _OF_SAGAS = ["all_or_compensated", "exactly_once"]
 _STRICTER_SESSIONS = (
@@ -36,6 +40,7 @@ def write_history(rng):
         outbox,
         unfinished,
         nested_options,
+        top_level_request,
     )
     text, names, faults = rng.choice(kinds)(lambda *ways: rng.choice(ways))
     chosen = rng.sample(names, rng.randint(1, min(3, len(names))))
@@ -474,6 +479,7 @@ def mirrored(either):
     steps = either((store, copy), (store, copy), (copy, store), (store, "h.commit", copy))
     heartbeat = either("", "var beat: bool; timeout tick { beat := not beat }")
     next_transaction = either("", "; if rows[1] { h.begin; h.write(1, true) }")
+    other_rows = either("", "", "; if false { h.recover(spare) }")
     text = f"""message Copy
 history h: transactions<1..1, bool> = false
 role Primary {{
@@ -483,9 +489,10 @@ role Primary {{
 }}
 role Mirror {{
   stable rows: map<1..1, bool>
-  on Copy {{ {store} }}
+  stable spare: map<1..1, bool>
+  on Copy {{ {store}; spare := rows }}
   {heartbeat}
-  on restart {{ h.recover(rows) }}
+  on restart {{ h.recover(rows){other_rows} }}
 }}"""
     return (
         text,
@@ -498,7 +505,8 @@ def outbox(either):
     """A transaction delivers a question, and sends its answer."""
     deliver = either("b.deliver(question)", "on commit { b.deliver(question) }")
     send = either("b.send(answer, to: Reader.1)", "atomic { b.send(answer, to: Reader.1) }")
-    events = either(f"{deliver}; {send}", f"{deliver}; {send}", f"{send}; {deliver}")
+    echo = either("", "", "; atomic { b.deliver(answer) }")
+    events = either(f"{deliver}; {send}", f"{deliver}; {send}{echo}", f"{send}; {deliver}")
     message = "send Show(answer) to Reader"
     ending = either(f"db.commit(); {message}", f"{message}; db.commit()")
     text = write_outbox(f"db.begin(); {events}; {ending}", waits=either(False, True), guarantees=())
@@ -514,6 +522,13 @@ def unfinished(either):
     text = write_unfinished_writer(access, is_read=either(True, True, False))
     levels = ["read_committed(tx)", "snapshot_isolation(tx)", "serializable(tx)"]
     return text, levels, ["", "crash A at most 1"]
+
+
+def top_level_request(either):
+    """Code outside the roles makes a request, which may get no response."""
+    kind = either("operation", "transaction", "update")
+    text = write_top_level_request(kind, is_answered=either(False, True))
+    return text, ["available"], ["", "crash Client at most 1"]
 
 
 def nested_options(either):
