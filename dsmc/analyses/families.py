@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_variant
 from dsmc.checker.results import Result, Vacuous
-from dsmc.checker.verdicts import find_named_result
+from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result
 from dsmc.engine.outcome import WORST_FIRST, Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, time_limit
@@ -20,7 +20,6 @@ from dsmc.frontend.variants import derive
 from dsmc.histories import declarations
 from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, SERIALIZABLE_EFFECTS
 from dsmc.ir.history import RECOVER, History, Promise, RowsPromise
-from dsmc.ir.system import is_time_passes
 
 _UNORDERED = (
     declarations.Family.OTHER,
@@ -152,11 +151,7 @@ class FamilyChecker:
 
         results = [find_named_result(self.report, n) for n in list_properties(program, promise)]
         worst = min(results, key=lambda result: WORST_FIRST.index(result.verdict))
-        if worst.verdict is Verdict.HOLDS:
-            # If time can stop, the guarantee may hold only because the runs end early.
-            for result in self.report.results:
-                if is_time_passes(result.prop) and result.verdict is not Verdict.HOLDS:
-                    return Cell(title, Verdict.UNKNOWN, note=f"{result.name} is {result.word}")
+        worst = doubt_if_time_stops(self.report, worst)
         return Cell(
             title,
             worst.verdict,

@@ -23,6 +23,24 @@ role A {
 role B { start { send Hello to A } }
 guarantee linearizable(x)
 """
+#: Only a partition lets the greeting come late. Time then stops before the wrong read.
+STOPS_WHEN_CUT_OFF = """
+history x: register<0..1> = 0
+network unordered delay at most 1
+message Hello
+role A { start { send Hello to B } }
+role B {
+  var gap: 0..1 = 1
+  var is_late: bool = false
+  punctual process {
+    begin x.read; end x.read -> 0
+    receive { Hello { } timeout after 3 { is_late := true; gap := 0 } }
+  }
+  %s
+  punctual process { await is_late; sleep 2; begin x.read; end x.read -> 1 }
+}
+guarantee linearizable(x)
+"""
 
 
 def write_model(design, expected):
@@ -41,6 +59,19 @@ def test_the_right_class_is_met(spec, design):
 def test_the_class_needs_no_check_without_a_partition(spec):
     report = check(*load(spec(write_model("CP", "CP"))))
     assert [entry.prepared for entry in report.attempts if entry.reason == "cap"] == ["2 checks"]
+
+
+@pytest.mark.parametrize(
+    ("code", "name"),
+    [
+        ("punctual process { loop { sleep gap } }", "time_passes"),
+        ("deadline retry when is_late { gap := 1 - gap }", "deadline_retry"),
+    ],
+    ids=["loop", "deadline"],
+)
+def test_there_is_no_class_if_a_partition_stops_time(spec, code, name):
+    report = check(*load(spec(STOPS_WHEN_CUT_OFF % code + "model m { expect cap both }")))
+    assert report.surprises[-1].found == f"unknown (linearizable: {name} is violated)"
 
 
 def test_a_guarantee_that_only_a_partition_exercises_is_vacuous_without_one(spec):

@@ -31,7 +31,7 @@ from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.review.table import review_guarantees
 from dsmc.checker.run.runner import Runner
-from dsmc.checker.verdicts import find_named_result
+from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED
 from dsmc.engine.time_left import TimeLeft
@@ -196,6 +196,7 @@ class ClassSearch:
         if _are_consistency_guarantees(group):
             widest = self._check_group(group, partitions.build_widest(heals=True))
             results = [find_named_result(widest, member.name) for member in group]
+            results = [doubt_if_time_stops(widest, result) for result in results]
             is_known = (group, faults.text) in self.reports or self.is_interrupted
             if all(map(_holds_without_caveat, results)) and not is_known:
                 variant = self._derive_variant(group, faults)
@@ -221,7 +222,8 @@ class ClassSearch:
 
     def _check_property(self, required: Requirement, group: _Group, faults: Faults) -> Finding:
         report = self._check_group(group, faults)
-        return Finding(find_named_result(report, required.name), (faults,))
+        result = find_named_result(report, required.name)
+        return Finding(doubt_if_time_stops(report, result), (faults,))
 
     def _check_group(self, group: _Group, faults: Faults) -> Report:
         """Return the report on some properties under some faults, which is computed once."""
