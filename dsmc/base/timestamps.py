@@ -103,7 +103,7 @@ def _parse_by_format(text: str, format: str, zones: Mapping[str, float]) -> floa
     if directives.isdisjoint(_YEAR_DIRECTIVES):
         format = f"%Y {format}"
         text = f"{DEFAULT_DATE.year} {text}"
-    if "f" in directives:
+    if re.search("[.,]%f", format):
         text = re.sub(r"(?<=[.,]\d{6})\d+", "", text)  # `%f` stops at microseconds
     if format.endswith("%z"):
         text = re.sub(r"[-+]\d\d$", r"\g<0>00", text)  # `%z` needs the minutes

@@ -117,6 +117,7 @@ class SystemChecker:
         self.choices = Choices()
         lowered = lowered or lower_for_logs(unchosen(job), complete=complete)
         self._program = lowered.program
+        self._promises = lowered.promises
         self._unchecked = lowered.unchecked
         system = lowered.system
         #: The system with its wide choices as written, and as the searches use it.
@@ -291,7 +292,7 @@ class SystemChecker:
     def _unmerged(self) -> SystemChecker:
         """The same checker, for a system in which each send adds a message."""
         program = keep_copies_apart(self._program)
-        lowered = Lowered(program, lower(program))
+        lowered = Lowered(program, lower(program), self._promises, self._unchecked)
         return SystemChecker(self.job, complete=self.complete, lowered=lowered)
 
     def _make_decider(self, timeline: Timeline, max_states: int | None) -> Decider:

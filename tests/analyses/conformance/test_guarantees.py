@@ -94,6 +94,26 @@ def test_a_violated_guarantee_keeps_the_exit_code(run_dsmc, spec, tmp_path):
     assert [prop["name"] for prop in report["unchecked"]] == ["all_or_compensated_at_rest"]
 
 
+def test_a_run_that_keeps_copies_apart_is_judged_too(check_log):
+    text = """
+    network fifo
+    message Pay
+    message Done
+    event charged
+    history b: broadcast<1..1>
+    role Shop { on start { b.send(1); send Pay to Bank; send Pay to Bank; send Done to Bank } }
+    role Bank {
+      on Pay { b.deliver(1) }
+      on Done { emit charged }
+    }
+    faults { duplicate Pay }
+    guarantee exactly_once(b)
+    """
+    report = check_log(text, [CHARGED])
+    assert [violation.name for violation in report.violations] == ["exactly_once"]
+    assert set(list_unchecked(report)) == {"exactly_once_at_rest"}
+
+
 def test_each_property_of_whole_runs_is_named(check_log):
     text = (
         CHARGES + "invariant fine { true }\nquiescent rests { true }\nreachable some_day { true }"

@@ -72,3 +72,8 @@ def test_an_ambiguous_zone_needs_its_offset(format):
 def test_a_time_that_does_not_fit_is_refused(text, format):
     with pytest.raises(LineError):
         parse_time(text, format)
+
+
+def test_only_a_fraction_is_cut_to_six_digits():
+    compact = parse_time("2025.03.04.050607123", "%Y.%m.%d.%H%M%S%f")
+    assert compact == parse_time("2025-03-04T05:06:07.123")
