@@ -32,6 +32,7 @@ _NEXT_STEP = (
 )
 
 _SCENARIO = "frontend/test_merged_copies.py::test_a_scenario_sees_every_copy"
+_RECORDED = "histories/test_recorded_events.py::test_"
 _LATER_PASS = "frontend/test_later_passes.py::test_verdict"
 
 CORRECTED = {
@@ -370,6 +371,26 @@ CORRECTED = {
             "procs(remove_fault_guards(program), keeps_interrupts=True)",
             "procs(program)",
         ),
+    ),
+    "0.13.0: a design has a class although time stops": Fault(
+        "checker/test_expected_class.py::test_there_is_no_class_if_a_partition_stops_time",
+        Skip("checker.verdicts", "doubt_if_time_stops", "result"),
+    ),
+    "0.13.0: a log without merged copies has no guarantees": Fault(
+        "analyses/conformance/test_guarantees.py::test_a_run_that_keeps_copies_apart_is_judged_too",
+        Edit("analyses.conformance.whole", ", self._promises, self._unchecked)", ")"),
+    ),
+    "0.13.0: a restart for one id hides that the node is up": Fault(
+        f"{_RECORDED}a_restart_for_one_id_does_not_excuse_the_node_in_others",
+        Edit("histories.formats.events", '"restart" and id is None', '"restart"'),
+    ),
+    "0.13.0: the veto of an unnamed node is ignored": Fault(
+        f"{_RECORDED}a_veto_counts_although_its_node_is_not_named",
+        Edit("histories.events.commits", ", *_list_voters(events)]", "]"),
+    ),
+    "0.13.0: the time of an event may lack its year": Fault(
+        f"{_RECORDED}a_bad_line_is_named",
+        Skip("histories.formats.events", "_lacks_year", "False"),
     ),
     "0.6.0: a misconfiguration decides punctuality": Fault(
         "frontend/test_punctual.py::test_a_misconfiguration_in_a_function_makes_no_thread_punctual",

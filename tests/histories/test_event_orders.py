@@ -103,7 +103,18 @@ def to_rows(history, rng):
             is_failure = event.name in ("crash", "recovered", "fault")
             id = None if is_failure and rng.random() < 0.5 else "x"
             rows.append(make_row(node, method, event.value, id=id, to=event.to))
+            if (
+                not is_failure
+                and len(rows) > 1
+                and is_restart(rows[-2], node)
+                and rng.random() < 0.5
+            ):
+                rows[-2]["object"] = "y"  # this line still shows that the node is up
     return rows
+
+
+def is_restart(row, node):
+    return (row["session"], row["f"]) == (node, "restart")
 
 
 def add_crash(history, nodes, rng):
@@ -140,7 +151,8 @@ def test_commits(guarantee):
     seen = Counter()
     for _ in range(ROUNDS):
         history = draw_commit(rng)
-        voters = rng.choice((["p", "q"], ["p", "q"], ["p"]))
+        named = rng.choice((["p", "q"], ["p", "q"], ["p"]))
+        voters = sorted({*named, *(event.node for event in history if event.name == "vote")})
         if all(event.name not in ("vote", "decide") for event in history):
             continue
         if variant == "ac5":
@@ -152,7 +164,7 @@ def test_commits(guarantee):
                 is_safe_throughout(order, definitions.is_safe_commit, *arguments)
                 for order in orders
             )
-        found = judge_rows(to_rows(history, rng), guarantee.name, nodes=voters, complete=True)
+        found = judge_rows(to_rows(history, rng), guarantee.name, nodes=named, complete=True)
         assert found == ("holds" if holds else "violated"), (history, voters)
         seen[found] += 1
     assert len(seen) == 2

@@ -186,6 +186,22 @@ def test_a_crash_concerns_its_own_id_or_else_all():
     assert judge(make_row("b", "crash"), "reliable_recovered", later) == "violated"
 
 
+def test_a_restart_for_one_id_does_not_excuse_the_node_in_others():
+    failures = [make_row("b", "crash", id=None), make_row("b", "restart", id="y")]
+    assert judge_rows([*failures, *LOST], "reliable_recovered", complete=True) == "violated"
+
+
+def test_a_veto_counts_although_its_node_is_not_named():
+    rows = [VOTE, make_row("c", "vote", False), make_row("a", "decide", True)]
+    assert judge_rows(rows, "atomicity", nodes=["a"]) == "violated"
+
+
+def test_a_receiver_that_is_not_named_gets_a_note(check):
+    rows = [*LOST, make_row("a", "deliver", 1), make_row("a", "deliver", 2)]
+    result = check(rows, "-g", "reliable", "--complete", "--nodes", "a")
+    assert "--nodes leaves out b" in result.stdout
+
+
 def test_a_group_without_deliveries_has_no_known_members():
     assert judge_rows(LOST[:2], "reliable", complete=True) == "unknown"
     assert judge_rows(LOST[:2], "reliable", complete=True, nodes=["b"]) == "violated"
@@ -245,6 +261,9 @@ def test_a_limit_names_the_ids(monkeypatch):
         (with_times(UNFINISHED, 1, "soon"), (), "D775", 2, "cannot read the timestamp"),
         (with_times(UNFINISHED, 1, math.nan), (), "D775", 2, "cannot read the timestamp"),
         (with_times(UNFINISHED, 10**11 - 1, 10**11), (), "D775", 2, "cannot be compared"),
+        (with_times(UNFINISHED, "99900000000", "100100000000"), (), "D775", 2, "be compared"),
+        (with_times(UNFINISHED, "23:59:59", "00:00:02"), (), "D775", 1, "has no year"),
+        (with_times(UNFINISHED, "2000-01-01 05:00", "Jan 1 06:00"), (), "D775", 2, "has no year"),
     ],
 )
 def test_a_bad_line_is_named(check, rows, options, code, line, words):

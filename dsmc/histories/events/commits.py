@@ -7,13 +7,14 @@ Agreement, finality and termination do not depend on the order. The other two cl
 
 A transaction that needs both orders has a commit and an abort, and so violates AC1 or AC4 anyway.
 
-Unless the user names the voters, they are the nodes that vote in the transaction. A node that votes only
-in other transactions may be a silent voter or no voter here. If that matters, the verdict is unknown.
+The voters are the nodes that vote in the transaction, and those that the user names. If none are named, a
+node that votes only in other transactions may be a silent voter here. If it has an event here, or nobody
+has voted, and that matters, the verdict is unknown.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import islice
 
 from dsmc.histories.declarations.clauses import NON_TRIVIALITY
@@ -55,7 +56,7 @@ class CommitJudge:
     def judge(self, id: Value) -> Outcome:
         """See `Judge`."""
         events = self._collect_events(id)
-        voters = self._declared or _list_voters(events)
+        voters = list(dict.fromkeys([*self._declared, *_list_voters(events)]))
         outcome = self._judge_among(voters, events)
         if self._declared:
             return outcome
@@ -100,7 +101,7 @@ class CommitJudge:
         counts_restarts = "recovered" in self._guarantee.modifiers
         outcomes = [
             replay(observer, order, counts_restarts=counts_restarts)
-            for order in _list_best_orders(events, set(voters))
+            for order in _list_best_orders(events)
         ]
         return next((outcome for outcome in outcomes if not outcome.breach), outcomes[0])
 
@@ -109,9 +110,9 @@ def _list_voters(events: Iterable[Event]) -> list[Value]:
     return list(dict.fromkeys(event.node for event in events if event.method == "vote"))
 
 
-def _list_best_orders(events: Sequence[Event], voters: Collection[Value]) -> Iterator[list[Event]]:
+def _list_best_orders(events: Sequence[Event]) -> Iterator[list[Event]]:
     """Yield orders of which one satisfies the guarantee, if any allowed order does."""
-    yield _put_commits_between_votes(events, voters)
+    yield _put_commits_between_votes(events)
 
     excusing = dict.fromkeys(event.node for event in events if _excuses_abort(event))
     for node in islice(excusing, 2):  # the first may be the only voter, and abort too early
@@ -123,7 +124,7 @@ def _excuses_abort(event: Event) -> bool:
     return event.method in ("crash", "fault") or (event.method == "vote" and not event.value)
 
 
-def _put_commits_between_votes(events: Sequence[Event], voters: Collection[Value]) -> list[Event]:
+def _put_commits_between_votes(events: Sequence[Event]) -> list[Event]:
     """Delay each node from its first commit on, and delay it further once it takes back a yes vote."""
     stages: list[list[Event]] = [[], [], []]
     reached: dict[Value, int] = {}
@@ -134,7 +135,7 @@ def _put_commits_between_votes(events: Sequence[Event], voters: Collection[Value
             stage = max(stage, _AFTER_COMMIT)
         elif event.method == "vote" and event.value:
             in_favour.add(event.node)
-        elif event.method == "vote" and event.node in in_favour and event.node in voters:
+        elif event.method == "vote" and event.node in in_favour:
             stage = _AFTER_VETO
         reached[event.node] = stage
         stages[stage].append(event)

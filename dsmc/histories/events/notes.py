@@ -53,7 +53,18 @@ def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions
         notes.append("without --nodes, a voter that has no vote in the recording goes unnoticed")
     elif guarantee.declaration.progress and not assumptions.nodes:
         notes.append("without --nodes, a member that delivers nothing goes unnoticed")
+    elif guarantee.declaration.progress and subject is Subject.BROADCAST:
+        notes += _note_outsiders(recording, assumptions.nodes)
     return notes
+
+
+def _note_outsiders(recording: Events, members: Sequence[Value]) -> Iterator[str]:
+    receivers = (event.node for event in recording.iterate_all() if event.method == "deliver")
+    if outsiders := [node for node in dict.fromkeys(receivers) if node not in members]:
+        yield (
+            f"--nodes leaves out {name_ids(outsiders)}, so a message to the whole group need not"
+            " be delivered there"
+        )
 
 
 def _find_similar_names(names: Iterable[Value]) -> str:

@@ -18,7 +18,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.escaping import show_controls
 from dsmc.base.line_errors import BAD_TIME, LineError, quote
 from dsmc.base.source import Source
-from dsmc.base.timestamps import find_divisor, parse_time
+from dsmc.base.timestamps import DEFAULT_DATE, find_divisor, parse_time
 from dsmc.histories.declarations import Subject
 from dsmc.histories.events.model import FAILURES, METHODS, NOUNS, Event, Events
 from dsmc.histories.formats import jsons
@@ -33,7 +33,7 @@ _ALLOWED = _KEYS | ANNOTATIONS - {"error"}
 _EVENT_NAME = re.compile(rf'"f"\s*:\s*"({"|".join(_SUBJECTS)})"'.encode())
 _FIRST_ROW = re.compile(rb"(?:\xef\xbb\xbf|[\s\[])*(\{.*)")
 _LONGEST_ROW = 1 << 20
-#: Times in different notations are not comparable if they are this many nanoseconds apart: ten years.
+#: Ten years in nanoseconds. Times that are further apart are comparable only as numbers of one unit.
 _FARTHEST = 10 * 365 * 86_400 * 10**9
 
 
@@ -214,7 +214,7 @@ class _Reader:
     def _add_failure(self, id: Value, event: Event) -> None:
         if event.method == "crash":
             self._down.add(event.node)
-        elif event.method == "restart":
+        elif event.method == "restart" and id is None:  # the other ids must learn of it too
             self._down.discard(event.node)
 
         if id is not None:
@@ -285,7 +285,8 @@ class _Clock:
             time = _parse_timestamp(value)
 
         is_far = self._last is not None and abs(time - self._last) > _FARTHEST
-        if is_far and notation != self._notation:
+        has_same_unit = notation != 0 and notation == self._notation
+        if is_far and not has_same_unit:
             message = f"the time {quote(value)} cannot be compared with the one before it"
             raise LineError(BAD_TIME, message, "write all times in seconds, or all as dates")
         self._last = time
@@ -294,8 +295,18 @@ class _Clock:
 
 
 def _parse_timestamp(value: Any) -> int:
+    help = 'write a number of seconds, or a date such as "2025-03-04T05:06:07.250Z"'
     try:
-        return round(parse_time(value) * 1e6) * 1000
+        seconds = parse_time(value)
     except LineError as error:
-        help = 'write a number of seconds, or a date such as "2025-03-04T05:06:07.250Z"'
         raise LineError(BAD_TIME, error.message, help) from None
+    if _lacks_year(str(value), seconds):
+        raise LineError(BAD_TIME, f"the time {quote(value)} has no year", help)
+    return round(seconds * 1e6) * 1000
+
+
+def _lacks_year(text: str, seconds: float) -> bool:
+    """Such times jump back when the day or the year changes, and a late event then looks early."""
+    days = (seconds - DEFAULT_DATE.timestamp()) / 86_400
+    is_in_default_year = -1 < days < 367  # in any zone
+    return is_in_default_year and ":" in text and str(DEFAULT_DATE.year) not in text
