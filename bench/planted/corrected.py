@@ -33,6 +33,7 @@ _NEXT_STEP = (
 
 _SCENARIO = "frontend/test_merged_copies.py::test_a_scenario_sees_every_copy"
 _RECORDED = "histories/test_recorded_events.py::test_"
+_CAPTURED = "frontend/test_captured_names.py::test_a_name_keeps_its_meaning"
 _LATER_PASS = "frontend/test_later_passes.py::test_verdict"
 
 CORRECTED = {
@@ -83,6 +84,30 @@ CORRECTED = {
     "0.13.0: an index ignores its set of nodes": Fault(
         "frontend/test_indexed_sets.py::test_an_index_selects_a_member[others]",
         Edit("frontend.typecheck.expressions", " and not _is_whole_role(of):", " and False:"),
+    ),
+    "0.13.0: a constant sees the type parameters of its first use": Fault(
+        f"{_CAPTURED}[a constant]",
+        Edit(
+            "frontend.typecheck.scope",
+            "self.with_generics({})",
+            "self.with_generics(self.generics)",
+        ),
+    ),
+    "0.13.0: the calling role hides a top-level name": Fault(
+        f"{_CAPTURED}[a function's default]",
+        Edit("frontend.typecheck.scope", "return not rivals", "return True"),
+    ),
+    "0.13.0: a standard component calls the user's function": Fault(
+        f"{_CAPTURED}[a built-in method]",
+        Edit(
+            "frontend.typecheck.expansion.instances",
+            "replace(moved.function, name=name)",
+            "moved.function",
+        ),
+    ),
+    "0.13.0: a node's variable has its type in the first role": Fault(
+        "frontend/test_captured_names.py::test_a_variable_of_several_roles_keeps_its_values",
+        Edit("frontend.typecheck.members", "[value.type, result.type]", "[value.type]"),
     ),
     "0.13.0: a timer that nothing assigns is a constant": Fault(
         "frontend/test_contacts.py::test_a_client_that_needs_both_replicas_is_unavailable[a timer]",

@@ -63,3 +63,13 @@ def test_saved_work_is_discarded_only_if_the_set_was_ignored(spec, expression, i
     job = load_job(spec, expression)
     names = [correction.name for correction in list_corrections(job, compile_job(job))]
     assert ("indexed-set" in names) == is_affected
+
+
+def test_saved_work_is_discarded_if_a_constant_ignored_the_set(spec):
+    text = """role R[3] {}
+    const Backups: set<R> = {R.2, R.3}
+    const First = Backups[0]
+    invariant is_backup { First in Backups }"""
+    (job,) = load(spec(text))
+    names = [correction.name for correction in list_corrections(job, compile_job(job))]
+    assert "indexed-set" in names

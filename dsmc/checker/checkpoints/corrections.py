@@ -804,6 +804,21 @@ CORRECTIONS: tuple[Correction, ...] = (
         spellings.indexes_set_of_nodes,
     ),
     Correction(
+        "narrowed-node-variable",
+        "a variable that several roles have was narrowed to its type in the first of them",
+        spellings.narrows_node_variable,
+    ),
+    Correction(
+        "captured-name",
+        "a name in a top-level declaration could take its meaning from the code that used it",
+        spellings.may_capture_name,
+    ),
+    Correction(
+        "hidden-built-in",
+        "a standard component could call the user's function instead of a built-in one",
+        spellings.hides_built_in,
+    ),
+    Correction(
         "nested-log",
         "unsynced appends never survived in a sequence inside a buffered variable",
         spellings.has_nested_log,

@@ -4,26 +4,32 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Node
+from dsmc.checker.checkpoints.inputs import list_own_files
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.faults.disk import has_log
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.recorders import note_recorders
 from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.project import Job
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.program import check_spec
+from dsmc.frontend.typecheck.scope import Corrected
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
 from dsmc.ir.faults import PAUSE, SLOW, STOPPING
 from dsmc.ir.fresh import code_of, list_blocks
-from dsmc.ir.ops import Op
+from dsmc.ir.ops import WRITTEN
 from dsmc.ir.protocol import Program, Recorder
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import NoDeadlock, Storage, System
 
 #: The events that make a role a member of a group, or a replica.
 _OF_MEMBERS = ("deliver", "show", "apply")
+_CONSTANTS_AND_TYPES = ast.Const | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Role
 
 
 def compares_in_alternatives(job: Job, _: System) -> bool:
@@ -114,16 +120,49 @@ def indexes_set_of_nodes(job: Job, _: System) -> bool:
 
     Earlier releases ignored the set, and took the node at that index of the whole role.
     """
-    pending: list[object] = [unchosen(job)]
-    while pending:
-        match pending.pop():
-            case x.Apply(Op.AT, (x.Fold(x.Quantifier.SEQ, _, x.Local()), _), t.Role()):
-                return True
-            case Frozen() as record:
-                pending += (getattr(record, name) for name in record._fields)
-            case tuple() as parts:
-                pending += parts
-    return False
+    return _has(job, Corrected.INDEXED_SET)
+
+
+def narrows_node_variable(job: Job, _: System) -> bool:
+    """Return whether a spec reads `p.x` of a `Node`, and the first role's `x` has the narrower type."""
+    return _has(job, Corrected.NARROWED_VARIABLE)
+
+
+def may_capture_name(job: Job, _: System) -> bool:
+    """Return whether a name could be taken for one at the place where its declaration is used.
+
+    In earlier releases, members of the caller's role hid top-level names from a default or a top-level
+    procedure. A default, a constant or a type also saw the type parameters of the code that used it.
+    """
+    nodes = [node for parsed in list_own_files(job) for node in inside(parsed.file)]
+    parameters = {name.text for node in nodes for name in _list_type_parameters(node)}
+    declared = {node.name.text for node in nodes if isinstance(node, _CONSTANTS_AND_TYPES)}
+    defaults = (node.default for node in nodes if isinstance(node, ast.Param) and node.default)
+    in_defaults = (part for default in defaults for part in inside(default))
+    used = {part.text for part in in_defaults if isinstance(part, ast.Ident)}
+    return bool(parameters & (declared | used)) or _has(job, Corrected.CAPTURED_NAME)
+
+
+def hides_built_in(job: Job, _: System) -> bool:
+    """Return whether a spec with a standard component names a function like a built-in one.
+
+    In earlier releases, the steps and faults of such a component could call the user's function.
+    """
+    if not any(parsed.source.name.startswith("prelude/std/") for parsed in job.all_files):
+        return False
+    built_in = {word for _, word in WRITTEN} | {"get"}
+    nodes = (node for parsed in list_own_files(job) for node in inside(parsed.file))
+    return any(isinstance(node, ast.Function) and node.name.text in built_in for node in nodes)
+
+
+def _has(job: Job, construct: Corrected) -> bool:
+    return construct in check_spec(job.files, job.instance).corrected
+
+
+def _list_type_parameters(node: Node) -> tuple[ast.Ident, ...]:
+    if isinstance(node, ast.Function | ast.Object):
+        return node.type_parameters
+    return node.parameters if isinstance(node, ast.Record | ast.TypeAlias_) else ()
 
 
 def _list_statements(program: Program) -> Iterator[s.Statement]:

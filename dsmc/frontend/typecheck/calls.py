@@ -81,6 +81,8 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     name = ident.text
     if (Form.FUNCTION, name) in WRITTEN and names.is_in_prelude(ident):
         return _call_built_in(scope, name, e, env)
+    if name == "network" and names.is_in_prelude(ident):
+        return in_flight.select(scope, e.arguments, env, e.span)
     declared = scope.declared.get(name)
     node = declared.node if declared else None
     is_function = node and functions.candidates(scope, name, env)

@@ -20,7 +20,7 @@ def constant(scope: Scope, name: str) -> x.Expr:
     if name in scope.busy:
         scope.problems.add("D204", node.name.span, f"`{name}` is defined in terms of itself")
         return conversion.POISON
-    with scope.checking(name):
+    with scope.checking_global(name):
         value = _constant(scope, node)
     scope.constants[name] = value
     return value

@@ -5,6 +5,7 @@ field in a variable that is given no first value.
 from __future__ import annotations
 
 from dsmc.base.budget import spend
+from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, expressions, traffic
 from dsmc.frontend.typecheck.scope import CONSTANT, NO_FIELDS, Env, Fields, Mode, Scope
@@ -17,10 +18,10 @@ def field(scope: Scope, of: Fields, name: str, env: Env) -> x.Expr | None:
     """The value that is declared for a field; None if there is none."""
     if name not in of.defaults:
         return None
+    default = of.defaults[name]
+    where = replace(env.left_out, top_level_file=default.span.source)
     with scope.with_generics(of.given):
-        return expressions.check(
-            scope, of.defaults[name], env.left_out, of.types[name], f"`{name}`"
-        )
+        return expressions.check(scope, default, where, of.types[name], f"`{name}`")
 
 
 def check_all(scope: Scope) -> None:

@@ -24,7 +24,7 @@ from dsmc.frontend.typecheck import (
     types,
 )
 from dsmc.frontend.typecheck.conversion import POISON, convert
-from dsmc.frontend.typecheck.scope import CONSTANT, Env, Scope
+from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -154,6 +154,7 @@ def _index(scope: Scope, e: ast.Index, env: Env) -> x.Expr:
             if isinstance(of.type, t.Map):
                 key = convert(scope, key, of.type.key, e.key.span, "the key")
             elif isinstance(of.type, t.Set) and not _is_whole_role(of):
+                scope.corrected.add(Corrected.INDEXED_SET)
                 of = _list_members(scope, of)
             found = operators.apply(scope, (Form.INDEXED, "[]"), [of, key], e.span)
             return partial_maps.unwrap(found) if t.is_entry(found.type) else found

@@ -39,7 +39,8 @@ def candidates(scope: Scope, name: str, env: Env) -> list[Candidate]:
         if declared is not None and isinstance(declared.node, ast.Function):
             found.append(Candidate(declared.node, env.role.name))
     outer = sorted(scope.functions_named.get(name, []), key=lambda f: is_prelude(f.span.source))
-    return found + [Candidate(node, "") for node in outer]
+    top_level = [Candidate(node, "") for node in outer]
+    return top_level + found if found and not scope.sees_member(name, env) else found + top_level
 
 
 def of_node(
@@ -48,7 +49,7 @@ def of_node(
     """A function of a node's role, as that node would call it."""
     assert isinstance(node.type, t.Role)
     if isinstance(node, x.Local | x.Lit):
-        at = replace(env, names={**env.names, "self": node}, role=node.type)
+        at = replace(env, names={**env.names, "self": node}, role=node.type, top_level_file=None)
         return call(scope, name, arguments, env, span, at=at)
     one = x.Local(scope.fresh("it"), node.type)
     found = of_node(scope, one, name, arguments, env, span)
@@ -89,7 +90,8 @@ def call(
     if any(isinstance(a.type, t.Unknown) for a in args):
         return POISON
     for option in options:
-        bindings = fits(scope, option.node, args)
+        with scope.with_generics({}):
+            bindings = fits(scope, option.node, args)
         if bindings is not None:
             return _applied(scope, option, bindings, args, written, at, span)
     shown = ", ".join(f"`{t.show(a.type)}`" for a in args)
@@ -108,7 +110,8 @@ def _hint(scope: Scope, options: list[Candidate], place: int) -> Type | None:
     if len(options) != 1 or options[0].node.type_parameters:
         return None
     parameters = options[0].node.parameters
-    return types.resolve(scope, parameters[place].type) if place < len(parameters) else None
+    with scope.with_generics({}):
+        return types.resolve(scope, parameters[place].type) if place < len(parameters) else None
 
 
 def _signature(node: ast.Function) -> str:
@@ -128,7 +131,9 @@ def _applied(
         len(args) :
     ]:
         assert param.default is not None
-        args.append(expressions.check(scope, param.default, env.left_out, of))
+        where = replace(env.left_out, top_level_file=None if option.role else param.span.source)
+        with scope.with_generics(bindings):
+            args.append(expressions.check(scope, param.default, where, of))
         spans.append(span)
     converted = tuple(
         convert(scope, a, of, s, f"`{name}`")
@@ -155,7 +160,7 @@ def _written_in(
         if not isinstance(arg, x.Local | x.Lit):
             lets.append((scope.fresh(param.name.text), arg))
             names[param.name.text] = x.Local(lets[-1][0], arg.type)
-    inner = replace(env, names=names, role=env.role if option.role else None)
+    inner = replace(env, names=names, role=env.role if option.role else None, top_level_file=None)
     with scope.with_generics(bindings), scope.checking(function.name):
         result = _body(scope, option.node, inner)
     for name, value in reversed(lets):

@@ -62,8 +62,9 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
     case = next((i for i, kind in enumerate(scope.messages) if kind.name == name), None)
     if case is None or name in env.names or container != "network":
         return None
-    if names.is_taken(scope, "network", env) or functions.candidates(scope, "network", env):
-        return None  # the spec has its own `network`
+    has_own = names.is_taken(scope, "network", env) or functions.candidates(scope, "network", env)
+    if has_own and not is_prelude(e.span.source):
+        return None
     bag = expressions.infer(scope, e.right, env)
     if not isinstance(bag.type, t.Bag):
         return POISON if poisoned(bag) else None

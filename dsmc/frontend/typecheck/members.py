@@ -16,7 +16,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import written
 from dsmc.frontend.typecheck.expansion.renaming import FieldOrVariable
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import Corrected, Env, Mode, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -153,9 +153,11 @@ def of_node(scope: Scope, node: x.Expr, name: ast.Ident, env: Env) -> x.Expr | N
             value = names.read_own(
                 scope, variable, convert(scope, node, role, name.span), env, name.span
             )
-            result = x.Cond(
-                _is_of(node, role), value, convert(scope, result, value.type, name.span), value.type
-            )
+            of = expressions.common_type(scope, None, [value.type, result.type]) or value.type
+            if of != value.type:
+                scope.corrected.add(Corrected.NARROWED_VARIABLE)
+            yes, no = (convert(scope, e, of, name.span) for e in (value, result))
+            result = x.Cond(_is_of(node, role), yes, no, of)
         return result
 
     return share(scope, read, node) if owners[1:] else read(node)

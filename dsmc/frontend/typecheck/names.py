@@ -55,7 +55,7 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
     name = ident.text
     if name in env.names:
         return env.names[name]
-    if env.role is not None and env.me is not None:
+    if env.role is not None and env.me is not None and scope.sees_member(name, env):
         variable = variables.of_role(scope, env.role, name)
         if variable is not None:
             return read_own(scope, variable, env.me, env, ident.span)

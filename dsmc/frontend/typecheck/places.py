@@ -49,7 +49,8 @@ def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
             help="declare a mutable local with `var name = …`",
         )
         return None
-    if env.role is not None and variables.of_role(scope, env.role, ident.text) is not None:
+    is_member = env.role is not None and variables.of_role(scope, env.role, ident.text) is not None
+    if is_member and scope.sees_member(ident.text, env):
         return _of_own_node(scope, ident, env)
     declared = scope.declared.get(ident.text)
     match declared.node if declared else None:

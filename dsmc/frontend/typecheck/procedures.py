@@ -61,7 +61,7 @@ def call(
         return ()
     written = [(argument, frame.env) for argument in calls.positional(scope, arguments)]
     left_out = [p.default for p in node.parameters[len(written) :] if p.default is not None]
-    written += [(value, frame.env.left_out) for value in left_out]
+    written += [(value, _enter(scope, node, frame.env.left_out)) for value in left_out]
     if len(written) != len(node.parameters):
         wanted = len(node.parameters)
         parameters = ", ".join(p.name.span.text for p in node.parameters)
@@ -82,6 +82,12 @@ def call(
     if frame.sender is not None:
         args = (*args, convert(scope, frame.sender, scope.node_type(), span))
     return (s.CallProc(name, args),)
+
+
+def _enter(scope: Scope, node: ast.Procedure, env: Env) -> Env:
+    """Return the environment for the code of a procedure, which may be declared outside the roles."""
+    is_top_level = find(scope, node.name.text, replace(env, role=None)) is node
+    return replace(env, top_level_file=node.span.source if is_top_level else None)
 
 
 def _instance(scope: Scope, node: ast.Procedure, frame: Frame, span: Span) -> str | None:
@@ -118,7 +124,7 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
             scope.problems.add(
                 "D520", node.name.span, message, help="end every path with `return …`"
             )
-        env = Env(names, Mode.CODE, role)
+        env = _enter(scope, node, Env(names, Mode.CODE, role))
         inner = replace(frame, env=env, loops=0, procedure=True, result=result)
         if frame.sender is not None:
             parameters.append((scope.fresh("sender"), scope.node_type()))
@@ -164,7 +170,8 @@ def _assigns_ghosts_only(scope: Scope, written: Node, env: Env, within: tuple[st
             called = find(scope, ident.text, env)
             if called is None or ident.text in within:
                 return False
-            return changes_ghosts_only(scope, called.body, env, (*within, ident.text))
+            inner = _enter(scope, called, env)
+            return changes_ghosts_only(scope, called.body, inner, (*within, ident.text))
         case ast.Assign(target):
             return _names_ghost(scope, target, env)
         case ast.IfStatement(_, then, orelse):
@@ -187,7 +194,7 @@ def _names_ghost(scope: Scope, target: ast.Expr, env: Env) -> bool:
     text = name.text if isinstance(name, ast.Ident) else name
     if env.role is not None and isinstance(text, str):
         own = variables.of_role(scope, env.role, text)
-        if own is not None:
+        if own is not None and (isinstance(target, ast.Member) or scope.sees_member(text, env)):
             return own.storage.value == "ghost"
     declared = scope.declared.get(text) if isinstance(text, str) else None
     return (

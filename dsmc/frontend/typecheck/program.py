@@ -40,7 +40,7 @@ from dsmc.frontend.typecheck.never_stuck import check_modifiers
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.remote_calls import list_call_instances
 from dsmc.frontend.typecheck.roles import role_env
-from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -65,6 +65,8 @@ class Checked(Frozen):
     ambiguities: tuple[Diagnostic, ...] = ()
     #: The place of each use of a constant, with the constant's qualified name.
     constant_uses: tuple[tuple[Span, str], ...] = ()
+    #: The constructs to which earlier releases gave a wrong meaning.
+    corrected: frozenset[Corrected] = frozenset()
 
 
 @cache_per_instance
@@ -96,9 +98,10 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     compares = tuple(scope.compares.items())
     if found:
         return Checked(None, found, compares=compares)
-    return Checked(
-        program, (), values, assumed, compares, tuple(scope.ambiguities), tuple(scope.constant_uses)
-    )
+    ambiguities = tuple(scope.ambiguities)
+    uses = tuple(scope.constant_uses)
+    corrected = frozenset(scope.corrected)
+    return Checked(program, (), values, assumed, compares, ambiguities, uses, corrected)
 
 
 def scope_of(

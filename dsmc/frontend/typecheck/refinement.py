@@ -167,6 +167,7 @@ class _Refines:
                 return None
             self._instances[key] = self._abstract, checked
         self._abstract, checked = self._instances[key]
+        self._scope.corrected |= self._abstract.corrected
         return checked
 
     def _bind_constants(self) -> None:

@@ -12,7 +12,8 @@ from contextlib import contextmanager
 
 from dsmc.base.diagnostics import Diagnostic, Note, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, Node, replace
-from dsmc.base.source import NOWHERE, Span
+from dsmc.base.source import NOWHERE, Source, Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -34,6 +35,14 @@ class Mode(enum.Enum):
     PROPERTY = "a property"
 
 
+class Corrected(enum.Enum):
+    """A construct that earlier releases misread, and that leaves no trace in the checked program."""
+
+    INDEXED_SET = enum.auto()
+    CAPTURED_NAME = enum.auto()
+    NARROWED_VARIABLE = enum.auto()
+
+
 class Env(Frozen):
     """Where an expression stands: the local names (written name to typed local) and the rest."""
 
@@ -47,6 +56,8 @@ class Env(Frozen):
     mutable: frozenset[str] = frozenset()
     #: For each enclosing quorum with `as`, innermost first: its bag's type, and a hint on the elements.
     quorum_bags: tuple[tuple[t.Bag, str], ...] = ()
+    #: The file of the code, if that is declared outside the roles and only runs in `role`.
+    top_level_file: Source | None = None
 
     def bind(self, name: str, value: x.Expr) -> Env:
         """The environment with one more local name."""
@@ -150,6 +161,8 @@ class Scope:
         self.compares: dict[Span, bool] = {}
         #: The warnings about names in patterns that could be meant either way.
         self.ambiguities: list[Diagnostic] = []
+        #: The constructs of this spec to which earlier releases gave a wrong meaning.
+        self.corrected: set[Corrected] = set()
         self.busy: list[str] = []  # what is being checked, the innermost last
         self._used_names: set[str] = set()
 
@@ -200,7 +213,38 @@ class Scope:
         finally:
             self.busy.pop()
 
+    @contextmanager
+    def checking_global(self, name: str) -> Iterator[None]:
+        """Check a declaration on its first use, without the type parameters of the code that uses it."""
+        with self.with_generics({}), self.checking(name):
+            yield
+
     # ------------------------------------------------------------ looking up
+
+    def sees_member(self, name: str, env: Env) -> bool:
+        """Return whether a bare name may mean a variable or a function of the role in which code runs.
+
+        Code that is declared outside the roles prefers a top-level name, unless the code and the member
+        share a file that does not declare it.
+        """
+        member = self.role_members.get(env.role.name, {}).get(name) if env.role else None
+        if member is None or env.top_level_file is None:
+            return member is not None
+
+        rivals: list[Node] = []
+        if isinstance(member.node, ast.Function):
+            rivals += (
+                f for f in self.functions_named.get(name, ()) if not is_prelude(f.span.source)
+            )
+        elif name in self.declared and isinstance(
+            self.declared[name].node, ast.Const | ast.Variable
+        ):
+            rivals.append(self.declared[name].node)
+        if member.node.span.source is env.top_level_file:
+            rivals = [rival for rival in rivals if rival.span.source is env.top_level_file]
+        if rivals:
+            self.corrected.add(Corrected.CAPTURED_NAME)
+        return not rivals
 
     def node_type(self) -> t.NodeId:
         """`Node`"""

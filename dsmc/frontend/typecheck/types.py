@@ -86,7 +86,7 @@ def lookup(scope: Scope, name: str, span: Span) -> Type | None:
     if name in scope.busy:
         scope.problems.add("D204", span, f"`{name}` is defined in terms of itself")
         return t.UNKNOWN
-    with scope.checking(name):
+    with scope.checking_global(name):
         scope.types[name] = found = _declared(scope, declared.node, span)
     return found
 

@@ -20,7 +20,7 @@ def shared(scope: Scope, name: str) -> Variable:
         node = scope.declared[name].node
         assert isinstance(node, ast.Variable)
         storage = Storage.GHOST if node.storage == "ghost" else Storage.SHARED
-        with scope.checking(f"{name}.type"):
+        with scope.checking_global(f"{name}.type"):
             of = types.of_variable(scope, node.type, node.start)
         scope.variables[name] = Variable(
             name, of, storage, subject=node.instance, is_hidden=node.is_hidden
@@ -38,10 +38,11 @@ def of_role(scope: Scope, role: t.Role, name: str) -> Variable | None:
     match node:
         case ast.Variable(storage, ident, of, start):
             kind = Storage.VOLATILE if storage == "var" else Storage(storage)
-            with scope.checking(f"{key}.type"):
+            with scope.checking_global(f"{key}.type"):
                 inner = types.of_variable(scope, of, start)
         case ast.Clock(ident, of):
-            kind, inner = Storage.STABLE, types.resolve(scope, of)
+            with scope.checking_global(f"{key}.type"):
+                kind, inner = Storage.STABLE, types.resolve(scope, of)
         case _:
             return None
     is_hidden = isinstance(node, ast.Variable) and node.is_hidden

@@ -57,6 +57,8 @@ DEFINITIONS = {
     "LIMIT": "const LIMIT: 0..2 = 1\nassume LIMIT >= 0",
     "TABLE": "const TABLE: seq<0..2, 2> = [2, 1]",
     "flipped": "fun flipped(k: 0..2, top: 0..2 = 2): 0..2 = max(0, top - k)",
+    "clipped": "const TOP = 1\nfun topped(k: 0..2, top: 0..2 = TOP): 0..2 = min(k, top)\n"
+    "fun clipped<TOP>(k: 0..TOP): 0..2 = topped(k)",
     "halved": "fun halved(k: 0..2): 0..2 = 2 div k",
     "parity": "fun parity(k: 0..2): 0..1 = if k == 0 then 0 else 1 - parity(k - 1)",
     "successor": "proc successor(k: 0..2): 0..2 { if k == 2 { return 0 }; return k + 1 }",
@@ -119,6 +121,7 @@ EXPRESSIONS = {
         "@map[$bit]",
         "@partial.len",
         "flipped(@int)",
+        "clipped(@int)",
         "LIMIT",
     ),
     "option": ("some($int)", "@narrow", "@partial.get($bit)"),

@@ -8,6 +8,7 @@ from typing import Any
 from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Namespace, Project, kinds
 from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
@@ -471,7 +472,18 @@ def _relocate(node: Any, span: Span) -> Any:
     if not isinstance(node, Node):
         return node
     fields = [_relocate(getattr(node, field), span) for field in node._fields]
-    return type(node)(*fields).at(span)
+    moved = type(node)(*fields).at(span)
+    return _restore_callee(moved, node.function) if isinstance(node, ast.Call) else moved
+
+
+def _restore_callee(moved: Any, callee: ast.Expr) -> Any:
+    """Keep the name of a built-in function in the library, where no function of the user can hide it."""
+    match callee:
+        case ast.Name(name) if is_prelude(name.span.source) and "." not in name.text:
+            return replace(moved, function=replace(moved.function, ident=name))
+        case ast.Member(_, name) if is_prelude(name.span.source) and "." not in name.text:
+            return replace(moved, function=replace(moved.function, name=name))
+    return moved
 
 
 def _list_starts(members: Iterable[Node]) -> list[ast.Hook]:

@@ -1,0 +1,121 @@
+"""A name means what it does where it is written, whatever the code that uses its declaration has named."""
+
+import pytest
+
+from dsmc import check, load
+from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.frontend.compile import compile_job
+
+CALLER = """const K = 1
+fun k(): 0..1 = 1
+{declaration}
+var y: 0..1 = 0
+role R[1] {{
+  {member}
+  action go {{ {statement} }}
+}}
+invariant claim {{ y == 0 }}
+"""
+QUEUE = """import "std/queue.dsm"
+fun remove<T>(s: seq<T, 6>, i: 0..5): seq<T, 6> = s
+use jobs: Queue<C, bool> { const TIMEOUTS = 0 }
+var is_sent: bool
+role C[1] {
+  var has_item: bool
+  on start { jobs.publish(true); is_sent := true }
+  on jobs.deliver(_) { has_item := true }
+}
+faults { lose jobs at most 1 }
+invariant claim { is_sent and jobs.items() == [] implies C.1.has_item }
+"""
+
+
+def write_caller(declaration, statement, member="var K: 0..1 = 0"):
+    return CALLER.format(declaration=declaration, statement=statement, member=member)
+
+
+#: In each spec, `claim` would hold if the name were captured.
+CAPTURES = {
+    "a constant": """const A = g(5)
+        const N = 1
+        const M = N + 1
+        fun g<N>(c: 0..N): 0..9 = M
+        invariant claim { M != 2 }""",
+    "a type": """const N = 1
+        message Q(b: Box<5>)
+        type Box<N> = (0..N, Other)
+        type Other = 0..N
+        invariant claim { exists o in Other: o == 5 }""",
+    "a default in a generic function": """const N = 1
+        fun f(a: 0..9 = N): 0..9 = a
+        fun g<N>(c: 0..N): 0..9 = f()
+        invariant claim { g(5) != 1 }""",
+    "a function's default": write_caller("fun f(a: 0..1 = K): 0..1 = a", "y := f()"),
+    "a procedure's default": write_caller("proc p(a: 0..1 = K) { y := a }", "p()"),
+    "a field's default": write_caller("record Q { a: 0..1 = K }", "y := Q().a"),
+    "a default with self": write_caller("record Q { a: (R, 0..1) = (self, K) }", "y := Q().a.1"),
+    "a call in a default": write_caller(
+        "fun f(a: 0..1 = k()): 0..1 = a", "y := f()", member="fun k(): 0..1 = 0"
+    ),
+    "a read in a procedure": write_caller("proc p() { y := K }", "p()"),
+    "a write in a procedure": write_caller("proc p() { y := 1 }", "p()", member="var y: 0..1 = 0"),
+    "a call in a procedure": write_caller(
+        "proc p() { y := k() }", "p()", member="fun k(): 0..1 = 0"
+    ),
+    "a built-in method": QUEUE,
+}
+
+
+def list_correction_names(job):
+    return {correction.name for correction in list_corrections(job, compile_job(job))}
+
+
+@pytest.mark.parametrize("name", CAPTURES)
+def test_a_name_keeps_its_meaning(spec, name):
+    (job,) = load(spec(CAPTURES[name]))
+    assert check(job).result("claim").word == "violated"
+    assert list_correction_names(job) & {"captured-name", "hidden-built-in"}
+
+
+@pytest.mark.parametrize(
+    ("declaration", "member"),
+    [
+        ("", "var K: 0..1 = 0; fun f(a: 0..1 = K): 0..1 = a"),
+        ("fun f(a: 0..1 = own): 0..1 = a", "var own: 0..1 = 0"),
+        ("proc f(): 0..1 { return self.K }", "var K: 0..1 = 0"),
+        ("proc f(): 0..1 { return self.k() }", "var K: 0..1 = 0; fun k(): 0..1 = K"),
+        ("proc f(): 0..1 { return p() }", "var K: 0..1 = 0; proc p(): 0..1 { return K }"),
+    ],
+)
+def test_a_member_of_the_role_stays_visible_where_it_is_meant(spec, declaration, member):
+    (job,) = load(spec(write_caller(declaration, "y := f()", member)))
+    assert check(job).result("claim").word == "holds"
+
+
+def test_saved_work_stays_if_only_the_role_has_the_name(spec):
+    (job,) = load(spec(write_caller("proc p() { y := own }", "p()", "var own: 0..1 = 0")))
+    assert "captured-name" not in list_correction_names(job)
+
+
+@pytest.mark.parametrize("declaration", ["var network: bool", "fun network(): bool = true"])
+def test_remote_calls_ignore_a_users_network(spec, declaration):
+    text = f"""import "std/rpc.dsm"
+    {declaration}
+    use rpc: RemoteCall<C, S, bool, bool>
+    role C[1] {{ var got: bool; process {{ got := rpc.call_and_wait(S.1, true) }} }}
+    role S[1] {{ on rpc.serve(_, request) {{ return request }} }}
+    reachable answered {{ C.1.got }}"""
+    (job,) = load(spec(text))
+    assert check(job).result("answered").word == "reachable"
+
+
+def test_a_variable_of_several_roles_keeps_its_values(spec):
+    text = """role A[1] { var n: 0..1 = 0 }
+    role B[1] { var n: 0..5 = 3 }
+    reachable three { exists p in Node: p.n == 3 }
+    invariant small { forall p in Node: p.n <= 3 }"""
+    (job,) = load(spec(text))
+    report = check(job)
+    assert report.result("three").word == "reachable"
+    assert report.result("small").word == "holds"
+    assert "narrowed-node-variable" in list_correction_names(job)
