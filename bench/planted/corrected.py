@@ -230,6 +230,22 @@ CORRECTED = {
         f"{_CALL_WAITS}a_corrected_verdict[row_mutex]",
         Skip("frontend.lower.thread_waits", "ThreadWaits._compute_precondition", "x.TRUE"),
     ),
+    "0.13.0: only a thread that may wait holds a row": Fault(
+        f"{_CALL_WAITS}a_declared_fault_hides_no_wait_for_a_row[claimed]",
+        Edit("frontend.lower.serve_waits", "(process) | instances", "(process)"),
+    ),
+    "0.13.0: an idle worker holds no row": Fault(
+        f"{_CALL_WAITS}a_declared_fault_hides_no_wait_for_a_row[left open]",
+        Skip("frontend.lower.serve_waits", "_WaitAnalysis._may_keep_rows", "False"),
+    ),
+    "0.13.0: any hidden `atomic` joins its arm": Fault(
+        "frontend/test_hidden_arms.py::test_hide_changes_no_verdict[partition]",
+        Skip("frontend.lower.flow.merging", "_is_remote_call", "True"),
+    ),
+    "0.13.0: a literal set shows no call number": Fault(
+        "checker/test_call_numbers.py::test_each_use_of_a_number_is_found[literal set]",
+        Edit("frontend.call_numbers", "case x.Make(t.Set()):", "case x.Make(t.Bool()):"),
+    ),
     "0.13.0: peers that call each other wait in a circle": Fault(
         f"{_CALL_WAITS}only_a_circle_frees_a_timeout_without_a_fault[a second worker]",
         Skip("frontend.lower.slow_calls", "_SlownessTests._needs_one_of", "x.TRUE"),

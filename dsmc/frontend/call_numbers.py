@@ -96,6 +96,8 @@ class _NumberSearch:
         if not numbered:
             return True
         match part:
+            case x.Make(t.Set()):
+                return False  # it merges equal messages
             case x.Field() | x.IsCase() | x.Let() | x.Cond() | x.Convert() | x.Make():
                 return True  # these pass the message on, or read one field
             case x.Call() | Function() | x.Binder():

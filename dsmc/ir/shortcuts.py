@@ -158,9 +158,9 @@ JOINED_STATEMENTS = Shortcut(
     name="joined statements",
     module="frontend.lower.flow.merging",
     omits="The state before a constant `let`, the `end` of an operation, or the `atomic` block that begins "
-    "an arm of a component's `receive`.",
-    argument="No other thread can affect the first two, and the arm could as well be taken later. The "
-    "language defines the steps of a process in this way.",
+    "an arm of a remote call.",
+    argument="No other thread can affect the first two, and the block only ends the call or resends its "
+    "request. The language defines the steps of a process in this way.",
     allows=REVIEWED,
     has_switch=False,
 )

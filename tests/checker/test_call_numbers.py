@@ -29,6 +29,7 @@ VISIBLE = {
     "named field": "invariant p { api.Call(request: true, number: 3) not in network }",
     "whole message": "invariant p { forall m in network: m != api.Call(3, true) }",
     "two messages": "invariant p { forall a in network, b in network: a == b }",
+    "literal set": "invariant p { forall a in network, b in network: count(m for m in {a, b}) < 2 }",
     "set of messages": "invariant p { {m for m in network}.len < 2 }",
     "scenario": "scenario s { ...; Server on api.Call(2, _) }",
     "fault in a scenario": "faults { lose }\nscenario s { ...; lose api.Call(2, _) }",

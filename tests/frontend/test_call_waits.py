@@ -81,6 +81,29 @@ role Proxy {
 role Server { on back.serve(_, _) { return true } }
 reachable fails { Client.failed }
 """
+#: A row stays locked without any fault. The declared fault can never occur.
+KEPT_ROW = """import "std/rpc.dsm"
+import "std/database.dsm"
+use rpc: RemoteCall<Client, Server, bool, bool> {{ const SLOW_TIMEOUTS = 0 }}
+use db: Database<0..0, bool>
+init {{ db.rows[0] := true }}
+message Unsent
+role Client {{
+  var done: bool = false
+  process {{ rpc.call(Server, true); rpc.call(Server, false); done := true }}
+}}
+role Server {{
+  on rpc.serve(_, is_first) {{ {serve}; return true }}
+  {rival}
+}}
+faults {{ lose Unsent at most 1 }}
+final {{ true }}
+quiescent finishes {{ Client.done }}
+"""
+ROW_HOLDERS = {
+    "claimed": ("db.write(0, true)", "process { db.begin(); db.claim(true) }"),
+    "left open": ("if is_first { db.begin() }; db.write(0, true)", ""),
+}
 
 
 def locate(name):
@@ -159,3 +182,9 @@ def test_a_budget_needs_no_caller(checked):
 def test_the_condition_of_a_row_prints_at_a_readable_size():
     (job,) = load(locate("row_mutex"))
     assert len(print_system(compile_job(job))) < 1_000_000
+
+
+@pytest.mark.parametrize("holder", ROW_HOLDERS)
+def test_a_declared_fault_hides_no_wait_for_a_row(checked, holder):
+    serve, rival = ROW_HOLDERS[holder]
+    assert checked(KEPT_ROW.format(serve=serve, rival=rival)).result("finishes").word == "violated"

@@ -310,13 +310,13 @@ def begins_with_release(run):
 
 
 def is_step(run, code, results):
-    node, calls, is_hidden = code.node, list_calls(code, run.node), scopes.has_hide_line(code.scope)
+    node, calls = code.node, list_calls(code, run.node)
     if isinstance(node, ast.Receive):
         return True
     if len(results) < len(calls):
         call, procedure = calls[len(results)]
         if procedure.is_atomic:
-            return not (is_hidden and not results and joins_arm(run, code, procedure.body))
+            return bool(results) or not joins_arm(run, code)
         is_local = scopes.has_hide_line(procedure.scope)
         if not is_local and any(local.name == SENDER for local in run.locals):
             return True  # the sender is an implicit argument
@@ -340,8 +340,6 @@ def is_step(run, code, results):
             return not evaluate(condition, run.make_context(code.scope))
         case ast.ReturnStatement(None):
             return False
-        case ast.Atomic(body):
-            return not (is_hidden and joins_arm(run, code, code.scope.locate(body)))
         case ast.ReturnStatement(value):
             return not (begins_arm(run) and is_fixed(run, code, results, value, is_local=True))
         case ast.Assign(_, _, value) if sets_local:
@@ -364,9 +362,9 @@ def begins_arm(run):
     )
 
 
-def joins_arm(run, code, body):
-    """Is atomic code of a component with `hide` part of the step of the `receive` arm that it begins?"""
-    if len(run.stack) < 3 or run.stack[-3].kind != "arm":
+def joins_arm(run, code):
+    """Does a remote call end or resend in the step that takes its reply or times out?"""
+    if len(run.stack) < 3 or run.stack[-3].kind != "arm" or not declarations.is_standard(code.node):
         return False
     arm, scope = run.stack[-3].code.node, code.scope
     first_position = 2 if is_timeout(arm.body.items[0]) else 1
@@ -374,10 +372,6 @@ def joins_arm(run, code, body):
         return False
     heading = (arm.when, getattr(arm, "pattern", None), getattr(arm, "sender", None))
     if any(isinstance(scope.find(name), scopes.Variable) for name in scopes.list_names(heading)):
-        return False
-    if any(
-        isinstance(part, ast.Require | ast.Pick | ast.AwaitStatement) for part in walk(body.node)
-    ):
         return False
     if isinstance(arm, ast.TimeoutArm):
         return True

@@ -187,6 +187,8 @@ class Waits:
             return False
         if rows and (len(role.values) > 1 or (len(locks | rows) > 1 and len(handler.threads) > 2)):
             return False
+        if rows and len(handler.threads) > 1 and _never_commits(handler):
+            return False
 
         clauses = faults.list_clauses(self._spec, *_STOPPING)
         can_crash = any(node.group is role for clause in clauses for node in clause.nodes)
@@ -197,7 +199,7 @@ class Waits:
 
         others = [routine for routine in role.routines if routine is not handler]
         everywhere = [one for other in self._spec.roles for one in other.routines if one.threads]
-        shares_rows = any(rows & _list_components(one) for one in everywhere if one is not handler)
+        shares_rows = any(rows & _list_libraries(one) for one in everywhere if one is not handler)
         return not (shares_rows or any(locks & _list_locks(routine) for routine in others))
 
     def _can_component_fail(self):
@@ -227,6 +229,19 @@ def _list_locks(routine):
     """Return the names of the variables whose locks a routine takes."""
     mutexes = (part.mutex for part in routine.parts if isinstance(part, ast.Lock))
     return {next(p for p in walk(one) if isinstance(p, ast.Name)).ident.text for one in mutexes}
+
+
+def _never_commits(routine):
+    """Does it begin a transaction and never commit? One that commits is taken to end all that it begins."""
+    calls = (
+        part for part in routine.parts if isinstance(part, ast.Call) and not _name_library(part)
+    )
+    names = {(scopes.spell(call.function) or "").rpartition(".")[2] for call in calls}
+    return "begin" in names and "commit" not in names
+
+
+def _list_libraries(routine):
+    return set(map(_name_library, routine.parts))
 
 
 def _list_components(routine):

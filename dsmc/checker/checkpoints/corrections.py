@@ -592,6 +592,18 @@ def _may_block_server(job: Job, system: System) -> bool:
     return has_start or len(locks) > 1
 
 
+def _has_hidden_arm(job: Job, _: System) -> bool:
+    """Return whether a component of the spec with a `hide` line may wait for a message or a timeout."""
+    components = (node for node in _list_nodes(job) if isinstance(node, ast.Component))
+    for component in components:
+        kinds = set(map(type, inside(component)))
+        if ast.Hide in kinds and not kinds.isdisjoint(
+            {ast.Receive, ast.Handler, ast.QuorumHandler}
+        ):
+            return True
+    return False
+
+
 def _reads_call_numbers(job: Job, _: System) -> bool:
     """Return whether a spec can see the numbers of remote calls that are not declared `ENDLESS`.
 
@@ -994,6 +1006,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "`SLOW_TIMEOUTS` could exclude a timeout if `serve` was blocked by its own locks or rows, or if"
         " another server's reply had the same number",
         may_lack_timeouts,
+    ),
+    Correction(
+        "joined-arm",
+        "in a component with `hide`, no step could come between taking a message or timeout and the"
+        " `atomic` block after it",
+        _has_hidden_arm,
     ),
     Correction(
         "timeout-without-circle",

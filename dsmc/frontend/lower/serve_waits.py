@@ -22,6 +22,8 @@ from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.optional import limits_slow_timeouts
+from dsmc.frontend.lower.procs import procs
+from dsmc.frontend.lower.transactions.analysis import analyse
 from dsmc.frontend.prelude.components import REMOTE_CALL
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
@@ -156,11 +158,26 @@ class _WaitAnalysis:
             dies_with_holder = mutex.storage is Storage.VOLATILE or not can_stop
             if mutex.name in locks and not (mutex.owner == code.role and dies_with_holder):
                 return False
-        if self._find_components(process) and code.role.size > 1:
+        has_rows = bool(self._find_components(process))
+        if has_rows and (code.role.size > 1 or self._may_keep_rows(code, process)):
             return False
         threads = (thread for any_code in self._program.codes for thread in any_code.processes)
         others = (thread for thread in threads if thread is not process)
-        return all(locks.isdisjoint(self._find_locks(thread)) for thread in others)
+        return all(locks.isdisjoint(self._find_used(thread)) for thread in others)
+
+    def _find_used(self, process: Process) -> set[str]:
+        """Return the locks and instances that a process uses. `claim` locks a row without ever waiting."""
+        instances = {proc.instance for proc in self._list_called(process.body)}
+        return self._find_locks(process) | instances
+
+    def _may_keep_rows(self, code: RoleCode, process: Process) -> bool:
+        """May a run end in a transaction, so that an idle worker has rows for which another one waits?"""
+        if process.count == 1:
+            return False
+        inlined = procs(self._program)
+        inlined_code = next(other for other in inlined.codes if other.role == code.role)
+        _, analyses = analyse(inlined, inlined_code.processes[code.processes.index(process)])
+        return any(analysis.inherits for analysis in analyses)
 
     def _list_called(self, block: s.Block) -> list[Proc]:
         statements = walk_with_calls(block, self._procs)

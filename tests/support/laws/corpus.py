@@ -48,6 +48,8 @@ _RARE_SHAPES = {
     9: "waiting servers",
     59: "waiting servers",
     19: "locking servers",
+    89: "kept rows",
+    93: "hidden arms",
     29: "calling peers",
     39: "nested calls",
     69: "altered numbers",

@@ -12,8 +12,8 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.conditions import fold_constant
-from dsmc.frontend.lower.faults.tried import may_block
 from dsmc.frontend.lower.in_flight import is_observed
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
@@ -35,25 +35,35 @@ def continues_step(statement: s.Statement) -> bool:
     return ends or (not statement.span.source.name and isinstance(statement, _PARTS))
 
 
-def continues_arm(first: s.Statement, arm: s.Arm | s.Collect, program: Program) -> bool:
-    """Does the first statement of an arm belong to the step that takes the arm?
+def continues_arm(
+    first: s.Statement, arm: s.Arm | s.Collect, wait: s.Receive, program: Program
+) -> bool:
+    """Does the first statement of an arm of `wait` belong to the step that takes the arm?
 
-    An `atomic` in a hidden operation does if nothing can tell that the arm is taken later instead.
+    An `atomic` does only in a remote call, where it ends the call or resends its request. Other code could
+    tell that it runs later than its arm, for example after a partition has begun.
     """
     if isinstance(first, s.SetLocal):
         return not reads_state(first.value)
-    if not isinstance(first, s.Atomic) or first.span != arm.span:
+    if not (isinstance(first, s.Atomic) and _is_remote_call(wait, program)):
         return False
 
-    # The arm must stay possible while it is postponed, and the block must not hold it up.
+    # The arm must stay possible while it is postponed.
     head = replace(arm, body=(), after=None) if isinstance(arm, s.Arm) else replace(arm, body=())
-    if any(map(reads_state, s.exprs_of(s.Receive((head,))))) or may_block(first.body):
+    if any(map(reads_state, s.exprs_of(s.Receive((head,))))):
         return False
     if arm.pattern is None:
         return True
     message = program.message(arm.pattern.kind)
     can_wait = message.network is NetworkKind.UNORDERED and not message.delay
     return can_wait and not is_observed(program, message)
+
+
+def _is_remote_call(wait: s.Receive, program: Program) -> bool:
+    """Is it the wait of a `RemoteCall` for its reply? Inlining has left the library's span on its pattern."""
+    replies = {instance.reply for instance in program.call_instances}
+    patterns = (arm.pattern for arm in wait.arms if arm.pattern is not None)
+    return any(pattern.kind in replies and is_prelude(pattern.span.source) for pattern in patterns)
 
 
 class Constants:

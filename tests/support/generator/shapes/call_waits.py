@@ -175,3 +175,33 @@ on rpc.serve(_, _) {{ return is_set }}
 }}
 faults {{ {fault} }}
 """
+
+
+def write_kept_rows(rng):
+    """`serve` needs a row that an idle worker, or a thread that never waits, may hold without a fault."""
+    serve, rival = rng.choice(
+        (
+            ("if is_first { db.begin() }; db.write(1, true)", ""),
+            ("db.begin(); db.write(1, true); db.commit()", ""),
+            ("db.write(1, true)", "process { db.begin(); db.claim(true) }"),
+            ("db.write(1, true)", "process { db.begin(); db.claim(true); db.commit() }"),
+        )
+    )
+    first = "" if rival else "rpc.call(Store.1, true);"
+    fault = rng.choice(("lose rpc.Reply at most 1", "pause Store at most 1", "slow Holder"))
+    return f"""spec kept_rows
+import "std/rpc.dsm"
+import "std/database.dsm"
+use rpc: RemoteCall<Holder, Store, bool, bool> {{ const SLOW_TIMEOUTS = 0 }}
+use db: Database<1..1, bool>
+init {{ db.rows[1] := true }}
+role Holder {{
+var failed: bool = false
+process {{ {first} failed := rpc.call(Store.1, false) == none }}
+}}
+role Store {{
+on rpc.serve(_, is_first) {{ {serve}; return true }}
+{rival}
+}}
+faults {{ {fault} }}
+"""

@@ -34,6 +34,37 @@ invariant in_time {{ not Member.is_late }}
 """
 
 
+def write_hidden_arms(rng):
+    """In a component that may have a `hide` line, a fault or a tick may come between an arm and its block."""
+    work = f"atomic {{ taken := true; done := true; {rng.choice(('', 'send Knock to Sender.1'))} }}"
+    arms = rng.choice((f"Go {{ {work} }}", f"Go {{ skip }} timeout {{ {work} }}"))
+    fault = rng.choice(("restart Reader at most 1 between steps", "partition at most 1", ""))
+    return f"""spec hidden_arms
+message Go {rng.choice(("", "", "delay at most 1"))}
+message Knock {rng.choice(("", "synchronous"))}
+var done: bool = false
+component Inbox<Owner> {{
+{rng.choice(("", "hide taken", "hide taken"))}
+role Owner {{
+var taken: bool = false
+proc take() {{ receive {{ {arms} }} }}
+}}
+}}
+use inbox: Inbox<Reader>
+role Reader {{
+process {{ waiting: inbox.take() }}
+}}
+role Sender {{
+var is_open: bool = true
+on start {{ send Go to Reader.1 }}
+action close when is_open {{ is_open := false }}
+on Knock when is_open {{ skip }}
+}}
+faults {{ {fault} }}
+invariant prompt {{ Reader.at(waiting) or done }}
+"""
+
+
 def write_double_events(rng):
     """Several reads, updates or responses fall into one step, by a loop or by synchronous handlers."""
     return rng.choice((_write_polled_replicas, _write_pumped_reads))(rng)
