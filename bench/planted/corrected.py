@@ -40,6 +40,10 @@ CORRECTED = {
     "0.13.0: a scenario is impossible for lack of a merged copy": Fault(
         f"{_SCENARIO}[one of two is lost]", Skip("traces.scenarios.merged", "_is_impossible")
     ),
+    "0.13.0: the fault of a component is a way out": Fault(
+        "checker/test_never_stuck.py::test_the_definition[fault of a component]",
+        Edit("frontend.lower.work_steps", " or can_reach_emit(action.body)", ""),
+    ),
     "0.13.0: a scenario lets a merged copy vanish": Fault(
         f"{_SCENARIO}[one vanishes from a queue]", Skip("traces.scenarios.merged", "_is_real")
     ),

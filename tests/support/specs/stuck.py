@@ -89,6 +89,15 @@ LIMITS = {
         + GOAL,
         "violated",
     ),
+    "fault of a component": (
+        SPIN
+        + "use luck: Luck; on start { send Ask to self }\n"
+        + "on Ask { done := luck.strikes(); reply Again }; on Again { reply Ask } }\n"
+        + "message Ask\nmessage Again\ncomponent Luck { atomic proc strikes(): bool {\n"
+        + 'either { emit fault "luck"; return true } or { return false } } }'
+        + GOAL,
+        "violated",
+    ),
     "at rest": ("role A { var done: bool }" + GOAL, "violated"),
     "undefined": ("var x: option<bool>\n" + SPIN + "}\nnever stuck p { x? }", "violated"),
     "in a role": (SPIN + "never stuck p { done } }", "violated"),

@@ -157,6 +157,7 @@ SHAPES = {
     "hidden loops": Shape(
         hidden_loops.write_hidden_loops, 5, mixes=((), (), ("temporal",)), additions=0.3
     ),
+    "lucky answers": Shape(hidden_loops.write_lucky_answers, 1, mixes=((),), additions=0.3),
     "bounded beats": Shape(hidden_loops.write_bounded_beats, 2, mixes=((),), additions=0.3),
     "counted copies": Shape(copies.write_counted_copies, 2, mixes=_LOOSE, additions=0.3),
     "separated copies": Shape(copies.write_separated_copies, 1, mixes=_LOOSE, additions=0.3),

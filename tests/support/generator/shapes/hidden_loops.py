@@ -72,3 +72,31 @@ faults {{ {rng.choice(("lose Ack at most 1", "lose Put at most 1", ""))} }}
 never stuck acknowledged {{ forall c in Client: c.done }}
 explore while Server.1.term < 2
 """
+
+
+def write_lucky_answers(rng):
+    """A client that asks forever, and a server whose answer may depend on a fault of its component."""
+    lucky = rng.choice(("true", "true", "false"))
+    usual = rng.choice(("false", "false", "true", "asked"))
+    limit = rng.choice(("", "require not struck; struck := true;"))
+    return f"""spec lucky_answers
+message Ask
+message Answer(ok: bool)
+component Luck {{
+  var struck: bool = false
+  atomic proc decide(asked: bool): bool {{
+    either {{ {limit} emit fault "luck"; return {lucky} }} or {{ return {usual} }}
+  }}
+}}
+role Client {{
+  var done: bool = false
+  on start {{ send Ask to Server.1 }}
+  on Answer(ok) {{ if ok {{ done := true }} else {{ reply Ask }} }}
+}}
+role Server {{
+  use luck: Luck
+  var asked: bool = false
+  on Ask {{ let ok = luck.decide(asked); asked := true; reply Answer(ok) }}
+}}
+never stuck answered {{ Client.1.done }}
+"""
