@@ -69,7 +69,9 @@ def generate(seed, shapes=None, mixes=None):
     """Return the spec of a seed, in one of the named shapes or in any."""
     rng, rejected = Random(seed), Counter()
     names = shapes or list(SHAPES)
-    shape = rng.choices(names, [SHAPES[name].weight for name in names])[0]
+    weights = [SHAPES[name].weight for name in names]
+    # A shape without weight is drawn only if it is asked for by name.
+    shape = rng.choices(names, weights if any(weights) else None)[0]
     mixes = mixes or (SHAPES[shape].mixes if rng.random() < _BIAS else MIXES)
     while True:
         draft = draw_draft(rng, shape, shrink=rejected["too large"])
