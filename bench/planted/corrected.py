@@ -73,6 +73,10 @@ CORRECTED = {
         f"{_LATER_PASS}[polled replicas]",
         Skip("frontend.lower.flips", "_flip_from_saved_value", "body"),
     ),
+    "0.13.0: quorum handlers stop time unnoticed": Fault(
+        "frontend/test_deadline_cycles.py::test_a_cycle_is_a_violation",
+        Edit("frontend.lower.deadline_cycles", "if not (quorums and has_time):", "if True:"),
+    ),
     "0.13.0: two responses in one step cancel out": Fault(
         f"{_LATER_PASS}[pumped reads]",
         Edit("frontend.lower.flips", "limit=2) < 2", "limit=2) < 2 or bits.name.endswith('turn')"),

@@ -9,10 +9,11 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import Options, check, check_program, load, program_of
+from dsmc.checker.api import Options, check, check_program, compile_job, load, program_of
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.smt.queries import Queries
 from tests.support.common import system_of, words
-from tests.support.generator.shapes.timing import write_deadline_cycles
+from tests.support.generator.shapes.timing import write_deadline_cycles, write_quorum_cycles
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
@@ -31,6 +32,13 @@ FOLLOWER = """role A { timer left: 0..1 = 1; var phase: 0..2; var dirty: bool; v
   deadline open when phase == 0 { phase := if odd then 1 else 2; dirty := true }
   deadline close when phase > 0 { phase := 0 }
   deadline mark when dirty { dirty := false; odd := not odd } }"""
+#: Time waits for these handlers too, although the spec has no deadline.
+QUORUMS = """network synchronous
+message Ping counted
+message Pong counted
+role A { timer left: 0..1 = 1; var rounds: 0..2; start { send Pong to B }
+  on 1 of Ping { if rounds < 2 { %s; send Pong to B } } }
+role B { on 1 of Pong { send Ping to A } }"""
 LOOP = "\nrole B { var n: 0..1; process { sleep 1; while n < 1 { n += 1 } } }"
 
 CYCLES = [
@@ -42,6 +50,8 @@ CYCLES = [
     KEYS % "due += 1 - k",
     NODES % "skip",
     FOLLOWER,
+    QUORUMS % "skip",
+    QUORUMS % "skip" + LOOP.replace("role B", "role C"),
 ]
 #: The verdict is None where the code rules out a cycle.
 NO_CYCLES = [
@@ -79,6 +89,22 @@ def test_other_deadlines_keep_their_states(spec, text, verdict):
     assert words(report).get("time_passes") == verdict
     assert report.statistics.states == count_unwatched_states(job)
     assert_agrees_with_reference(text)
+
+
+def test_quorum_handlers_that_end_their_exchange_let_time_pass(checked):
+    text = QUORUMS % "rounds += 1"
+    assert words(checked(text))["time_passes"] == "holds"
+    assert_agrees_with_reference(text)
+
+
+def test_saved_work_on_a_cycle_of_quorums_is_discarded(spec):
+    (job,) = load(spec(QUORUMS % "skip"))
+    assert "quorum-cycles" in [each.name for each in list_corrections(job, compile_job(job))]
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_generated_cycles_of_quorums(seed):
+    assert_agrees_with_reference(write_quorum_cycles(Random(seed)))
 
 
 def test_a_cycle_that_needs_a_fault_is_none(checked):

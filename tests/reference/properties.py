@@ -37,10 +37,9 @@ def decide(graph):
     for name, key in name_assertions(spec).items():
         implicit[name] = VIOLATED if key in graph.failures else HOLDS
     has_deadlines = any(role.list_routines(ast.Deadline) for role in spec.roles)
-    if has_deadlines or any(spec.punctual.values()):
-        stops = timing.can_stand_still(graph) or (
-            has_deadlines and timing.has_deadline_cycle(graph)
-        )
+    may_cycle = has_deadlines or (spec.has_time and spec.has_instant_quorums)
+    if may_cycle or any(spec.punctual.values()):
+        stops = timing.can_stand_still(graph) or (may_cycle and timing.has_deadline_cycle(graph))
         implicit["time_passes"] = VIOLATED if stops else HOLDS
     implicit["no_range_error"] = VIOLATED if graph.has_range_error else HOLDS
     verdicts |= {name + "'" * (name in verdicts): verdict for name, verdict in implicit.items()}

@@ -31,11 +31,13 @@ def prepare(spec):
         spec.timers or spec.clocks or can_wait or any(m.bound is not None for m in spec.messages)
     )
     quorums = [one for role in spec.roles for one in role.list_routines(ast.QuorumHandler)]
+    forms = (messages.find_form(quorum.node, quorum.scope) for quorum in quorums)
+    spec.has_instant_quorums = any(form.network == "synchronous" for form in forms)
     spec.time_waits = (
         any(role.list_routines(ast.Deadline) for role in spec.roles)
         or any(spec.punctual.values())
         or any(form.bound is not None for form in spec.messages)
-        or any(messages.find_form(q.node, q.scope).network == "synchronous" for q in quorums)
+        or spec.has_instant_quorums
     )
     if spec.detector not in DETECTORS:
         raise Unsupported(f"the detector {spec.detector}")

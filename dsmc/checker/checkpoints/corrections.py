@@ -977,6 +977,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         missed_steps.may_cancel_flips,
     ),
     Correction(
+        "quorum-cycles",
+        "quorum handlers for synchronous messages could stop time unnoticed",
+        missed_steps.may_cycle_quorums,
+    ),
+    Correction(
         "server-by-timer",
         "`partition servers` let a client reach both sides although a timer could change its server",
         missed_steps.may_change_server_unassigned,

@@ -11,7 +11,7 @@ from dsmc.ir.faults import CORRUPT
 from dsmc.ir.features import list_features
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.shortcuts import CORRUPTION_AT_HEAD
-from dsmc.ir.system import Purpose, System
+from dsmc.ir.system import QUORUM_STANDSTILL, Purpose, System, is_time_passes
 
 
 def may_cancel_flips(_: Job, system: System) -> bool:
@@ -19,6 +19,11 @@ def may_cancel_flips(_: Job, system: System) -> bool:
     bits = set(map(read, Purpose.PROGRESS.select(system.variables).values()))
     statements = (statement for action in system.actions for statement in s.walk(action.body))
     return any(isinstance(statement, s.Let) and statement.value in bits for statement in statements)
+
+
+def may_cycle_quorums(_: Job, system: System) -> bool:
+    """Return whether quorum handlers may stop time in a spec without deadlines."""
+    return any(is_time_passes(prop) and prop.doc == QUORUM_STANDSTILL for prop in system.properties)
 
 
 def may_postpone_corruption(job: Job, _: System) -> bool:

@@ -4,7 +4,7 @@ Example: the punctual `loop { sleep pause }` stops time if `pause` can be 0. Its
 in the same state as its first, with no tick in between, and the assertion fails.
 
 Needs: all actions, with core statements only. A program is unchanged unless a punctual thread has a loop
-that may take no time, or deadlines may enable each other (see `deadline_cycles`).
+that may take no time, or deadlines or quorum handlers may enable each other (see `deadline_cycles`).
 
 The search finds such a cycle as a repeated state. Where a round of a loop begins, a run may remember the
 variables that decide how the steps that time waits for go on. Any other step that could interfere forgets
@@ -32,6 +32,7 @@ from dsmc.ir.protocol import Program, Release
 from dsmc.ir.system import (
     DEADLINE_STANDSTILL,
     MIXED_STANDSTILL,
+    QUORUM_STANDSTILL,
     STANDSTILL,
     Action,
     Pace,
@@ -46,10 +47,15 @@ def detect_standstill(program: Program) -> Program:
     has_loops = any(map(_begins_round, program.actions))
     is_watched = program.watches_deadlines and program.lowered_as > Release.V0_7
     cycles = find_deadline_cycles(program) if is_watched else None
-    if has_loops:
-        program = _watch_loops(program, MIXED_STANDSTILL if cycles else STANDSTILL)
-    if cycles:
+    if not cycles:
+        message = STANDSTILL
+    elif not program.deadlines:
+        message = QUORUM_STANDSTILL
+    else:
         message = MIXED_STANDSTILL if has_loops else DEADLINE_STANDSTILL
+    if has_loops:
+        program = _watch_loops(program, message)
+    if cycles:
         program = _watch_deadlines(program, cycles, message)
     return program
 

@@ -58,6 +58,31 @@ on Answer {{ {rng.choice(("answered := true", "backoff := 0"))} }}
 """
 
 
+def write_quorum_cycles(rng):
+    """Quorum handlers that complete each other at once. A counter or a timer may end the cycle."""
+    condition, count = rng.choice(
+        (
+            ("true", "skip"),
+            ("rounds < 2", "rounds += 1"),
+            ("rounds < 2", "rounds := 1 - rounds"),
+            ("left > 0", "skip"),
+            ("left == 0", "left := 1"),
+        )
+    )
+    return f"""spec quorum_cycles
+network synchronous
+message Ask counted
+message Answer counted
+role Leader {{
+timer left: 0..1 = {rng.choice("01")}
+var rounds: 0..2 = 0
+start {{ broadcast Ask to Voter }}
+on all of Answer from Voter {{ if {condition} {{ {count}; broadcast Ask to Voter }} }}
+}}
+role Voter[{rng.choice("12")}] {{ on 1 of Ask {{ send Answer to Leader }} }}
+"""
+
+
 def write_heartbeats(rng):
     """A sender with a period, and a monitor with a timer."""
     return f"""spec heartbeats
