@@ -197,7 +197,7 @@ SHAPES = {
     "choices": Shape(elections.write_choices, 3, mixes=_SAFETY, grafts=(add_scan,)),
     "witnesses": Shape(elections.write_witnesses, 7, mixes=_SAFETY, additions=0.5, variants=0.6),
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
-    "quorum_cycles": Shape(timing.write_quorum_cycles, 1, ("drift",)),
+    "quorum_cycles": Shape(timing.write_quorum_cycles, 1, ("drift",), additions=0.0),
     "deadline_cycles": Shape(timing.write_deadline_cycles, 1, ("pause", "restart", "drift")),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "sleepers": Shape(timing.write_sleepers, 3, ("pause", "drift", "slow", "restart"), solver=0.2),
