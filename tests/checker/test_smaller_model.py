@@ -62,9 +62,12 @@ def test_the_model_stands_beside_the_requested_one(run_dsmc, tmp_path):
     assert run_dsmc("test", str(models), "-m", "full_ci_smaller").exit_code == 0
 
 
-def test_a_violated_property_is_not_expected_in_the_smaller_instance(run_dsmc, spec):
-    text = DIGITS + "invariant shallow { DIGITS < 5 }\n"
-    (report,) = json.loads(run_dsmc("check", spec(text), *LIMIT, "--json").stdout)
+def test_only_a_design_without_a_violation_gets_a_model(run_dsmc, spec):
+    path = spec(DIGITS + "invariant shallow { DIGITS < 5 }\n")
+    (report,) = json.loads(run_dsmc("check", path, *LIMIT, "--json").stdout)
+    assert report["explosion"]["model"] is None
+
+    (report,) = json.loads(run_dsmc("check", path, *LIMIT, "-p", "deep", "--json").stdout)
     assert report["explosion"]["model"] == {
         "text": "model ci {\n  const DIGITS = 4\n  expect deep holds\n}",
         "leaves_out": ["that need DIGITS above 4"],

@@ -23,9 +23,10 @@ _SLOW_TIMEOUTS = ".SLOW_TIMEOUTS"
 def write_smaller_model(report: Report, options: Options) -> SmallerModel | None:
     """Return the model of the largest smaller instance in which all that is unknown holds.
 
-    There is none if a smaller instance has a counterexample, because the design then needs a fix first.
+    There is none if any instance has a counterexample, because the design then needs a fix first.
     """
-    if report.list_smaller_violations():
+    has_violation = any(result.verdict is Verdict.VIOLATED for result in report.results)
+    if has_violation or report.list_smaller_violations():
         return None
     instance = next(filter(_is_proved, report.smaller), None)
     if instance is None:
@@ -71,15 +72,14 @@ def _write_settings(job: Job) -> Iterator[str]:
 def _write_expectations(
     report: Report, instance: SmallerInstance, options: Options
 ) -> Iterator[str]:
-    """Expect no violation, since the smaller instance may lack one that the requested instance has."""
-    has_violation = any(result.verdict is Verdict.VIOLATED for result in report.results)
+    """Expect only what was checked, which is not all if the user has selected some properties."""
     asked = {prop.name for prop in report.job.asked}
     declared = [
         result.name
         for result in instance.results
         if not isinstance(result.prop, y.NoError | y.Assertion) and result.name not in asked
     ]
-    if declared and (has_violation or options.properties):
+    if declared and options.properties:
         yield from (f"expect {name} holds" for name in declared)
     else:
         yield "expect all hold"
