@@ -189,6 +189,20 @@ CORRECTED = {
     "0.13.0: a crash moves out of one of several interrupted steps": Fault(
         f"{_PLAIN}[outage_commit]", Skip(_POINTS, "CrashPoints._is_independent")
     ),
+    "0.13.0: a crash moves out of a step whose sender a property sees": Fault(
+        f"{_PLAIN}[seen_sender]",
+        Edit(_POINTS, "if takes_synchronous(step, self._program):", "if False:"),
+    ),
+    "0.13.0: an outage never interrupts two writes that a property sees": Fault(
+        f"{_PLAIN}[joint_writes]", Edit(_POINTS, " or self._is_step_seen(step):", ":")
+    ),
+    "0.13.0: a crash moves out of a broadcast whose receivers can tell": Fault(
+        f"{_PLAIN}[watched_receiver]",
+        Skip("frontend.lower.faults.last_handlers", "_reads_no_other_node"),
+    ),
+    "0.13.0: a crash moves although a temporal property needs the node": Fault(
+        f"{_PLAIN}[unhelpful_crash]", Skip("frontend.lower.faults.noticed", "HarmlessCrash.helps")
+    ),
     "0.13.0: a crash moves under strong fairness": Fault(
         f"{_PLAIN}[starved_worker]", Skip(_POINTS, "CrashPoints._may_use_strong_fairness", "False")
     ),

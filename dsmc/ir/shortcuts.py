@@ -113,7 +113,7 @@ EARLY_CRASH = Shortcut(
     module="frontend.lower.faults.crash_points",
     omits="A final crash on taking a synchronous message, unless a property of steps or runs can see it.",
     argument="A crash before the sender's step leads to the same state, if that step sends no other "
-    "synchronous message, and the crash concerns only the state of its own node.",
+    "synchronous message and no event, and the crash concerns only the state of its own node.",
     allows=REVIEWED - _BREAKS_EARLY_CRASH,
     declines=frozenset(_BREAKS_EARLY_CRASH),
 )

@@ -35,6 +35,28 @@ role Store {
 }
 faults { crash Store at most 1 }
 """
+ELECTION = """
+network synchronous
+message Ask
+message Vote
+role Peer[2] {
+  stable voted: bool = false
+  var leads: bool = false
+  action stand { broadcast Ask to others }
+  on Ask { voted := true; leads := false; if self == Peer.2 { reply Vote } }
+  on Vote { leads := true }
+}
+faults { restart Peer at most 1 }
+"""
+DONE_OR_DOWN = """
+role Worker {
+  stable done: bool = false
+  stable twice: bool = false
+  fair action work when not done { done := true; if twice { done := false } }
+}
+faults { crash Worker at most 1 }
+eventually ends { Worker.done or not Worker.up }
+"""
 SEPARATE_NODES = """
 role Store[2] {
   stable written: bool = false
@@ -74,6 +96,16 @@ def test_a_step_that_its_reply_disables_does_not_begin(spec):
     assert check_verdicts(job) == {"together": "holds"}
 
 
+def test_an_interrupted_step_does_not_satisfy_strong_fairness(spec):
+    """If `prepare` must run to its end again and again, so must `finish`."""
+    text = read("starved_worker").replace("  action prepare", "  strong fair action prepare")
+    (job,) = load(spec(text))
+    assert check_verdicts(job) == {"finishes": "holds"}
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
+
+
 def test_a_tried_handler_leaves_no_trace(run_dsmc):
     """The client crashes before its send, so the trace shows nothing that the server did."""
     output = run_dsmc("check", FOLDER / "granted_call.dsm").output
@@ -87,6 +119,8 @@ def test_a_tried_handler_leaves_no_trace(run_dsmc):
     [
         pytest.param(ONE_CALL, LATE_CRASH, id="late crash after one synchronous call"),
         pytest.param(ONE_CALL, EARLY_CRASH, id="early crash before one synchronous call"),
+        pytest.param(ELECTION, LATE_CRASH, id="replies to a last broadcast"),
+        pytest.param(DONE_OR_DOWN, LATE_CRASH, id="a goal that a crash only helps"),
         pytest.param(SEPARATE_NODES, LATE_CRASH, id="outage of independent nodes"),
         pytest.param(
             read("late_save").replace("when not closed", ""), MERGED_CALL, id="unconditional fault"

@@ -296,7 +296,8 @@ def crash(clause, run, node):
 
 
 def interrupt(cut):
-    """Yield the steps in which a crash ends a run at this point."""
+    """Yield the steps in which a crash ends a run at this point. No fairness counts them."""
+    cut = cut.fork(satisfies=frozenset())
     for clause in list_clauses(cut.spec, "crash", "restart", "outage"):
         if cut.node not in clause.nodes or "between steps" in clause.modifiers:
             continue

@@ -41,6 +41,7 @@ _RARE_SHAPES = {
     12: "crash points",
     33: "crashing handlers",
     83: "crashing handlers",
+    43: "last handlers",
     53: "power failures",
     62: "lost replies",
     79: "bounded beats",

@@ -17,8 +17,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from dsmc.base.caching import cached_property
+from dsmc.base.frozen import replace
 from dsmc.frontend.lower.faults.cuts import STOP, Cutter, has_statement
-from dsmc.frontend.lower.faults.noticed import list_step_conditions, noticed
+from dsmc.frontend.lower.faults.last_handlers import is_handled_last
+from dsmc.frontend.lower.faults.noticed import HarmlessCrash, list_step_conditions, noticed
 from dsmc.frontend.lower.network.synchronous import list_synchronous_sends, takes_synchronous
 from dsmc.frontend.lower.optional import has_temporal_property
 from dsmc.ir import expr as x
@@ -64,7 +66,7 @@ class CrashPoints:
         """Return the body of a step with a `STOP` at each point that is kept. See `Cutter`."""
         keeps_all = not EQUAL_CRASH_POINTS.applies(self._program)
         can_postpone = not keeps_all and self._can_postpone(step, fault)
-        keeps_last = not can_postpone or (self._is_crash_seen and self._is_step_seen(step))
+        keeps_last = not can_postpone or (self._can_crash_harm and self._is_step_seen(step))
 
         effects = self._lasting_variables
         if self._is_crash_seen or not can_postpone:
@@ -76,7 +78,8 @@ class CrashPoints:
         # A final crash drops the messages to its node, so it does not matter whether one was taken.
         loses_message = step.receive is not None and (keeps_all or not _is_final(fault))
         if takes_synchronous(step, self._program) and not self._can_advance(step):
-            keeps_receipt = True
+            loses_message = True
+            keeps_receipt = self._is_crash_seen or not can_postpone or bool(thread_state & effects)
         elif has_statements or not loses_message:
             keeps_receipt = False  # if it is needed, the cutter puts it before a statement
         else:
@@ -146,6 +149,19 @@ class CrashPoints:
     @cached_property
     def _is_crash_seen(self) -> bool:
         """Does a property of steps or runs read anything that a crash is not known to leave alone?"""
+        return not self._followed <= self._untouched
+
+    @cached_property
+    def _can_crash_harm(self) -> bool:
+        """Is a crash seen by something other than a temporal property that it can only help?"""
+        ups = frozenset(up_of(role).name for role in self._struck)
+        crash = HarmlessCrash(self._untouched, ups)
+        others = tuple(prop for prop in self._program.properties if not crash.helps(prop))
+        return not noticed(replace(self._program, properties=others)) <= self._untouched
+
+    @cached_property
+    def _untouched(self) -> frozenset[str]:
+        """The variables that a crash is known to leave alone."""
         untouched = {
             variable.name
             for variable in self._program.variables
@@ -159,10 +175,12 @@ class CrashPoints:
         has_sending_hook = any(isinstance(st, s.Send | s.Broadcast) for st in s.walk(self._hooks))
         if not has_sending_hook and not any(map(_is_final, self._faults)):
             untouched.add(NETWORK)
-        return not self._followed <= untouched
+        return frozenset(untouched)
 
     def _is_step_seen(self, step: Step) -> bool:
-        """Does such a property read anything that the step may change?"""
+        """Does such a property read anything that the step, or the rest of its exchange, may change?"""
+        if takes_synchronous(step, self._program):
+            return True
         if NETWORK in self._followed or list_synchronous_sends(step.body, self._program):
             return True
         return not self._followed.isdisjoint(s.assigned(step.body))
@@ -178,7 +196,7 @@ class CrashPoints:
         """Can a crash on taking a synchronous message precede the step of the sender?"""
         if self._is_crash_seen or not self._is_isolated(step):
             return False
-        return EARLY_CRASH.applies(self._program)
+        return EARLY_CRASH.applies(self._program, despite=["guarantee"])  # see `_only_sends`
 
     def _list_harmless_features(self, step: Step, fault: Fault) -> Iterator[str]:
         """Yield the features that `LATE_CRASH` declines, but that cannot meet this step and fault."""
@@ -191,7 +209,9 @@ class CrashPoints:
         if fault.name != "outage" or nodes == 1 or self._is_independent(step):
             yield "outage"
 
-        is_nested = takes_synchronous(step, self._program) and not self._is_isolated(step)
+        is_nested = takes_synchronous(step, self._program) and not (
+            self._is_isolated(step) or self._is_last(step)
+        )
         # The handler of a hook's message could call back, and read what the step has assigned.
         if not is_nested and not list_synchronous_sends(self._hooks, self._program):
             yield "synchronous"
@@ -210,7 +230,7 @@ class CrashPoints:
         """Can the step run to its end before the other steps that the same outage interrupts?"""
         if self._features & {"ghost", "synchronous"}:  # their code can read the state of this node
             return False
-        if any(isinstance(statement, s.Event) for statement in s.walk(step.body)):
+        if _has_event(step) or self._is_step_seen(step):
             return False
         if step.receive is not None:
             sender = self._program.message(step.receive.kind).sender
@@ -219,14 +239,24 @@ class CrashPoints:
         owned = {v.name for v in self._program.variables if v.owner == self._code.role}
         return _list_accessed(step) <= owned | {up_of(self._code.role).name}
 
+    @cached_property
+    def _is_crash_local(self) -> bool:
+        """Does a crash concern only the state of its node, and the observers of guarantees?"""
+        return self._features <= EARLY_CRASH.allows | {"guarantee"}
+
+    def _is_last(self, handler: Step) -> bool:
+        """Does the step that calls a synchronous handler have nothing more to do with its node?"""
+        assert handler.receive is not None
+        if "outage" in self._features or not self._is_crash_local:
+            return False
+        return is_handled_last(handler.receive.kind, self._program)
+
     def _is_isolated(self, handler: Step) -> bool:
         """Does a crash in a synchronous handler commute with all other code of the steps that call it?"""
         assert handler.receive is not None
         program = self._program
         kind = handler.receive.kind
-        if not self._features <= EARLY_CRASH.allows:
-            return False  # the crash may concern more than the state of its node
-        if list_synchronous_sends(handler.body, program):
+        if not self._is_crash_local or list_synchronous_sends(handler.body, program):
             return False
 
         restarts = (hook.body for code in program.codes for hook in code.on_restart)
@@ -247,12 +277,22 @@ class CrashPoints:
             return False
         if sender.origin.role in {role.name for role in self._struck}:
             return False
+        if program.promises and _has_event(sender):
+            return False  # an observer would see whether the crash precedes it
         foreign = {v.name for v in program.variables if v.owner not in self._struck}
         return _list_accessed(sender) <= foreign
 
 
 def _is_final(fault: Fault) -> bool:
     return Trait.PERMANENT in FAULTS[fault.name].traits
+
+
+def _has_event(step: Step) -> bool:
+    """May a step tell the observer of a history anything?"""
+    return any(
+        isinstance(st, s.Event) or (isinstance(st, s.Send | s.Broadcast) and bool(st.requests))
+        for st in s.walk(step.body)
+    )
 
 
 def _list_accessed(step: Step) -> set[str]:

@@ -178,6 +178,7 @@ SHAPES = {
     ),
     "crash points": Shape(crashes.write_crash_points, 3, mixes=_WITH_RUNS, additions=0.3),
     "crashing handlers": Shape(crashes.write_crashing_handlers, 4, mixes=_WITH_RUNS, additions=0.3),
+    "last handlers": Shape(crashes.write_last_handlers, 2, mixes=_WITH_RUNS, additions=0.3),
     "power failures": Shape(crashes.write_power_failures, 2, mixes=_SAFETY, additions=0.3),
     "lost replies": Shape(crashes.write_lost_replies, 2, mixes=_WITH_RUNS, additions=0.3),
     "ordered loops": Shape(

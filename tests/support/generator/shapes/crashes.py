@@ -116,6 +116,47 @@ invariant unconfirmed {{ not (Client.done and Server.1.kept) }}
 """
 
 
+def write_last_handlers(rng):
+    """A step that ends with a synchronous send or broadcast, and properties that may see its crashes."""
+    call = rng.choice(("send Ask to Server.1", "broadcast Ask to Server"))
+    peek = _maybe(rng, "odd := exists other in Server: other.kept and not other.cached;", 0.2)
+    answer = rng.choice(("", "", "; reply Grant", "; if mark { send Note to Server.2 }"))
+    goal = rng.choice(
+        (
+            "Client.asked and Server.1.up and not Server.1.back",
+            "Server.2.kept or not Server.1.up",
+            "forall server in Server where server.up: server.kept",
+            "exists server in Server where server.up: server.kept",
+        )
+    )
+    restarts = rng.choice(("restart Server at most 1", "crash Server at most 2"))
+    return f"""spec last_handlers
+network synchronous
+message Ask
+message Grant
+message Note
+var mark: bool = false
+role Client {{
+stable asked: bool = false
+stable granted: bool = false
+fair action run when not asked {{ asked := true; {call} }}
+on Grant {{ granted := true }}
+}}
+role Server[2] {{
+{_write_variables(rng)}
+stable back: bool = false
+stable noted: bool = false
+ghost odd: bool = false
+on Ask when not back {{ {peek} {_write_statements(rng)}{answer} }}
+on Note when not cached {{ skip }}
+on restart {{ noted := kept; back := true }}
+}}
+faults {{ {restarts} }}
+invariant even {{ not Server.2.odd }}
+{_maybe(rng, f"ltl served {{ (eventually Server.1.noted) implies eventually ({goal}) }}", 0.7)}
+"""
+
+
 def write_power_failures(rng):
     """An outage that interrupts a step, and another step that depends on its first half."""
     is_shared = rng.random() < 0.3
