@@ -193,12 +193,15 @@ CORRECTED = {
         f"{_PLAIN}[seen_sender]",
         Edit(_POINTS, "if takes_synchronous(step, self._program):", "if False:"),
     ),
+    "0.13.0: a crash moves out of a step whose signature a property sees": Fault(
+        f"{_PLAIN}[seen_signature]", Edit(_POINTS, "(tells or step.receive) and", "False and")
+    ),
     "0.13.0: an outage never interrupts two writes that a property sees": Fault(
         f"{_PLAIN}[joint_writes]", Edit(_POINTS, " or self._is_step_seen(step):", ":")
     ),
     "0.13.0: a crash moves out of a broadcast whose receivers can tell": Fault(
         f"{_PLAIN}[watched_receiver]",
-        Skip("frontend.lower.faults.last_handlers", "_reads_no_other_node"),
+        Skip("frontend.lower.faults.last_handlers", "reads_no_other_node"),
     ),
     "0.13.0: a crash moves although a temporal property needs the node": Fault(
         f"{_PLAIN}[unhelpful_crash]", Skip("frontend.lower.faults.noticed", "HarmlessCrash.helps")

@@ -376,14 +376,14 @@ reachable handler_cuts_sender {{ not P.2.up and P.2.a == 1 and P.2.b == 0 and P.
 """
 
 
-@pytest.mark.parametrize(("more", "transitions"), [("", 25), ("; require c > 0", 27)])
-def test_steps_that_are_tried_inside_each_other(checked, more, transitions):
+@pytest.mark.parametrize("more", ["", "; require c > 0"])
+def test_steps_that_are_tried_inside_each_other(checked: Checked, more: str) -> None:
     """Where sending and handling are one step, both may be cut, each in its own places."""
     report = checked(EXCHANGE.format(more=more), "crash P at most 2")
     assert words(report) == {
         "both": "reachable", "handler_is_cut": "reachable", "handler_cuts_sender": "unreachable"
     }  # fmt: skip
-    assert size(report) == (20, transitions)
+    assert size(report) == (20, 23)
 
 
 def test_an_interrupted_step_that_may_block_needs_no_assignment(checked):

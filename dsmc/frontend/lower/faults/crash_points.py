@@ -19,7 +19,7 @@ from collections.abc import Iterator, Sequence
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.faults.cuts import STOP, Cutter, has_statement
-from dsmc.frontend.lower.faults.last_handlers import is_handled_last
+from dsmc.frontend.lower.faults.last_handlers import is_handled_last, reads_no_other_node
 from dsmc.frontend.lower.faults.noticed import HarmlessCrash, list_step_conditions, noticed
 from dsmc.frontend.lower.network.synchronous import list_synchronous_sends, takes_synchronous
 from dsmc.frontend.lower.optional import has_temporal_property
@@ -31,7 +31,7 @@ from dsmc.ir.build import status_of, up_of
 from dsmc.ir.faults import FAULTS, Trait
 from dsmc.ir.features import list_features
 from dsmc.ir.fresh import Fresh
-from dsmc.ir.names import NETWORK
+from dsmc.ir.names import NETWORK, SELF
 from dsmc.ir.protocol import Fault, Program, RoleCode, Step
 from dsmc.ir.shortcuts import EARLY_CRASH, EQUAL_CRASH_POINTS, LATE_CRASH
 from dsmc.ir.system import LOST, Construct, Fairness, Purpose, Storage
@@ -78,8 +78,8 @@ class CrashPoints:
         # A final crash drops the messages to its node, so it does not matter whether one was taken.
         loses_message = step.receive is not None and (keeps_all or not _is_final(fault))
         if takes_synchronous(step, self._program) and not self._can_advance(step):
-            loses_message = True
             keeps_receipt = self._is_crash_seen or not can_postpone or bool(thread_state & effects)
+            loses_message = loses_message or not keeps_receipt
         elif has_statements or not loses_message:
             keeps_receipt = False  # if it is needed, the cutter puts it before a statement
         else:
@@ -93,11 +93,14 @@ class CrashPoints:
             at_emits=self._program.cuts_at_emits,
             is_once=is_once or (keeps_all and has_statements),
             keeps_last=keeps_last and has_statements,
+            follows_stop=keeps_receipt and not keeps_all,
             finishes_broadcasts=finishes_broadcasts,
         )
         receipt = (s.Choose(((), (STOP,))),) if keeps_receipt else ()
         begun = step.body[:1] if is_once else ()  # the assignment that records it
-        cut, _ = cutter.cut(step.body[len(begun) :], loses_message and not keeps_receipt)
+        cut, _ = cutter.cut(
+            step.body[len(begun) :], loses_message and not (keeps_receipt and keeps_all)
+        )
         return (*receipt, *begun, *cut)
 
     # ------------------------------------------------------------ effects
@@ -183,7 +186,19 @@ class CrashPoints:
             return True
         if NETWORK in self._followed or list_synchronous_sends(step.body, self._program):
             return True
+        # Later passes let a message or an event change further variables, such as the signatures.
+        tells = any(isinstance(st, s.Send | s.Broadcast | s.Event) for st in s.walk(step.body))
+        if (tells or step.receive) and not self._followed <= self._declared_variables:
+            return True
         return not self._followed.isdisjoint(s.assigned(step.body))
+
+    @cached_property
+    def _declared_variables(self) -> set[str]:
+        """The variables of the spec and the status of each role, which only assignments and faults change."""
+        program = self._program
+        declared = {v.name for v in program.variables if v.storage is not Storage.INTERNAL}
+        statuses = {status_of(role, word).name for role in program.roles for word in ("up", "gone")}
+        return declared | statuses
 
     # ------------------------------------------------------------ moving a crash out of its step
 
@@ -275,12 +290,24 @@ class CrashPoints:
             return False
         if len(list_synchronous_sends(sender.body, program)) > 1:
             return False
-        if sender.origin.role in {role.name for role in self._struck}:
-            return False
         if program.promises and _has_event(sender):
             return False  # an observer would see whether the crash precedes it
+        if sender.origin.role in {role.name for role in self._struck}:
+            return self._is_separate_peer(sender)
         foreign = {v.name for v in program.variables if v.owner not in self._struck}
         return _list_accessed(sender) <= foreign
+
+    def _is_separate_peer(self, sender: Step) -> bool:
+        """Can a sender of the same role neither notice the crash of its receiver, nor stop with it?
+
+        It may be its own receiver. The crash then equals one at its own points around the send.
+        """
+        if "outage" in self._features or sender.is_shared or sender.origin.node != SELF:
+            return False
+        atomic = tuple(st for st in s.walk(sender.body) if isinstance(st, s.Atomic))
+        if list_synchronous_sends(atomic, self._program):
+            return False
+        return reads_no_other_node(sender, self._program)
 
 
 def _is_final(fault: Fault) -> bool:

@@ -87,7 +87,7 @@ def _is_only_answered(kind: str, program: Program) -> bool:
         answered = [step for reply in sent for step in _list_handlers(reply, program)]
         if any(list_synchronous_sends(step.body, program) for step in answered):
             return False
-        if not all(_reads_no_other_node(step, program) for step in (handler, *answered)):
+        if not all(reads_no_other_node(step, program) for step in (handler, *answered)):
             return False
     return True
 
@@ -105,8 +105,8 @@ def _is_reply(statement: s.Statement, handler: Step) -> bool:
             return False
 
 
-def _reads_no_other_node(step: Step, program: Program) -> bool:
-    """Ghost code, an assertion and a failure detector can read the state of another node."""
+def reads_no_other_node(step: Step, program: Program) -> bool:
+    """Return whether a step reads no other node, as ghost code, an `assert` or a detector can."""
     owned = {variable.name for variable in program.variables if variable.owner}
     reads = own_reads = 0
     for part in (part for e in list_step_conditions(step) for part in x.walk(e)):
