@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
+from decimal import Decimal
 from functools import lru_cache
 
 from dsmc.base.line_errors import BAD_TIME, LineError, as_text, quote
@@ -41,6 +42,7 @@ _NUMBER = re.compile(r"-?\d{1,30}(\.\d+)?([eE][-+]?\d{1,2})?")
 _COMPACT = re.compile(
     r"(20\d\d)([01]\d)([0-3]\d)[-_ ]?([0-2]\d)([0-5]\d)([0-6]\d)(?:\.|(?=\d{3}$)|$)"
 )
+_BELOW_MICROSECONDS = re.compile(r"(?<=\d\d[.,:]\d{6})\d+")
 _CLOCK = re.compile(r"(.*?)[T:_-]?(?<!\d)(\d\d?:\d\d)(?::(\d\d)(?:[.,:](\d+))?)?(?![\d:])(.*)")
 #: What Go, Java and JavaScript add around an offset. dateutil would negate it in `GMT+2`, and drop it
 #: in `GMT +2`.
@@ -79,6 +81,25 @@ def parse_time(value: object, format: str = "", zones: Mapping[str, float] = ZON
     if format:
         help = f"it does not fit `time_format`, which is {quote(format)}"
     raise LineError(BAD_TIME, f"cannot read the timestamp {quote(value)}", help, value)
+
+
+def parse_nanoseconds(value: object) -> int:
+    """Parse a timestamp by its shape, and keep the digits that a float would lose. Raises `LineError`."""
+    text = as_text(value).strip()
+    if _NUMBER.fullmatch(text) and not _COMPACT.match(text):
+        return count_nanoseconds(text)
+
+    nanoseconds = 0
+    if digits := _BELOW_MICROSECONDS.search(text):
+        nanoseconds = int(digits[0][:3].ljust(3, "0"))
+        value = text[: digits.start()] + text[digits.end() :]
+    return round(parse_time(value) * 1e6) * 1000 + nanoseconds
+
+
+def count_nanoseconds(number: str) -> int:
+    """Return a numeric timestamp in nanoseconds, judging its unit by its size."""
+    exact = Decimal(number)
+    return int(exact.scaleb(9)) // find_divisor(int(exact))
 
 
 def _scale(number: float, unit: str) -> float:

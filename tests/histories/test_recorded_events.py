@@ -186,6 +186,16 @@ def test_a_crash_concerns_its_own_id_or_else_all():
     assert judge(make_row("b", "crash"), "reliable_recovered", later) == "violated"
 
 
+@pytest.mark.parametrize(
+    "form",
+    ["2025-03-04T05:06:07.12345600%d+02:00", "1741064767.12345600%d", "174106476712345600%d"],
+)
+def test_a_nanosecond_orders_two_events(form):
+    for order, verdict in (((1, 2, 3, 4), "holds"), ((1, 2, 4, 3), "violated")):
+        rows = with_times(EARLY_END, *(form % digit for digit in order))
+        assert judge_rows(rows, "all_or_compensated") == verdict
+
+
 def test_a_restart_for_one_id_does_not_excuse_the_node_in_others():
     failures = [make_row("b", "crash", id=None), make_row("b", "restart", id="y")]
     assert judge_rows([*failures, *LOST], "reliable_recovered", complete=True) == "violated"

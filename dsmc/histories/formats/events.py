@@ -11,14 +11,13 @@ import json
 import math
 import re
 import sys
-from decimal import Decimal
 from typing import Any, NoReturn
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.escaping import show_controls
 from dsmc.base.line_errors import BAD_TIME, LineError, quote
 from dsmc.base.source import Source
-from dsmc.base.timestamps import DEFAULT_DATE, find_divisor, parse_time
+from dsmc.base.timestamps import DEFAULT_DATE, count_nanoseconds, find_divisor, parse_nanoseconds
 from dsmc.histories.declarations import Subject
 from dsmc.histories.events.model import FAILURES, METHODS, NOUNS, Event, Events
 from dsmc.histories.formats import jsons
@@ -279,7 +278,7 @@ class _Clock:
             return None
         if type(value) is int or (type(value) is float and math.isfinite(value)):
             notation = find_divisor(value)
-            time = int(Decimal(repr(value)).scaleb(9)) // notation
+            time = count_nanoseconds(repr(value))
         else:
             notation = 0
             time = _parse_timestamp(value)
@@ -297,12 +296,12 @@ class _Clock:
 def _parse_timestamp(value: Any) -> int:
     help = 'write a number of seconds, or a date such as "2025-03-04T05:06:07.250Z"'
     try:
-        seconds = parse_time(value)
+        time = parse_nanoseconds(value)
     except LineError as error:
         raise LineError(BAD_TIME, error.message, help) from None
-    if _lacks_year(str(value), seconds):
+    if _lacks_year(str(value), time / 1e9):
         raise LineError(BAD_TIME, f"the time {quote(value)} has no year", help)
-    return round(seconds * 1e6) * 1000
+    return time
 
 
 def _lacks_year(text: str, seconds: float) -> bool:
