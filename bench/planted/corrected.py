@@ -442,6 +442,14 @@ CORRECTED = {
         "checker/test_expected_class.py::test_there_is_no_class_if_a_partition_stops_time",
         Skip("checker.verdicts", "doubt_if_time_stops", "result"),
     ),
+    "0.13.0: a limit leaves the other faults out of a class": Fault(
+        "checker/test_expected_class.py::test_a_limit_does_not_leave_the_other_faults_out_of_the_class",
+        Edit("checker.comparison.cap.classes", " and self._may_need_other_faults", " and False"),
+    ),
+    "0.13.0: times within a microsecond are equal": Fault(
+        f"{_RECORDED}a_nanosecond_orders_two_events",
+        Edit("base.timestamps", " * 1000 + nanoseconds", " * 1000"),
+    ),
     "0.13.0: a log without merged copies has no guarantees": Fault(
         "analyses/conformance/test_guarantees.py::test_a_run_that_keeps_copies_apart_is_judged_too",
         Edit("analyses.conformance.whole", ", self._promises, self._unchecked)", ")"),

@@ -41,6 +41,28 @@ role B {
 }
 guarantee linearizable(x)
 """
+#: It takes a restart and a partition to block the read. The counter keeps a limited search from ending.
+BLOCKS_AFTER_A_RESTART = """
+history x: register<0..1> = 0
+message Ask
+message Answer
+role A {
+  on Ask { reply Answer }
+  process { begin x.write(1); end x.write }
+}
+role B {
+  stable has_restarted: bool = false
+  stable count: 0..3000 = 0
+  on restart { has_restarted := true }
+  action tick when has_restarted and count < 3000 { count := count + 1 }
+  process {
+    begin x.read
+    if has_restarted { send Ask to A; receive { Answer { } } }
+    end x.read -> 0
+  }
+}
+faults { restart B at most 1 }
+"""
 
 
 def write_model(design, expected):
@@ -72,6 +94,12 @@ def test_the_class_needs_no_check_without_a_partition(spec):
 def test_there_is_no_class_if_a_partition_stops_time(spec, code, name):
     report = check(*load(spec(STOPS_WHEN_CUT_OFF % code + "model m { expect cap both }")))
     assert report.surprises[-1].found == f"unknown (linearizable: {name} is violated)"
+
+
+def test_a_limit_does_not_leave_the_other_faults_out_of_the_class(spec):
+    model = "model m { explore at most 400 states; expect cap AP }"
+    report = check(*load(spec(BLOCKS_AFTER_A_RESTART + model)))
+    assert report.surprises[-1].found.startswith("unknown (available: ")
 
 
 def test_a_guarantee_that_only_a_partition_exercises_is_vacuous_without_one(spec):

@@ -93,7 +93,14 @@ class Row(Frozen):
     def evidence(self) -> Verdict:
         """The verdict on which the class may rest. One that is or may be vacuous is unknown."""
         result = self.deciding.result
+        if result.verdict is _HOLDS and self._may_need_other_faults:
+            return _UNKNOWN
         return result.verdict if result.vacuous is Vacuous.NO else _UNKNOWN
+
+    @property
+    def _may_need_other_faults(self) -> bool:
+        """The other faults count for the class, unless they are known to cost the property by themselves."""
+        return self.without.verdict is _UNKNOWN and self.during.verdict is not _HOLDS
 
 
 class Classification(Frozen):
