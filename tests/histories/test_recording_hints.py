@@ -93,3 +93,15 @@ def test_a_read_of_a_failed_transaction_gets_the_hint(run_dsmc, tmp_path):
     )
     result = run_dsmc("history", "check", str(path), "-g", "read_committed")
     assert FAILURE_HINT.replace("line 1", "line 2") in " ".join(result.stdout.split())
+
+
+def test_a_result_without_a_return_is_reported_as_unused(run_dsmc, tmp_path):
+    rows = [
+        {"session": "a", "f": "write", "arg": 1, "invoked": 1, "returned": 2},
+        {"session": "b", "f": "read", "result": 9, "invoked": 3},
+        {"session": "c", "f": "read", "result": None, "invoked": 3},
+    ]
+    path = tmp_path / "history.jsonl"
+    path.write_text("".join(json.dumps(row) + "\n" for row in rows))
+    result = run_dsmc("history", "check", path, "-g", "linearizable")
+    assert 'skipped line 2: the "result" of an operation without "returned"' in result.stdout

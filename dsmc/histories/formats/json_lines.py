@@ -17,19 +17,24 @@ from dsmc.histories.formats import jsons
 from dsmc.histories.formats.edn import Map
 from dsmc.histories.formats.jepsen import WITH_ARGUMENT
 from dsmc.histories.formats.mistakes import refuse, span_line
+from dsmc.histories.formats.skipped import Skip, discard
 from dsmc.histories.model import PENDING, Operation, Operations, Status, Value
 
 _KEYS = frozenset({"session", "object", "f", "arg", "result", "status", "invoked", "returned"})
 _NEEDED = ("session", "f", "invoked")
+_UNRETURNED = 'the "result" of an operation without "returned", whose outcome counts as unknown'
 #: What else may be told of an operation: it says nothing about how it came out.
 ANNOTATIONS = frozenset({
     "comment", "duration", "error", "host", "id", "index", "latency", "node", "thread", "time", "trace",
 })  # fmt: skip
 
 
-def operations(source: Source) -> Operations:
+def operations(source: Source, skip: Skip = discard) -> Operations:
     """The operations of a text, in the order of their invocations. Raises `Mistakes`."""
     rows = [_checked(source, row) for row in polled(jsons.read(source))]
+    for row in rows:
+        if row.get("result") is not None and row.get("returned") is None and "status" not in row:
+            skip(source, row.at, _UNRETURNED)
     rows.sort(key=itemgetter("invoked"))
     times = {
         row[key]

@@ -152,9 +152,11 @@ def _read_log(path: Path, content: bytes, skip: Skip) -> Calls:
     return replace(calls, notes=log.notes, lines_decide=log.lines_decide, order_advice=advice)
 
 
-def _read_json_lines(path: Path, content: bytes, _: Skip) -> Operations | Events:
-    read = events.read if events.has_events(content) else json_lines.operations
-    return read(decode(path, content))
+def _read_json_lines(path: Path, content: bytes, skip: Skip) -> Operations | Events:
+    source = decode(path, content)
+    if events.has_events(content):
+        return events.read(source)
+    return json_lines.operations(source, skip)
 
 
 def _pair_events(source: Source, orders: dict[str, Sequence[Event]], skip: Skip) -> Calls:
