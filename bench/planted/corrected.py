@@ -446,6 +446,10 @@ CORRECTED = {
         "checker/test_expected_class.py::test_a_limit_does_not_leave_the_other_faults_out_of_the_class",
         Edit("checker.comparison.cap.classes", " and self._may_need_other_faults", " and False"),
     ),
+    "0.13.0: a strict check ignores tolerated faults at rest": Fault(
+        "checker/test_guarantee_parts.py::test_a_strict_check_covers_the_part_under_the_tolerated_faults",
+        Skip("checker.comparison.tolerance.pins", "_demand_parts", "()"),
+    ),
     "0.13.0: times within a microsecond are equal": Fault(
         f"{_RECORDED}a_nanosecond_orders_two_events",
         Edit("base.timestamps", " * 1000 + nanoseconds", " * 1000"),

@@ -2,6 +2,8 @@
 
 import pytest
 
+from dsmc import Options, check, load
+
 #: One loss keeps the saga from ending.
 SAGA = """history s: saga<1..1>
 message Charge
@@ -92,3 +94,27 @@ def test_no_summary_says_holds_below_a_run_against_the_part(run, has_begin):
     assert result.exit_code == 1
     assert "found: holds" not in result.output
     assert f"write `{PART} violated`" in result.output
+
+
+def test_a_strict_check_covers_the_part_under_the_tolerated_faults(spec):
+    text = """
+    history b: broadcast<1..1>
+    message M
+    role A { start { b.send(1); send M to B } }
+    role B { on M { b.deliver(1) } }
+    guarantee exactly_once(b)
+    model m {
+      faults { lose at most 1; duplicate at most 1 }
+      expect exactly_once tolerates { lose at most 1 }
+      %s
+    }
+    """
+
+    def list_failures(line, *, is_strict):
+        (job,) = load(spec(text % line))
+        return check(job, Options(fail_on_caveats=is_strict)).surprises
+
+    (failure,) = list_failures("", is_strict=True)
+    assert failure.found == "violated with lose at most 1"
+    assert not list_failures(failure.accepted_by, is_strict=True)
+    assert not list_failures("", is_strict=False)

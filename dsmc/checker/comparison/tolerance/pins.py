@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import chain
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -13,7 +13,7 @@ from dsmc.checker.comparison.tolerance.lattice import Lattice, Point, build_latt
 from dsmc.checker.comparison.tolerance.results import Evidence, Profile, Tolerance
 from dsmc.checker.comparison.tolerance.search import Checker, find_tolerance
 from dsmc.checker.expectations import list_pinned_names, list_pins, refuse_unknown
-from dsmc.checker.guarantee_parts import map_covered_parts
+from dsmc.checker.guarantee_parts import list_implied_parts, map_covered_parts
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested.purposes import CheckPurpose
@@ -51,6 +51,8 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
         entry = LogEntry("tolerance", "all fault budgets", "tolerance", seconds, prepared=size)
         report = replace(report, attempts=(*report.attempts, entry))
         unmet = tolerance.surprises
+        if options.fail_on_caveats:
+            unmet += tuple(_demand_parts(tolerance))
         interrupted = tolerance.interrupted
     if caught.reason:
         unmet = tuple(
@@ -59,6 +61,35 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
         )
         interrupted = caught.is_interrupt
     return replace(report, surprises=(*report.surprises, *unmet), interrupted=interrupted)
+
+
+def _demand_parts(found: Tolerance) -> Iterator[Surprise]:
+    """Yield a failure of a strict check for each guarantee that fails at rest with faults that it tolerates.
+
+    If it tolerates all of the model's faults, the model's own check decides that.
+    """
+    lattice = found.lattice
+    profiles = {profile.prop.name: profile for profile in found.profiles}
+    for part in list_implied_parts(found.job):
+        if part.is_of_begun_saga or not {part.guarantee, part.name} <= profiles.keys():
+            continue
+        tolerated = profiles[part.guarantee].largest
+        if lattice.top in tolerated:
+            continue
+
+        profile = profiles[part.name]
+        remedy = f"expect {part.name} {describe_pin(profile)}"
+        for point in (*profile.smallest, *profile.unknown):
+            if any(is_within(point, top) for top in tolerated):
+                result = profile.evidence[point].result
+                yield Surprise(
+                    f"{part.name} holds wherever {part.guarantee} does",
+                    f"{result.word} with {lattice.describe(point)}",
+                    part.name,
+                    unknown=result.verdict is Verdict.UNKNOWN,
+                    accepted_by="" if profile.unknown else remedy,
+                )
+                break
 
 
 def compare_pins(found: Tolerance, chosen: tuple[str, ...]) -> Tolerance:
