@@ -14,10 +14,9 @@ from collections.abc import Iterator
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.access import looked_at, of_property, reads_state, uses_enabled
+from dsmc.ir.access import includes_network, looked_at, of_property, reads_state, uses_enabled
 from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import FAULTS
-from dsmc.ir.names import NETWORK
 from dsmc.ir.protocol import MESSAGE_FLAGS, NetworkKind, Program, RoleCode
 from dsmc.ir.temporal import has_next
 
@@ -135,9 +134,8 @@ def _find_in_properties(program: Program) -> Iterator[str]:
 
     if uses_enabled(conditions):
         yield "enabled"
-    if NETWORK in looked_at(
-        conditions, {function.name: function for function in program.functions}
-    ):
+    functions = {function.name: function for function in program.functions}
+    if includes_network(looked_at(conditions, functions)):
         yield "network"
 
 

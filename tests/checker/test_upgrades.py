@@ -290,7 +290,7 @@ role P {{ on start {{ feed.publish(0, true) }} }}
 role W {{ on feed.deliver(p, offset, item) {{ {} }}; on feed.revoked(p) {{ x := true }} }}
 """
 STORE = """history h: transactions<bool, bool>
-role A {{ process {{ h.begin; h.write(true, true); h.commit }} }}
+role A {{ on start {{ h.begin; h.write(true, true); h.commit }} }}
 guarantee {}(h)
 """
 COIN = """object coin {{ var last: bool = false; fun toss -> v: bool {} = v }}
@@ -337,6 +337,7 @@ QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
         (QUEUE.format(0, "if j { throw }"), []),
         (STORE.format("no g1a"), ["read-after-own-write"]),
         (STORE.format("serializable"), []),
+        (STORE.format("serializable").replace("on start", "process"), ["late-access"]),
         (COIN.format("", "sequential"), ["pending-results"]),
         (COIN.format("when v == last", "sequential"), []),
         (COIN.format("", "linearizable"), []),

@@ -907,7 +907,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "late-access",
         "isolation was not checked at an access of a transaction that already counted as committed",
-        unseen_events.checks_recorded_isolation,
+        unseen_events.may_access_late,
         is_in_system=False,
     ),
     Correction(

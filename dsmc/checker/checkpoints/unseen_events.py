@@ -8,6 +8,7 @@ from dsmc.frontend.lower.clients import NO_NODE, get_node_type
 from dsmc.frontend.lower.transactions.analysis import list_marks
 from dsmc.frontend.project import Job
 from dsmc.histories.observing.attribution import can_check
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of
 from dsmc.ir.system import System
@@ -39,14 +40,37 @@ def recovers_different_rows(job: Job, _: System) -> bool:
     return False
 
 
-def checks_recorded_isolation(_: Job, system: System) -> bool:
-    """Return whether a level or an anomaly is checked on transactions that the spec records itself."""
+def may_access_late(_: Job, system: System) -> bool:
+    """Return whether isolation is checked on a transaction that may go on after its write was read."""
     for observer in system.observers:
         history = observer.history
         is_recorded = history.object == "transactions" and history.definition is None
-        if is_recorded and can_check(observer.promise.guarantee):
+        if not (is_recorded and can_check(observer.promise.guarantee)):
+            continue
+        steps = (system.init, *(action.body for action in system.actions))
+        if history.delegated or not all(_ends_after_writes(step, history.name) for step in steps):
             return True
     return False
+
+
+def _ends_after_writes(step: s.Block, history: str) -> bool:
+    """Return whether each write of a step is followed by the outcome of its transaction in that step."""
+    is_open = False
+    for statement in step:
+        inner = list(s.walk((statement,)))
+        events = [part for part in inner if isinstance(part, s.Mark)]
+        if isinstance(statement, s.Mark) and statement.text in (
+            f"{history}.commit",
+            f"{history}.abort",
+        ):
+            is_open = False
+        elif any(event.text == f"{history}.write" for event in events):
+            if not isinstance(statement, s.Mark):
+                return False  # it may be a write of another node's synchronous handler
+            is_open = True
+        elif is_open and any(isinstance(part, s.Leave) for part in inner):
+            return False
+    return not is_open
 
 
 def observes_nested_options(_: Job, system: System) -> bool:

@@ -9,7 +9,7 @@ from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.base.work import limit_work
 from dsmc.checker.plan.variants.unbounded import guess_growing_kinds
 from dsmc.checker.run.proved import PendingClaims
-from dsmc.checker.strategies.searching import expects_counts
+from dsmc.checker.strategies.queries import expects_counts
 from dsmc.checker.strategies.stuck.abstraction import Abstraction
 from dsmc.checker.strategies.stuck.counterexamples import list_goals, make_subject
 from dsmc.checker.strategies.stuck.graphs import (

@@ -26,7 +26,7 @@ from dsmc.frontend.lower.optional import has_temporal_property
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import variables_in
+from dsmc.ir.access import includes_network, variables_in
 from dsmc.ir.build import status_of, up_of
 from dsmc.ir.faults import FAULTS, Trait
 from dsmc.ir.features import list_features
@@ -83,7 +83,7 @@ class CrashPoints:
         elif has_statements or not loses_message:
             keeps_receipt = False  # if it is needed, the cutter puts it before a statement
         else:
-            is_receipt_seen = self._is_crash_seen and NETWORK in self._followed
+            is_receipt_seen = self._is_crash_seen and includes_network(self._followed)
             keeps_receipt = is_receipt_seen or not can_postpone or bool(thread_state & effects)
 
         is_once = self._is_once(step, fault)
@@ -184,7 +184,7 @@ class CrashPoints:
         """Does such a property read anything that the step, or the rest of its exchange, may change?"""
         if takes_synchronous(step, self._program):
             return True
-        if NETWORK in self._followed or list_synchronous_sends(step.body, self._program):
+        if includes_network(self._followed) or list_synchronous_sends(step.body, self._program):
             return True
         # Later passes let a message or an event change further variables, such as the signatures.
         tells = any(isinstance(st, s.Send | s.Broadcast | s.Event) for st in s.walk(step.body))
