@@ -25,8 +25,8 @@ def test_they_are_decided_although_the_search_uses_all_the_time(spec, monkeypatc
         seconds.append(0)
         return decide(*args)
 
-    def create_with_clock(self, machine, states, _seconds_left, *others):
-        create(self, machine, states, lambda: seconds[-1], *others)
+    def create_with_clock(self, program, machine, states, _seconds_left):
+        create(self, program, machine, states, lambda: seconds[-1])
 
     monkeypatch.setattr(Runner, "decide", use_all_time)
     monkeypatch.setattr(apart.Apart, "__init__", create_with_clock)
