@@ -149,6 +149,10 @@ CORRECTED = {
         f"{_UNSEEN}::test_a_top_level_request_needs_a_response",
         Skip("frontend.lower.clients", "group_clients", "[Clients(program, history)]"),
     ),
+    "0.13.0: a second request hides the first after a violation": Fault(
+        "frontend/test_availability.py::test_an_overlapped_request_stays_unanswered",
+        Edit("frontend.lower.available", "and has_invocations and", "and False and"),
+    ),
     "0.13.0: other rows catch up for a mirror": Fault(
         "checker/test_mirrors.py::test_other_rows_cannot_catch_up_for_a_mirror",
         Edit(
@@ -388,7 +392,7 @@ CORRECTED = {
     ),
     "0.8.0: the end of any operation is a response": Fault(
         "frontend/test_availability.py::test_the_end_of_another_operation_is_no_response",
-        Edit("frontend.lower.available", "and program.matches_responses", "and False"),
+        Edit("frontend.lower.available", "len(self._methods) > 1", "False"),
     ),
     "0.7.0: a constant removes a role from its group": Fault(
         "frontend/test_spellings.py::test_a_constant_removes_no_role_from_a_group",

@@ -423,6 +423,42 @@ def test_a_violation_of_consistency_does_not_let_a_request_hide_another(spec):
     assert check(*load(spec(text))).result("available").word == "violated"
 
 
+#: For each history: a safety guarantee, code that violates it, a request, and a response.
+INCONSISTENT = {
+    "register": (
+        "linearizable",
+        "begin h.read; end h.read -> 1",
+        "begin h.read",
+        "end h.read -> 0",
+    ),
+    "transactions": ("serializable", "h.begin; h.read(0, 1); h.commit", "h.begin", "h.commit"),
+}
+#: What a client does after that violation, and the verdict of `available`.
+AFTER_VIOLATION = {
+    "in turn": ("ASK; ANSWER; ASK; ANSWER", "holds"),
+    "overlap": ("ASK; ASK; ANSWER", "violated"),
+    "endless responses": ("ASK; ASK; loop { atomic { ANSWER; ASK } }", "violated"),
+}
+
+
+@pytest.mark.parametrize("kind", INCONSISTENT)
+@pytest.mark.parametrize("case", AFTER_VIOLATION)
+def test_an_overlapped_request_stays_unanswered(spec, case, kind):
+    guarantee, violation, request, response = INCONSISTENT[kind]
+    code, verdict = AFTER_VIOLATION[case]
+    code = code.replace("ASK", request).replace("ANSWER", response)
+    text = f"""history h: {TYPES[kind]} = 0
+role A {{ process {{ {violation}; {code} }} }}
+guarantee {guarantee}(h)
+guarantee available(h)
+"""
+    assert check(*load(spec(text))).result("available").word == verdict
+    if "loop" not in code:  # the interpreter records whole histories, so they must be finite
+        with open_text(text) as sample:
+            outcome = compare(sample)
+        assert outcome.agrees, str(outcome)
+
+
 @pytest.mark.parametrize("rest", ["", "; end reg.read -> 1"])
 def test_the_interpreter_ignores_a_stray_end_too(rest):
     with open_text(STRAY.replace(" } }", rest + " } }")) as sample:

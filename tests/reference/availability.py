@@ -11,6 +11,8 @@ class Requests(NamedTuple):
     """The part of a history's record that `available` reads. A client is a (node, thread) pair."""
 
     waiting: frozenset = frozenset()
+    #: The clients that have made a request during another one. They wait until they crash.
+    overlapped: frozenset = frozenset()
     #: The clients that have had responses in an odd number of steps. This tells a request from the next.
     odd: frozenset = frozenset()
     #: The variants of the guarantee under which a client was refused although it was entitled.
@@ -43,12 +45,13 @@ class Requests(NamedTuple):
         return self._replace(queued=self.queued - last, served=self.served | nodes)
 
     def answer(self, clients):
-        answered = self.waiting.intersection(clients)
+        answered = self.waiting.intersection(clients) - self.overlapped
         return self._replace(waiting=self.waiting - answered, answered=self.answered | answered)
 
     def crash(self, node):
         others = frozenset(pair for pair in self.queued if pair[0] is not node)
-        return self._replace(queued=others).answer(
+        overlapped = frozenset(client for client in self.overlapped if client[0] is not node)
+        return self._replace(queued=others, overlapped=overlapped).answer(
             client for client in self.waiting if client[0] is node
         )
 
@@ -77,6 +80,7 @@ def record_event(run, recorder, client, name):
     if name == "begin":
         if client in requests.waiting:
             guarantees.report_overlap(recorder, record)
+            return requests._replace(overlapped=requests.overlapped | {client})
         return requests._replace(waiting=requests.waiting | {client})
     if name == "unknown" or (name in aborts.ABORTS and is_refusal(run, recorder, name)):
         entitled = {one for one in _VARIANTS if is_entitled(recorder, run.state, client[0], one)}

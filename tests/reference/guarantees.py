@@ -332,7 +332,7 @@ def negate_available(recorder, variants):
     def is_waiting(state, client, is_odd):
         record, node = recorder.get(state), client[0]
         is_same = client in dict(record.pending) and (client in record.odd) == is_odd
-        is_unanswered = is_same or client in record.denied
+        is_unanswered = is_same or client in record.denied | record.overlapped
         return is_unanswered and is_entitled(recorder, state, node, variants, clients)
 
     threads = [

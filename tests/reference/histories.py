@@ -135,6 +135,8 @@ class OperationRecord(NamedTuple):
     crashes: tuple = ()
     #: The clients that have ended an operation without a response since their last crash.
     denied: frozenset = frozenset()
+    #: The clients that have begun an operation during another one since their last crash.
+    overlapped: frozenset = frozenset()
     #: (node, receiver) for each node that a client has sent to.
     contacts: frozenset = frozenset()
     #: The last read of each key; a bit that flips in each step with an update, and one if reads differ.
@@ -334,6 +336,7 @@ class Operations(Recorder):
         return record._replace(
             crashes=tuple(sorted((*record.crashes, *[node] * has_session), key=rank)),
             denied=frozenset(client for client in record.denied if client[0] is not node),
+            overlapped=frozenset(client for client in record.overlapped if client[0] is not node),
         )
 
 
@@ -356,6 +359,7 @@ def record_operation(run, node, context):
     run.note(Event("operation", *client))
     if node.kind == "begin" and pending:
         guarantees.report_overlap(recorder, record)
+        recorder.update(run, record._replace(overlapped=record.overlapped | {client}))
     elif node.kind == "begin":
         call = recorder.make_call(name, node.arguments, context)
         record = recorder.extend_timeline(record, client, call, "begin")

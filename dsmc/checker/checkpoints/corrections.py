@@ -927,6 +927,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         unseen_events.has_top_level_events,
     ),
     Correction(
+        "overlapped-request",
+        "a second request could hide the first from `available` once another guarantee was violated",
+        unseen_events.tracks_overlaps,
+    ),
+    Correction(
         "mirrored-rows",
         "a mirror could recover from some rows, and catch up in others",
         unseen_events.recovers_different_rows,

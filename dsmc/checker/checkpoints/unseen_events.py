@@ -11,7 +11,7 @@ from dsmc.histories.observing.attribution import can_check
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of
-from dsmc.ir.system import System
+from dsmc.ir.system import Purpose, System
 
 
 def may_defer_cause(job: Job, _: System) -> bool:
@@ -27,6 +27,12 @@ def has_top_level_events(job: Job, _: System) -> bool:
     histories = {promise.history for promise in program.promises if is_temporal(program, promise)}
     events = (event for history in histories for event in list_events(program, history))
     return bool(program.roles) and NO_NODE in map(get_node_type, events)
+
+
+def tracks_overlaps(_: Job, system: System) -> bool:
+    """Return whether `available` notes overlapping requests, as it does beside a safety guarantee."""
+    names = Purpose.PROGRESS.select(system.variables)
+    return any(name.endswith(".overlapped") for name in names)
 
 
 def recovers_different_rows(job: Job, _: System) -> bool:

@@ -56,6 +56,15 @@ class Availability:
         self._method_number = t.Int(0, len(self._methods))  # 0 if nothing is pending
         if len(self._methods) > 1 and program.matches_responses:
             self._pending = internal(f"{name}.pending", clients.each(self._method_number))
+        self._has_observer = any(
+            other.history == promise.history and not is_temporal(program, other)
+            for other in program.promises
+        )
+        #: The client has made a second request before its pending one ended.
+        self._overlapped = None
+        has_invocations = any(map(is_invocation, clients.events))
+        if self._has_observer and has_invocations and program.matches_responses:
+            self._overlapped = internal(f"{name}.overlapped", flags)
         #: A request was refused while the client was entitled to a response.
         self._denied = None
         if any(map(self._may_refuse, clients.events)):
@@ -84,6 +93,7 @@ class Availability:
         every = (
             self._open,
             self._pending,
+            self._overlapped,
             self._denied,
             self._turn,
             self._met,
@@ -110,12 +120,12 @@ class Availability:
         if self._unanswered is not None:
             return self._count_requests(self._unanswered, event, node)
         if event.kind == "crash":
-            return (self._close_all(node), *self._forget_methods(node))
+            return (self._close_all(node), *self._forget_requests(node))
         if self._subject is Subject.REPLICAS:
             return self._track_update(event, node)
         place = (node, x.Convert(thread, self._threads))
         if is_invocation(event):
-            return (*self._reject_overlap(event, place), *self._open_request(event, place))
+            return (*self._notice_overlap(event, place), *self._open_request(event, place))
         if is_completion(event):
             return (*self._record_refusal(event, place), *self._close_request(event, place))
         return ()
@@ -145,27 +155,26 @@ class Availability:
         opening = assign(self._open, x.TRUE, *place)
         if self._pending is None:
             return (opening,)
-        # An observer that has seen a violation no longer rejects an overlap. The first request stays.
-        is_idle = x.negation(read(self._open, *place))
-        return s.If(is_idle, (assign(self._pending, self._encode_method(event), *place),)), opening
+        return assign(self._pending, self._encode_method(event), *place), opening
 
     def _close_request(self, event: s.Event, place: tuple[x.Expr, x.Expr]) -> s.Block:
         closing: list[s.Statement] = [assign(self._open, x.FALSE, *place)]
         if self._turn is not None and event in self._renewing:
             closing.append(build_flip(self._turn, *place))
-        if self._pending is None:
-            return tuple(closing)
-        closing.append(assign(self._pending, default(self._method_number), *place))
-        is_response = apply(Op.EQ, read(self._pending, *place), self._encode_method(event))
-        return (s.If(is_response, tuple(closing)),)
+        conditions = []
+        if self._pending is not None:
+            closing.append(assign(self._pending, default(self._method_number), *place))
+            conditions.append(apply(Op.EQ, read(self._pending, *place), self._encode_method(event)))
+        if self._overlapped is not None:
+            conditions.append(x.negation(read(self._overlapped, *place)))
+        return (s.If(conj(*conditions), tuple(closing)),) if conditions else tuple(closing)
 
     def _encode_method(self, event: s.Event) -> x.Expr:
         return lit(self._methods.index(event.method) + 1, self._method_number)
 
-    def _forget_methods(self, node: x.Expr) -> s.Block:
-        if self._pending is None:
-            return ()
-        return (assign(self._pending, default(t.Map(self._threads, self._method_number)), node),)
+    def _forget_requests(self, node: x.Expr) -> s.Block:
+        details = (v for v in (self._pending, self._overlapped) if v is not None)
+        return tuple(assign(v, default(read(v, node).type), node) for v in details)
 
     def _track_update(self, event: s.Event, node: x.Expr) -> s.Block:
         """An update answers the requests of its own node, and those of all nodes that are no replicas."""
@@ -237,11 +246,16 @@ class Availability:
     def _close_all(self, node: x.Expr) -> s.Statement:
         return assign(self._open, default(t.Map(self._threads, t.BOOL)), node)
 
-    def _reject_overlap(self, event: s.Event, place: tuple[x.Expr, x.Expr]) -> s.Block:
-        """A second request would hide the first, so it is a range error. An observer reports it itself."""
-        for other in self._program.promises:
-            if other.history == self.promise.history and not is_temporal(self._program, other):
-                return ()
+    def _notice_overlap(self, event: s.Event, place: tuple[x.Expr, x.Expr]) -> s.Block:
+        """A second request would hide the first, so it is a range error.
+
+        An observer reports that itself, but only until its guarantee is violated. After that, no
+        response can be matched with the first request, which therefore stays unanswered.
+        """
+        if self._overlapped is not None:
+            return (assign(self._overlapped, read(self._open, *place), *place),)
+        if self._has_observer:
+            return ()
         request = "a transaction" if self._subject is Subject.TRANSACTIONS else "an operation"
         message = f"a client begins {request} of {event.history} before its last one has ended"
         return (_reject_if(read(self._open, *place), event, message),)
