@@ -271,6 +271,22 @@ CORRECTED = {
         "frontend/test_hidden_arms.py::test_hide_changes_no_verdict[partition]",
         Skip("frontend.lower.flow.merging", "_is_remote_call", "True"),
     ),
+    "0.13.0: a client that waits for a message has terminated": Fault(
+        "frontend/test_thread_steps.py::test_a_corrected_verdict[client_awaits_message]",
+        Edit("frontend.lower.processes", "number or edge.receive or", "number or"),
+    ),
+    "0.13.0: a client that cannot start has terminated": Fault(
+        "frontend/test_thread_steps.py::test_a_corrected_verdict[client_awaits_start]",
+        Skip("frontend.lower.processes", "_Lowered._started", "()"),
+    ),
+    "0.13.0: a timeout with part of a quorum is idle": Fault(
+        "frontend/test_thread_steps.py::test_a_corrected_verdict[timeout_in_quorum]",
+        Edit("frontend.lower.flow.build", "point.labels or point.fresh", "point.labels"),
+    ),
+    "0.13.0: a hidden procedure skips an argument": Fault(
+        "frontend/test_thread_steps.py::test_a_corrected_verdict[skipped_argument]",
+        Skip("frontend.lower.procs", "_Inliner._check_arguments", "()"),
+    ),
     "0.13.0: a literal set shows no call number": Fault(
         "checker/test_call_numbers.py::test_each_use_of_a_number_is_found[literal set]",
         Edit("frontend.call_numbers", "case x.Make(t.Set()):", "case x.Make(t.Bool()):"),

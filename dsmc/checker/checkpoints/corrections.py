@@ -604,6 +604,27 @@ def _has_hidden_arm(job: Job, _: System) -> bool:
     return False
 
 
+def _may_wait_to_record(job: Job, system: System) -> bool:
+    """Return whether a thread may record history events in a loop, after a message or an `on start`."""
+    words = _list_words(job)
+    may_repeat = "history" in words and not words.isdisjoint({"loop", "while"})
+    may_wait = not words.isdisjoint({"receive", "start"})
+    return may_repeat and may_wait and _has_property(system, NoDeadlock)
+
+
+def _collects_in_timeout(job: Job, _: System) -> bool:
+    """Return whether a timeout without a guard may begin by receiving a quorum."""
+    nodes = _list_nodes(job)
+    has_plain_timeout = any(isinstance(node, ast.Timeout) and not node.when for node in nodes)
+    return has_plain_timeout and any(isinstance(node, ast.Collect) for node in nodes)
+
+
+def _has_hidden_code(job: Job, _: System) -> bool:
+    """Return whether a component of the spec has a `hide` line, which hides its procedures."""
+    components = (node for node in _list_nodes(job) if isinstance(node, ast.Component))
+    return any(isinstance(member, ast.Hide) for one in components for member in one.members)
+
+
 def _reads_call_numbers(job: Job, _: System) -> bool:
     """Return whether a spec can see the numbers of remote calls that are not declared `ENDLESS`.
 
@@ -1022,6 +1043,22 @@ CORRECTIONS: tuple[Correction, ...] = (
         "in a component with `hide`, no step could come between taking a message or timeout and the"
         " `atomic` block after it",
         _has_hidden_arm,
+    ),
+    Correction(
+        "blocked-client",
+        "a thread that records operations in a loop counted as terminated while it waited for a message"
+        " or for `on start`",
+        _may_wait_to_record,
+    ),
+    Correction(
+        "idle-in-quorum",
+        "a timeout that had received part of a quorum counted as idle",
+        _collects_in_timeout,
+    ),
+    Correction(
+        "skipped-argument",
+        "an undefined argument was no range error if a procedure of a component with `hide` did not use it",
+        _has_hidden_code,
     ),
     Correction(
         "timeout-without-circle",

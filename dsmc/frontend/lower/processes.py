@@ -16,6 +16,7 @@ from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.flow import flow
 from dsmc.frontend.lower.flow.graph import DONE, Edge, Graph, Point
 from dsmc.frontend.lower.procs import map_all, redirect_returns
+from dsmc.frontend.lower.scheduling import has_start, starting_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -140,6 +141,7 @@ class _Lowered:
         self._process = process
         self._taken = taken
         self._may_stop = any(f.role == role and f.name in STOPPING for f in program.faults)
+        self._has_start = has_start(program, role)
         self._names = {v.name for v in program.variables}
         self._synchronous = {
             m.kind.name for m in program.messages if m.network is NetworkKind.SYNCHRONOUS
@@ -336,12 +338,12 @@ class _Lowered:
         """Yield the conditions under which a thread can repeat a step that records history events."""
         for number, point in enumerate(self._graph.points):
             for edge in self._graph.edges(number):
-                if edge.target != number:
-                    continue
-                guards = self._guards(number, point, edge)
+                if edge.target != number or edge.receive or edge.fault:
+                    continue  # a message or a fault may never come
+                guards = (*self._started(), *self._guards(number, point, edge))
                 if _only_tells(edge.body):
                     yield conj(*guards)
-                elif number != self._idle and _records_unprompted(edge):
+                elif number != self._idle and _records(edge.body):
                     from dsmc.frontend.lower.flow.repetition import build_recording_test
 
                     reads = {name: self._stores[name].value for name in point.live}
@@ -350,6 +352,11 @@ class _Lowered:
     def _running(self) -> tuple[x.Expr, ...]:
         """Is the node up, if it may be down? The processes of one that is down are nowhere."""
         return (read(up_of(self._role), me(self._role)),) if self._may_stop else ()
+
+    def _started(self) -> tuple[x.Expr, ...]:
+        """Has the node run its `on start`, if it has one? Until then its threads are blocked."""
+        is_starting = read(starting_of(self._role), me(self._role))
+        return (x.negation(is_starting),) if self._has_start else ()
 
     def _threads_at(self, number: int, quantifier: x.Quantifier) -> x.Expr:
         """Is some, or every, thread at a point? The thread is renamed, as the context may use its name."""
@@ -500,10 +507,9 @@ def _only_tells(body: s.Block) -> bool:
     return bool(rest) and all(isinstance(statement, s.Event) for statement in rest)
 
 
-def _records_unprompted(edge: Edge) -> bool:
-    """May a step that needs neither a message nor a fault record a history event?"""
-    has_event = any(isinstance(statement, s.Event) for statement in s.walk(edge.body))
-    return has_event and not (edge.receive or edge.fault)
+def _records(body: s.Block) -> bool:
+    """May some code record a history event?"""
+    return any(isinstance(statement, s.Event) for statement in s.walk(body))
 
 
 def _threads(program: Program) -> int:
