@@ -34,6 +34,7 @@ _NEXT_STEP = (
 _SCENARIO = "frontend/test_merged_copies.py::test_a_scenario_sees_every_copy"
 _RECORDED = "histories/test_recorded_events.py::test_"
 _CAPTURED = "frontend/test_captured_names.py::test_a_name_keeps_its_meaning"
+_DROPPED = "frontend/test_dropped_code.py::test_"
 _LATER_PASS = "frontend/test_later_passes.py::test_verdict"
 
 CORRECTED = {
@@ -112,6 +113,22 @@ CORRECTED = {
             "replace(moved.function, name=name)",
             "moved.function",
         ),
+    ),
+    "0.13.0: an operator skips an undefined operand": Fault(
+        f"{_DROPPED}an_operator_evaluates_all_its_operands",
+        Edit("frontend.typecheck.sharing", "not total(operand, scope.functions)", "False"),
+    ),
+    "0.13.0: a component's alias hides a role": Fault(
+        f"{_DROPPED}a_role_gets_its_block_through_an_alias",
+        Edit(
+            "frontend.typecheck.expansion.instances",
+            "{inner: inner.component.members for",
+            "{inner: () for",
+        ),
+    ),
+    "0.13.0: a role that is passed to an instance lacks its code": Fault(
+        f"{_DROPPED}a_role_that_cannot_get_its_block_is_an_error[an imported role]",
+        Edit("frontend.typecheck.expansion.instances", "if is_meant and", "if False and"),
     ),
     "0.13.0: a node's variable has its type in the first role": Fault(
         "frontend/test_captured_names.py::test_a_variable_of_several_roles_keeps_its_values",

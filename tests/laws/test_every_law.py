@@ -82,8 +82,9 @@ def test_law_holds(law, name):
     assert any(outcome.agrees for outcome in trial.outcomes[law]), "it needs another example"
 
 
-def test_the_interpreter_lets_a_process_receive_before_on_start():
-    (spec,) = corpus.list_small_specs("disagreements/receive_before_start")
+@pytest.mark.parametrize("name", ["receive_before_start", "skipped_operand"])
+def test_the_interpreter_agrees(name):
+    (spec,) = corpus.list_small_specs(f"disagreements/{name}")
     with open_text(spec.text) as sample:
         outcome = compare(sample)
     assert outcome.agrees, str(outcome)

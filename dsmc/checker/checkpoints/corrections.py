@@ -837,6 +837,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         spellings.indexes_set_of_nodes,
     ),
     Correction(
+        "skipped-operand",
+        "a comparison or a set operator could skip an operand, and so miss its range error",
+        spellings.skips_operand,
+    ),
+    Correction(
+        "aliased-role",
+        "a role that a component passed on under a type alias did not get its `role` block",
+        spellings.passes_alias_in_component,
+    ),
+    Correction(
         "narrowed-node-variable",
         "a variable that several roles have was narrowed to its type in the first of them",
         spellings.narrows_node_variable,

@@ -123,6 +123,23 @@ def indexes_set_of_nodes(job: Job, _: System) -> bool:
     return _has(job, Corrected.INDEXED_SET)
 
 
+def skips_operand(job: Job, _: System) -> bool:
+    """Return whether earlier releases could skip an operand that may fail, as `b?` in `x in {a, b?}`."""
+    return _has(job, Corrected.SKIPPED_OPERAND)
+
+
+def passes_alias_in_component(job: Job, _: System) -> bool:
+    """Return whether a component has an instance, and an alias that may pass a role to that instance."""
+    items = (item for parsed in list_own_files(job) for item in parsed.file.items)
+    for component in (item for item in items if isinstance(item, ast.Component)):
+        nodes = list(inside(component))
+        aliased = (node.type for node in nodes if isinstance(node, ast.TypeAlias_))
+        has_alias = any(isinstance(of, ast.TypeName) for of in aliased)
+        if has_alias and any(isinstance(node, ast.Use) for node in nodes):
+            return True
+    return False
+
+
 def narrows_node_variable(job: Job, _: System) -> bool:
     """Return whether a spec reads `p.x` of a `Node`, and the first role's `x` has the narrower type."""
     return _has(job, Corrected.NARROWED_VARIABLE)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import assert_never
 
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
@@ -28,6 +29,7 @@ from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
 from dsmc.ir.ops import Form, Op
 from dsmc.ir.signatures import join, join_all
 from dsmc.ir.types import Type
@@ -234,7 +236,12 @@ def _old(scope: Scope, value: ast.Expr, env: Env, hint: Type | None, span: Span)
             help="to use an earlier value elsewhere, record it in a `ghost` variable",
         )
         return POISON
-    return x.before(infer(scope, value, env, hint))
+    now = infer(scope, value, env, hint)
+    if x.free_names(now) and not reads_state(now):
+        reason = "a name that `match` or a quantifier binds has the same value before the step"
+        help = "put `old` around the variable, as in `match old(x) { … }`"
+        scope.ambiguities.append(Diagnostic("D840", "`old` has no effect", span, reason, help))
+    return x.before(now)
 
 
 def temporal(scope: Scope, op: str, parts: tuple[ast.Expr, ...], env: Env, span: Span) -> x.Expr:

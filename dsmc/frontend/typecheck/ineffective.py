@@ -10,8 +10,8 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.typecheck.expansion.hosts import list_arguments
-from dsmc.frontend.typecheck.expansion.namespaces import Namespace, Project
+from dsmc.frontend.typecheck.expansion import list_idle_blocks
+from dsmc.frontend.typecheck.expansion.namespaces import Project
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
@@ -35,6 +35,7 @@ def find_ineffective(
     yield from _check_messages(nodes, instance.network or network)
     yield from _check_declarations(nodes)
     yield from _check_instances(files)
+    yield from _check_role_blocks(files, instance)
     for item in items:
         match item:
             case ast.Variable("volatile" | "buffered" as storage, name):
@@ -140,39 +141,23 @@ def _check_instances(files: tuple[Parsed, ...]) -> Iterator[Diagnostic]:
     """Warn of the code of instances that no role runs."""
     if not any(isinstance(item, ast.Component) for parsed in files for item in parsed.file.items):
         return
-    for space, items in Project(files, Problems()).items.items():
-        roles = [item for item in items if isinstance(item, ast.Role)]
-        if roles:
-            yield from _check_sides(roles, space)
+    for items in Project(files, Problems()).items.values():
+        if any(isinstance(item, ast.Role) for item in items):
             continue
         for item in items:
             if isinstance(item, ast.Use):
                 yield report_ineffective("this instance", item.span, "there is no role to run it")
 
 
-def _check_sides(roles: Sequence[ast.Role], space: Namespace) -> Iterator[Diagnostic]:
-    """Warn of a role that is passed to an instance, but lacks the `use` that would give it the code."""
-    uses_by_role = {
-        role.name.text: {use.name.text: use for use in role.members if isinstance(use, ast.Use)}
-        for role in roles
-    }
-    for uses in uses_by_role.values():
-        for name, use in uses.items():
-            for role in _list_roles_with_code(use, space):
-                if role in uses_by_role and name not in uses_by_role[role]:
-                    what = f"the code of `{name}` for `{role}`"
-                    help = "add the same line to that role, or move it outside the roles"
-                    yield report_ineffective(what, use.span, f"`{role}` does not use it", help)
-
-
-def _list_roles_with_code(use: ast.Use, space: Namespace) -> list[str]:
-    """Return the type arguments of an instance for which its component has a `role` block."""
-    inner = space.find_namespace(use.name.text)
-    if inner is None or inner.component is None:
-        return []
-    sides = [member.role for member in inner.component.members if isinstance(member, ast.Side)]
-    pairs = zip(inner.component.type_parameters, list_arguments(use, space), strict=False)
-    return [argument for parameter, argument in pairs if parameter in sides]
+def _check_role_blocks(files: tuple[Parsed, ...], instance: Instance) -> Iterator[Diagnostic]:
+    """Warn of the code that a component has for a role, if the argument of an instance does not get it."""
+    for use, argument, is_role in list_idle_blocks(files, instance):
+        what = f"the code of `{use.name.span.text}` for `{argument}`"
+        if is_role:
+            help = "add the same line to that role, or move it outside the roles"
+            yield report_ineffective(what, use.span, f"`{argument}` does not use it", help)
+        else:
+            yield report_ineffective(what, use.span, f"`{argument}` is not a role", "pass a role")
 
 
 def _check_punctuality(members: Sequence[Node]) -> Iterator[Diagnostic]:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from decimal import Decimal
+from functools import partial
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
@@ -18,7 +19,7 @@ from dsmc.frontend.typecheck.conversion import (
     suggest_option,
 )
 from dsmc.frontend.typecheck.scope import Env, Scope
-from dsmc.frontend.typecheck.sharing import share
+from dsmc.frontend.typecheck.sharing import evaluate_first, share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.build import exists
@@ -72,7 +73,7 @@ def _parts(e: x.Expr) -> Sequence[x.Expr]:
 
 
 def _compare_tuples(scope: Scope, symbol: str, args: Sequence[x.Expr], span: Span) -> x.Expr:
-    """Tuples are ordered by the first parts that differ. Later parts of a literal are not evaluated."""
+    """Tuples are ordered by the first parts that differ."""
 
     def compare(sign: str, *parts: x.Expr) -> x.Expr:
         return apply(scope, (Form.INFIX, sign), list(parts), span)
@@ -87,12 +88,16 @@ def _compare_tuples(scope: Scope, symbol: str, args: Sequence[x.Expr], span: Spa
 
         return share(scope, decide, *pairs[0]) if pairs[1:] else compare(symbol, *pairs[0])
 
-    def expand(*shared: x.Expr) -> x.Expr:
-        remaining = iter(shared)
-        left, right = (_parts(e if isinstance(e, x.Make) else next(remaining)) for e in args)
-        return compare_from(list(zip(left, right, strict=True)))
+    def with_parts(e: x.Expr, use: Callable[[Sequence[x.Expr]], x.Expr]) -> x.Expr:
+        if not isinstance(e, x.Make):
+            return share(scope, lambda whole: use(_parts(whole)), e)
+        first, *later = e.args
+        return evaluate_first(scope, lambda *parts: use((first, *parts)), *later)
 
-    return share(scope, expand, *(e for e in args if not isinstance(e, x.Make)))
+    def compare_with(left: Sequence[x.Expr]) -> x.Expr:
+        return with_parts(args[1], lambda right: compare_from(list(zip(left, right, strict=True))))
+
+    return with_parts(args[0], compare_with)
 
 
 #: The other operators only pass a number on, as a lookup in a map does.
@@ -216,12 +221,12 @@ def _compare_with_ends(scope: Scope, value: x.Expr, ends: Sequence[x.Expr], span
     """Return that a value lies in a range. An explanation quotes the whole test for either comparison."""
     low, high = ends
 
-    def compare(one: x.Expr) -> x.Expr:
+    def compare(one: x.Expr, last: x.Expr) -> x.Expr:
         above = apply(scope, (Form.INFIX, "<="), [low, one], span)
-        below = apply(scope, (Form.INFIX, "<="), [one, high], span)
+        below = apply(scope, (Form.INFIX, "<="), [one, last], span)
         return apply(scope, (Form.INFIX, "and"), [above, below], span)
 
-    return share(scope, compare, value)
+    return share(scope, lambda one: evaluate_first(scope, partial(compare, one), high), value)
 
 
 def _needs_set_of_bags(element: t.Type, domain: t.Type) -> bool:
@@ -243,8 +248,11 @@ def _narrowed(scope: Scope, left: x.Expr, right: x.Expr, span: Span) -> x.Expr:
     it = x.Local(name, left.type).at(left.span)
     ends = ((Op.GE, of.low), (Op.LE, of.high))
     inside = [x.Apply(op, (it, x.number(end)), t.BOOL) for op, end in ends]
-    found = x.Apply(Op.IN, (x.Convert(it, of), right), t.BOOL)
-    return x.Let(name, left, x.conjunction([*inside, found]), t.BOOL).at(span)
+
+    def look_up(members: x.Expr) -> x.Expr:
+        return x.conjunction([*inside, x.Apply(Op.IN, (x.Convert(it, of), members), t.BOOL)])
+
+    return x.Let(name, left, evaluate_first(scope, look_up, right), t.BOOL).at(span)
 
 
 def _compare_with_members(scope: Scope, value: x.Expr, members: x.Expr, span: Span) -> x.Expr:
@@ -254,7 +262,7 @@ def _compare_with_members(scope: Scope, value: x.Expr, members: x.Expr, span: Sp
     def compare(one: x.Expr) -> x.Expr:
         return exists(member, members, apply(scope, (Form.INFIX, "=="), [one, member], NOWHERE))
 
-    return share(scope, compare, value).at(span)
+    return evaluate_first(scope, partial(share, scope, compare), value).at(span)
 
 
 def _one_of(
@@ -263,11 +271,16 @@ def _one_of(
     """`x in {a, b}` as `x == a or x == b`: no set is made."""
     name = scope.fresh("it")
     it = x.Local(name, left.type).at(left.span)
-    values = [expressions.infer(scope, i, env, left.type) for i in items]
-    result = apply(scope, (Form.INFIX, "=="), [it, values[0]], span)
-    for value in values[1:]:
-        equal = apply(scope, (Form.INFIX, "=="), [it, value], value.span)
-        result = x.Apply(Op.OR, (result, replace(equal).at(span)), t.BOOL)
+    first, *others = (expressions.infer(scope, i, env, left.type) for i in items)
+
+    def compare(*values: x.Expr) -> x.Expr:
+        found = apply(scope, (Form.INFIX, "=="), [it, first], span)
+        for value in values:
+            equal = apply(scope, (Form.INFIX, "=="), [it, value], value.span)
+            found = x.Apply(Op.OR, (found, replace(equal).at(span)), t.BOOL)
+        return found
+
+    result = evaluate_first(scope, compare, *others)
     return POISON if poisoned(result) else x.Let(name, left, result, t.BOOL).at(span)
 
 

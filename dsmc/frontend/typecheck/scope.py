@@ -41,6 +41,7 @@ class Corrected(enum.Enum):
     INDEXED_SET = enum.auto()
     CAPTURED_NAME = enum.auto()
     NARROWED_VARIABLE = enum.auto()
+    SKIPPED_OPERAND = enum.auto()
 
 
 class Env(Frozen):

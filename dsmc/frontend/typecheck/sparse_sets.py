@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dsmc.base.source import Span
 from dsmc.frontend.typecheck import conversion
 from dsmc.frontend.typecheck.scope import Scope
-from dsmc.frontend.typecheck.sharing import share
+from dsmc.frontend.typecheck.sharing import evaluate_first, share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
@@ -68,11 +68,15 @@ def apply(scope: Scope, symbol: str, args: Sequence[x.Expr]) -> x.Expr | None:
     bags = tuple(map(unwrap, sets))
     bag_type = bags[0].type
     element = x.Local(scope.fresh("element"), t.parts(bag_type)[0])
-    is_in_right = x.Apply(Op.BAG_HAS, (element, bags[-1]), t.BOOL)
 
-    def filter_set(among: x.Expr, where: x.Expr) -> x.Expr:
-        binder = x.Binder(element.name, element.type, unwrap(among), where)
-        return _wrap(x.Fold(x.Quantifier.BAG, (binder,), element, bag_type))
+    def filter_set(among: x.Expr, *, keeps_common: bool) -> x.Expr:
+        def select(right: x.Expr) -> x.Expr:
+            is_in_right = x.Apply(Op.BAG_HAS, (element, right), t.BOOL)
+            where = is_in_right if keeps_common else x.negation(is_in_right)
+            binder = x.Binder(element.name, element.type, unwrap(among), where)
+            return _wrap(x.Fold(x.Quantifier.BAG, (binder,), element, bag_type))
+
+        return evaluate_first(scope, select, bags[-1])
 
     match symbol:
         case "len" | "count":
@@ -80,11 +84,13 @@ def apply(scope: Scope, symbol: str, args: Sequence[x.Expr]) -> x.Expr | None:
         case "==" | "!=":
             return x.Apply(Op.EQ if symbol == "==" else Op.NE, sets, t.BOOL)
         case "subset":
-            return share(scope, lambda left: x.equal(left, filter_set(left, is_in_right)), sets[0])
+            return share(
+                scope, lambda left: x.equal(left, filter_set(left, keeps_common=True)), sets[0]
+            )
         case "intersect":
-            return filter_set(sets[0], is_in_right)
+            return filter_set(sets[0], keeps_common=True)
         case "minus":
-            return filter_set(sets[0], x.negation(is_in_right))
+            return filter_set(sets[0], keeps_common=False)
         case "union":
             return from_bag(x.merge_bags(bags, element, scope.fresh("operand")))
     return None

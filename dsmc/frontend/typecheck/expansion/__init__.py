@@ -22,7 +22,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.argument_errors import ComponentUse
 from dsmc.frontend.typecheck.expansion.hosts import assign_instances
-from dsmc.frontend.typecheck.expansion.instances import RoleExpander, set_constants
+from dsmc.frontend.typecheck.expansion.instances import IdleBlock, RoleExpander, set_constants
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, Namespace, Project, kinds
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
@@ -46,6 +46,7 @@ class Expanded(Parsed):
     uses: tuple[ComponentUse, ...] = ()
     #: The places of the instances of standard components that cannot call the user's code.
     closed: frozenset[Span] = frozenset()
+    idle_blocks: tuple[IdleBlock, ...] = ()
     #: See `Project.internals`.
     internals: dict[str, Span] = {}  # noqa: RUF012 - never changed
 
@@ -68,6 +69,7 @@ class _Common(Frozen):
     items: tuple[ast.Declaration, ...]
     uses: tuple[ComponentUse, ...]
     closed: frozenset[Span]
+    idle_blocks: tuple[IdleBlock, ...]
 
 
 _latest: deque[_Spec] = deque(maxlen=8)
@@ -107,6 +109,7 @@ def expand(
         files=files,
         uses=common.uses,
         closed=common.closed,
+        idle_blocks=common.idle_blocks,
         internals=common.project.internals,
     )
     return (expanded,), instance, project.problems.sorted()
@@ -148,7 +151,7 @@ def _expand_common(spec: _Spec) -> _Common:
         if space.component
     )
     closed = frozenset(use.name.span for space, use in roles.uses.items() if _is_closed(space))
-    return _Common(project, tuple(items), uses, closed)
+    return _Common(project, tuple(items), uses, closed, tuple(roles.check_placement()))
 
 
 def _is_closed(instance: Namespace) -> bool:
@@ -202,6 +205,12 @@ def list_instances(
 def list_items(files: tuple[Parsed, ...], instance: Instance = Instance()) -> list[ast.Declaration]:  # noqa: B008
     """Return the expanded declarations of a spec, or those as written if it is too large."""
     return [item for parsed in _try_expanding(files, instance) for item in parsed.file.items]
+
+
+def list_idle_blocks(files: tuple[Parsed, ...], instance: Instance) -> list[IdleBlock]:
+    """Return the `role` blocks of a spec's instances that no role runs."""
+    expanded = (one for one in _try_expanding(files, instance) if isinstance(one, Expanded))
+    return [block for parsed in expanded for block in parsed.idle_blocks]
 
 
 @cache_per_instance

@@ -27,7 +27,7 @@ def assign_instances(items: Sequence[Node], space: Namespace) -> dict[str, list[
     roles = [item for item in items if isinstance(item, ast.Role)]
     names_by_role = {role.name.text: _list_names([role]) | in_procedures for role in roles}
     for use in uses:
-        for argument in list_arguments(use, space):
+        for argument in _list_arguments(use, space):
             if argument in names_by_role:
                 names_by_role[argument].add(use.name.text)
 
@@ -40,7 +40,7 @@ def assign_instances(items: Sequence[Node], space: Namespace) -> dict[str, list[
     return uses_by_role
 
 
-def list_arguments(use: ast.Use, space: Namespace) -> Iterator[str]:
+def _list_arguments(use: ast.Use, space: Namespace) -> Iterator[str]:
     """Yield the type arguments of an instance as text, following type aliases."""
     for argument in use.arguments:
         name = argument.span.text

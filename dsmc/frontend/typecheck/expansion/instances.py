@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
@@ -20,10 +20,19 @@ from dsmc.ir.names import ON_START, numbered
 _JOINT = ast.Const | ast.Variable | ast.Function
 #: The global declarations that record their instance.
 _OWNED = ast.Variable | ast.Message
+_NAMED_TYPES = ast.TypeName | ast.GenericType
 _HANDLED = "handled"
 _CALLBACKS = kinds(ast.Callback)
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
 _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
+
+
+class IdleBlock(NamedTuple):
+    """A `role` block that no role runs. The `argument` of its instance is no role, or lacks the `use`."""
+
+    use: ast.Use
+    argument: str
+    is_role: bool
 
 
 def set_constants(
@@ -64,6 +73,10 @@ class RoleExpander:
         self._problems = project.problems
         #: The first `use` of each instance, with expanded arguments.
         self.uses: dict[Namespace, ast.Use] = {}
+        #: The instances that are declared outside the roles.
+        self._outside: set[Namespace] = set()
+        #: The expanded names of the type parameters whose `role` blocks some role has got.
+        self._placed: set[str] = set()
         #: The name of the role that is being expanded, and its own members.
         self._host = ""
         self._host_members = Namespace()
@@ -137,11 +150,7 @@ class RoleExpander:
         """Return a parameter that has a `role` block, and its argument, if that is no role."""
         if inner.component is None or inner not in self.uses:
             return None
-        roles = {"Node"}
-        for space, items in self._project.items.items():
-            roles.update(
-                space.prefix + item.name.text for item in items if isinstance(item, ast.Role)
-            )
+        roles = {"Node", *self._list_roles()}
         sides = [member.role for member in inner.component.members if isinstance(member, ast.Side)]
 
         arguments = self.uses[inner].arguments
@@ -152,6 +161,32 @@ class RoleExpander:
             ):
                 return parameter.text, argument.span
         return None
+
+    def _list_roles(self) -> Iterator[str]:
+        for space, items in self._project.items.items():
+            yield from (
+                space.prefix + item.name.text for item in items if isinstance(item, ast.Role)
+            )
+
+    def check_placement(self) -> Iterator[IdleBlock]:
+        """Yield the `role` blocks that no role has got. Report those that a role was meant to get."""
+        roles = set(self._list_roles())
+        for inner, use in self.uses.items():
+            assert inner.component is not None
+            sides = [side.role for side in inner.component.members if isinstance(side, ast.Side)]
+            pairs = zip(inner.component.type_parameters, use.arguments, strict=False)
+            for parameter, argument in pairs:
+                name = inner.prefix + parameter.text
+                if parameter not in sides or name in self._placed:
+                    continue
+                target = self._resolve_type(name)
+                is_role = target in roles
+                is_meant = (is_role and inner in self._outside) or target in self._list_aliases()
+                if is_meant and not self._problems:
+                    message = f"`{argument.span.text}` cannot get the code of `{use.name.text}`"
+                    help = "pass a role by its own name, and not one of a named import"
+                    self._problems.add("D217", argument.span, message, help=help)
+                yield IdleBlock(use, target if is_role else argument.span.text, is_role)
 
     def _instantiate(
         self, use: ast.Use, user: Renamer, handlers: dict[str, ast.Handler]
@@ -223,6 +258,8 @@ class RoleExpander:
             self._problems.add("D216", use.component.span, message, help=help)
             return False
 
+        if use in self._common:
+            self._outside.add(inner)
         if first is expanded:
             declarations = self._expand_globals(expanded, component, inner)
             self._check_hidden(inner, component)
@@ -279,6 +316,7 @@ class RoleExpander:
                 self._problems.add("D217", member.role.span, message)
             elif self._resolve_type(inner.prefix + member.role.text) in (self._host, "Node"):
                 members += member.members
+                self._placed.add(inner.prefix + member.role.text)
 
         sides = [f"`{side.role.text}`" for side in component.members if isinstance(side, ast.Side)]
         if sides and not members and not self._problems and use not in self._common:
@@ -288,23 +326,35 @@ class RoleExpander:
         return members
 
     def _resolve_type(self, name: str) -> str:
-        """Follow type parameters and aliases to the name of a role."""
-        aliases: dict[str, Node] = {}
+        """Follow type parameters and aliases to the name of a role. Stop at an alias with parameters."""
+        aliases: dict[str, Node] = {
+            text: alias.type for text, alias in self._list_aliases().items() if not alias.parameters
+        }
         for inner, use in self.uses.items():
             parameters = inner.component.type_parameters if inner.component else ()
             for parameter, argument in zip(parameters, use.arguments, strict=False):
                 aliases[inner.prefix + parameter.text] = argument
-        for space, items in self._project.items.items():
-            declared = (item for item in items if isinstance(item, ast.TypeAlias_))
-            for alias in map(Renamer(self._project, space).rewrite, declared):
-                aliases[alias.name.text] = alias.type
 
         while True:
             match aliases.pop(name, None):  # removing each alias ends a cycle
                 case ast.TypeName(target) | ast.Name(target):
                     name = target.text
+                case ast.GenericType(generic):
+                    return generic
                 case _:
                     return name
+
+    def _list_aliases(self) -> dict[str, ast.TypeAlias_]:
+        """Return the expanded aliases of the files and the instances so far that could stand for a role."""
+        declarations: dict[Namespace, Iterable[Node]] = {**self._project.items}
+        declarations |= {inner: inner.component.members for inner in self.uses if inner.component}
+        aliases = {}
+        for space, items in declarations.items():
+            declared = (item for item in items if isinstance(item, ast.TypeAlias_))
+            named = (item for item in declared if isinstance(item.type, _NAMED_TYPES))
+            for alias in map(Renamer(self._project, space).rewrite, named):
+                aliases[alias.name.text] = alias
+        return aliases
 
     def _define_callback(
         self, callback: ast.Callback, handler: ast.Handler | None, use: ast.Use, user: Renamer
