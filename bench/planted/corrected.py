@@ -154,6 +154,14 @@ CORRECTED = {
         f"{_UNSEEN}::test_a_waiting_delivery_causes_the_answer[atomic-python]",
         Skip("histories.observing.delivery", "Broadcast._record_cause", "traffic"),
     ),
+    "0.13.0: another thread answers a waiting delivery": Fault(
+        f"{_UNSEEN}::test_other_code_of_the_node_answers_a_waiting_delivery",
+        Skip("frontend.lower.transactions", "_Lowering._add_causes", "(statement,)"),
+    ),
+    "0.13.0: a component of the user shows a waiting delivery": Fault(
+        f"{_UNSEEN}::test_a_component_of_the_user_may_show_a_waiting_delivery",
+        Skip("frontend.lower.transactions.analysis", "_hides_writes", "True"),
+    ),
     "0.13.0: another database carries an answer that waits": Fault(
         f"{_UNSEEN}::test_an_answer_does_not_wait_if_another_database_can_carry_it",
         Skip("frontend.lower.transactions.analysis", "_works_alone", "True"),

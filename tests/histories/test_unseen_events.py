@@ -120,6 +120,71 @@ def test_an_answer_does_not_wait_if_it_can_be_delivered_without_the_commit(check
     assert report.result("fifo_order").word == "violated"
 
 
+_CELLS = """
+component Cell {
+  shared var is_set: bool = false
+  proc start() { atomic { transaction.begin(true, undo) } }
+  proc put() { atomic { is_set := true } }
+  proc finish() { atomic { transaction.commit(true) } }
+  atomic proc undo() { is_set := false; transaction.abort(true) }
+}
+use one: Cell
+use two: Cell
+"""
+
+
+def write_sibling(signal, sibling, *, begin="db.begin()", commit="db.commit()", nodes=1):
+    """Other code answers on a `signal` from a transaction, which commits only after the answer is read."""
+    return f"""
+        import "std/database.dsm"
+        enum Post {{ question, answer }}
+        use db: Database<bool, bool>
+        history b: broadcast<Post>
+        message Ask
+        message Go
+        message Show
+        message Seen
+        role Asker {{ on start {{ b.send(question); send Ask to Responder.1 }} }}
+        role Responder[{nodes}] {{
+          var is_ready: bool = false
+          on Ask {{ {begin}; {_DELIVER}; {signal}; receive {{ Seen {{ skip }} }}; {commit} }}
+          {sibling}; {_SEND}; send Show to Reader }}
+        }}
+        role Reader {{ on Show {{ b.deliver(answer); send Seen to Responder.1; {_DELIVER} }} }}
+        guarantee causal_order(b)
+    """
+
+
+@pytest.mark.parametrize(
+    "sibling",
+    ["action relay when is_ready { is_ready := false", "process { await is_ready"],
+    ids=["action", "process"],
+)
+def test_other_code_of_the_node_answers_a_waiting_delivery(check, sibling):
+    report = check(write_sibling("is_ready := true", sibling))
+    assert report.result("causal_order").word == "violated"
+
+
+@pytest.mark.parametrize(("receiver", "verdict"), [(1, "violated"), (2, "holds")])
+def test_a_waiting_delivery_is_a_cause_only_at_its_node(check, receiver, verdict):
+    text = write_sibling(f"send Go to Responder.{receiver}", "on Go { skip", nodes=2)
+    assert check(text).result("causal_order").word == verdict
+    with open_text(text) as sample:
+        assert compare(sample).agrees
+
+
+def test_a_delivery_that_nobody_can_notice_causes_no_message_of_another_thread(check):
+    report = check(write_sibling("db.write(true, true)", "process { skip"))
+    assert report.result("causal_order").word == "holds"
+
+
+@pytest.mark.parametrize("cell", ["one", "two"])
+def test_a_component_of_the_user_may_show_a_waiting_delivery(check, cell):
+    sibling = f"process {{ await {cell}.is_set"
+    text = write_sibling(f"{cell}.put()", sibling, begin="one.start()", commit="one.finish()")
+    assert check(text + _CELLS).result("causal_order").word == "violated"
+
+
 # ---------------------------------------------------------------- top-level clients
 
 

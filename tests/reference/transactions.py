@@ -160,19 +160,18 @@ def is_event(node, context):
     return recorder and (recorder.kind == "saga" or name == "deliver")
 
 
-def list_waiting_deliveries(run, recorder):
-    """Return the messages that the node would deliver if the thread committed its transactions now."""
-    trial, logs = run.fork(), dict(run.state.deferred)
-    for one in list_open(run):
-        for effect in logs.get((one.instance, one.key), ()):
-            (replay_block if isinstance(effect.code.node, ast.OnCommit) else replay)(trial, effect)
+def list_waiting_deliveries(run, recorder, effects):
+    """Return the messages that the node would deliver if a transaction with these effects committed now."""
+    trial = run.fork()
+    for effect in effects:
+        (replay_block if isinstance(effect.code.node, ast.OnCommit) else replay)(trial, effect)
     before, after = (dict(recorder.get(r.state).logs).get(run.node, ()) for r in (run, trial))
     return [message for name, message in after[len(before) :] if name == "deliver"]
 
 
-def is_noticed_early(run, context):
-    """Does the thread's code, between its `begin` and its last `commit`, do more than change rows?"""
-    routine = run.node.group.threads[run.thread][0]
+def is_noticed_early(run, thread, context):
+    """Does a thread's code, between its `begin` and its last `commit`, do more than change rows?"""
+    routine = run.node.group.threads[thread][0]
     parts = [part for part in routine.parts if part.span.source == routine.node.span.source]
     calls = [part for part in parts if isinstance(part, ast.CallStatement)]
     bounds = [call.span.start for call in calls if re.search(r"\.(begin|commit)\(", call.span.text)]
@@ -192,21 +191,28 @@ def is_noticed_early(run, context):
 
 
 def is_waiting_answer(run, node, context):
-    """Does a `send` wait behind a delivery? If it runs at once, the waiting deliveries become its causes."""
+    """Does a `send` wait behind a delivery? Deliveries that others can notice become its causes instead."""
     recorder, name = find_event(node, context)
-    causes = list_waiting_deliveries(run, recorder) if name == "send" else []
-    if causes and not is_noticed_early(run, context):
-        return True
-    for message in causes:
-        recorder.update(run, recorder.get(run.state).add(run.node, ("handle", message)))
-    return False
+    if name != "send":
+        return False
+    own = {(one.instance, one.key) for one in list_open(run)}
+    waits = False
+    for (instance, key), effects in run.state.deferred:
+        if not (causes := list_waiting_deliveries(run, recorder, effects)):
+            continue
+        if not is_noticed_early(run, effects[0].thread, context):
+            waits |= (instance, key) in own
+            continue
+        for message in causes:
+            recorder.update(run, recorder.get(run.state).add(run.node, ("handle", message)))
+    return waits
 
 
 def defer(run, code, context):
     """Add a statement to the open transaction if it is an effect that waits. Return whether it is."""
+    is_answer = bool(run.state.deferred) and is_waiting_answer(run, code.node, context)
     if not (transactions := list_open(run)):
         return False
-    is_answer = is_waiting_answer(run, code.node, context)
     if not run.can_pause:
         return False
     node, role = code.node, run.node.group

@@ -9,13 +9,14 @@ aborts a transaction first runs its `undo`. An `on commit` block, an event or an
 one is appended to a log, with the values that it reads, and the commit replays the log. Code without such
 effects gets no variable.
 
-A `b.send` never overtakes a waiting `b.deliver`, which is its cause. It joins the log too, or, if it must
-take effect at once, it is preceded by an event `HANDLE` for each such delivery.
+A `b.send` never overtakes a waiting `b.deliver`, which is its cause. It joins the log too, unless others can
+notice the transaction before its commit. Any code of the node may then answer the delivery, so each `b.send`
+of the node is preceded by an event `HANDLE` for it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import names_of, unique
@@ -87,29 +88,33 @@ class _Log:
         }
         return self._run_entries(key, name, codes)
 
-    def handle_deliveries(self, key: x.Expr, name: str, history: str) -> s.Statement:
-        """Return a loop that makes the waiting deliveries of a history causes of the node's next messages."""
+    def handle_deliveries(self, send: s.Event, effects: Collection[int], fresh: Fresh) -> s.Block:
+        """Return code that makes a node's waiting deliveries, among some effects, causes of its `send`."""
+        sender = _get_node(send)
 
         def preview(statement: s.Statement) -> s.Block:
-            if isinstance(statement, s.Event) and has_delivery((statement,), history):
-                return (replace(statement, method=HANDLE),)
+            if isinstance(statement, s.Event) and _may_cause(statement, send):
+                is_own = x.equal(_get_node(statement), sender)
+                return (s.If(is_own, (replace(statement, method=HANDLE),)),)
             return () if isinstance(statement, s.Event | s.Assign | s.Assert) else (statement,)
 
-        deliveries = self._find_deliveries(history)
-        codes = {case: rewrite_block(code, preview) for case, code in deliveries.items()}
-        return self._run_entries(key, name, codes)
+        codes = {}
+        for case, (effect, entry) in enumerate(self._entries.items()):
+            if effect in effects and any(_may_cause(st, send) for st in s.walk(entry.code)):
+                codes[case] = rewrite_block(entry.code, preview)
+        if not codes:
+            return ()
+        key = x.Local(own("transaction") + fresh.suffix(), self.key)
+        loop = self._run_entries(key, own("effect") + fresh.suffix(), codes)
+        return (s.For(key.name, self.key, x.whole(self.key), (loop,)),)
 
     def has_waiting_delivery(self, key: x.Expr, name: str, history: str) -> x.Expr:
         """Return the condition that a transaction's log has a delivery of a history."""
         stored = x.Local(name, self._type.of)
         binder = x.Binder(name, stored.type, read(self.variable, key), x.TRUE)
-        cases = (x.IsCase(stored, case) for case in self._find_deliveries(history))
-        return x.Fold(x.Quantifier.EXISTS, (binder,), disj(*cases), t.BOOL)
-
-    def _find_deliveries(self, history: str) -> dict[int, s.Block]:
-        """Return the code of each case that may deliver a message of a history."""
         codes = enumerate(entry.code for entry in self._entries.values())
-        return {case: code for case, code in codes if has_delivery(code, history)}
+        cases = (x.IsCase(stored, case) for case, code in codes if has_delivery(code, history))
+        return x.Fold(x.Quantifier.EXISTS, (binder,), disj(*cases), t.BOOL)
 
     def _run_entries(self, key: x.Expr, name: str, codes: dict[int, s.Block]) -> s.Statement:
         """Return a loop over a transaction's log, which runs the code for each case on its stored values."""
@@ -134,10 +139,6 @@ class _Thread(Frozen):
     effects: list[int]
     current: s.Place
 
-    def concerns(self, statement: s.Statement) -> bool:
-        """Return whether a statement depends on the log: it may wait, or follow a delivery that does."""
-        return id(statement) in self.effects or id(statement) in self.analysis.answers
-
 
 class _Lowering:
     """Rewrites one program, and collects the variables that it needs."""
@@ -159,11 +160,23 @@ class _Lowering:
             codes.append(replace(code, processes=processes))
         program = replace(self._program, codes=tuple(codes))
         program = map_all(program, lambda block: self._rewrite(block, threads={}))
+        program = map_all(program, lambda block: rewrite_block(block, self._add_causes))
         return replace(
             program,
             variables=(*program.variables, *self._variables),
             functions=(*program.functions, *self._splitter.list_copies()),
         )
+
+    def _add_causes(self, statement: s.Statement) -> s.Block:
+        """Let a `send` depend on the waiting deliveries of its node that other code may have noticed."""
+        if not isinstance(statement, s.Event) or statement.method != "send":
+            return (statement,)
+        analyses = (one for _, of_process in self._analysed.values() for one in of_process)
+        noticed = {id(e) for one in analyses if not one.answers_wait for e in one.list_effects()}
+        causes: s.Block = ()
+        for log in self._logs.values():
+            causes += log.handle_deliveries(statement, noticed, self._fresh)
+        return (s.Atomic((*causes, statement)).at(statement.span) if causes else statement,)
 
     def _make_logs(self) -> Iterator[tuple[str, _Log]]:
         """Yield each instance that has deferred effects, with its log."""
@@ -235,7 +248,7 @@ class _Lowering:
             case s.Mark(s.ON_COMMIT):
                 return ()
             case s.Assign() | s.Event() | s.Atomic():
-                if involved := [thread for thread in threads.values() if thread.concerns(st)]:
+                if involved := [thread for thread in threads.values() if id(st) in thread.effects]:
                     return (self._defer(st, involved),)
         return (map_blocks(st, lambda inner: self._rewrite(inner, threads)),)
 
@@ -270,13 +283,21 @@ class _Lowering:
             waits: x.Expr = is_open
             if isinstance(effect, s.Event) and id(effect) in thread.analysis.answers:
                 name = own("effect") + self._fresh.suffix()
-                if not thread.analysis.answers_wait:
-                    causes = log.handle_deliveries(key, name, effect.history)
-                    code = (s.If(is_open, (causes,)), *code)
-                    continue
                 waits = conj(is_open, log.has_waiting_delivery(key, name, effect.history))
             code = (s.If(waits, (log.append(key, id(effect)), description), code),)
         return s.Atomic(code).at(effect.span)
+
+
+def _get_node(event: s.Event) -> x.Expr:
+    assert isinstance(event.client, x.Make)
+    return event.client.args[0]
+
+
+def _may_cause(statement: s.Statement, send: s.Event) -> bool:
+    """Return whether a statement is a delivery in the history of a `send`, and by the same role."""
+    if not isinstance(statement, s.Event) or not has_delivery((statement,), send.history):
+        return False
+    return _get_node(statement).type == _get_node(send).type
 
 
 def _describe(code: s.Block) -> str:
