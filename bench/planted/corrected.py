@@ -170,6 +170,10 @@ CORRECTED = {
         f"{_UNSEEN}::test_an_answer_does_not_wait_if_it_can_be_delivered_without_the_commit",
         Skip("frontend.lower.transactions.analysis", "Transactions._abandon", "_close(facts)"),
     ),
+    "0.13.0: a later write carries an answer that is rolled back": Fault(
+        f"{_UNSEEN}::test_an_answer_does_not_wait_if_a_write_after_its_rollback_can_carry_it",
+        Skip("frontend.lower.transactions.analysis", "Transactions._saves_without_answer", "False"),
+    ),
     "0.13.0: `available` ignores a top-level request": Fault(
         f"{_UNSEEN}::test_a_top_level_request_needs_a_response",
         Skip("frontend.lower.clients", "group_clients", "[Clients(program, history)]"),

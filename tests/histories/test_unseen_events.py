@@ -120,6 +120,25 @@ def test_an_answer_does_not_wait_if_it_can_be_delivered_without_the_commit(check
     assert report.result("fifo_order").word == "violated"
 
 
+@pytest.mark.parametrize(
+    "saving",
+    ["db.write(true, true)", "db.begin(); db.write(true, true); db.commit()"],
+    ids=["autocommit", "transaction"],
+)
+def test_an_answer_does_not_wait_if_a_write_after_its_rollback_can_carry_it(check, saving):
+    report = check(f"""
+        import "std/database.dsm"
+        use db: Database<bool, bool>
+        history b: broadcast<1..3>
+        role Peer {{ process {{
+          b.send(1); b.send(2); db.begin(); b.deliver(1); b.send(3); db.rollback(); {saving}
+        }} }}
+        role Reader {{ process {{ await true in db.rows; b.deliver(3) }} }}
+        guarantee fifo_order(b)
+    """)
+    assert report.result("fifo_order").word == "violated"
+
+
 _CELLS = """
 component Cell {
   shared var is_set: bool = false
@@ -218,6 +237,20 @@ def test_a_top_level_read_keeps_its_own_key(check):
         guarantee convergent(h)
     """)
     assert report.result("convergent").word == "holds"
+
+
+@pytest.mark.parametrize(
+    ("read", "is_vacuous"), [("skip", True), ("begin h.read; end h.read -> 1", False)]
+)
+def test_a_top_level_write_is_not_in_the_session_of_a_node(check, read, is_vacuous):
+    report = check(f"""
+        history h: register<0..1>
+        var is_written: bool = false
+        action write when not is_written {{ is_written := true; begin h.write(1); end h.write; {read} }}
+        role Client {{ process {{ await is_written; begin h.read; end h.read -> 0 }} }}
+        guarantee read_your_writes(h)
+    """)
+    assert bool(report.result("read_your_writes").vacuity) == is_vacuous
 
 
 # ---------------------------------------------------------------- late accesses

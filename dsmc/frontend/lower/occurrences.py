@@ -9,15 +9,13 @@ spec's code does not read the flags, so the runs stay the same.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from dsmc.frontend.guarantees import is_instance
-from dsmc.frontend.lower.clients import Clients
+from dsmc.frontend.lower.clients import NO_NODE, Clients, get_node_type
 from dsmc.histories.declarations import Need
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, default, internal, read
+from dsmc.ir.build import assign, default, internal, locate, read
 from dsmc.ir.history import History, Promise
 from dsmc.ir.system import Property, Quiescent, Reachable, Variable
 
@@ -51,11 +49,21 @@ class OccurrenceFlags:
         #: Whether the event that must come first has occurred, if necessary in each session, or the
         #: argument of one such event.
         self._earlier = internal(f"{name}.earlier", earlier_type)
+        #: The same for the session of the code outside the roles, if they have sessions too.
+        self._earlier_at_top = internal(f"{name}.earlier.top_level", t.BOOL)
 
     @property
     def variables(self) -> tuple[Variable, ...]:
         """The ghost variables."""
-        return (self._occurred, self._earlier) if self._need.after else (self._occurred,)
+        if not self._need.after:
+            return (self._occurred,)
+        has_top_level = any(map(self._has_top_level_session, self._clients.events))
+        at_top = (self._earlier_at_top,) if has_top_level else ()
+        return (self._occurred, self._earlier, *at_top)
+
+    def _has_top_level_session(self, event: s.Event) -> bool:
+        is_beside_roles = get_node_type(event) == NO_NODE and bool(self._clients.roles)
+        return self._need.in_session and is_beside_roles
 
     def build_property(self) -> Property:
         """Return the property that a run with the event decides."""
@@ -77,32 +85,32 @@ class OccurrenceFlags:
         if node.type != self._clients.node:  # a top-level action
             node = default(self._clients.node)
         session = self._clients.place(node, thread) if need.in_session else ()
+        earlier = locate(self._earlier, *session)
+        if self._has_top_level_session(event):
+            earlier = locate(self._earlier_at_top)
         statements = []
         if is_instance(event, need, self._history):
-            statements.append(self._record_occurrence(event, node, session))
+            statements.append(self._record_occurrence(event, node, earlier))
         if need.after is not None and is_instance(event, need.after, self._history):
-            statements.append(self._record_predecessor(event, session))
+            statements.append(self._record_predecessor(event, earlier))
         return tuple(statements)
 
-    def _record_occurrence(
-        self, event: s.Event, node: x.Expr, session: Sequence[x.Expr]
-    ) -> s.Statement:
+    def _record_occurrence(self, event: s.Event, node: x.Expr, earlier: s.Place) -> s.Statement:
         """Return code that sets `occurred` if the event meets the rest of the need."""
         condition: x.Expr = x.TRUE
         if self._need.after is not None:
-            condition = x.equal(read(self._earlier, *session), self._identify(event))
+            condition = x.equal(earlier.value, self._identify(event))
         elif self._need.is_to_sender:
             condition = self._clients.addresses_sender(event, node)
         return s.If(condition, (assign(self._occurred, x.TRUE),))
 
-    def _record_predecessor(self, event: s.Event, session: Sequence[x.Expr]) -> s.Statement:
+    def _record_predecessor(self, event: s.Event, earlier: s.Place) -> s.Statement:
         """Return code that remembers the event which must come first."""
-        remember = assign(self._earlier, self._identify(event), *session)
+        remember = s.Assign(earlier, self._identify(event))
         if not self._need.matches:
             return remember
         # Guessing which one will match takes one variable, however many values there are.
-        earlier = read(self._earlier, *session)
-        is_unset = x.equal(earlier, default(earlier.type))
+        is_unset = x.equal(earlier.value, default(earlier.type))
         return s.If(is_unset, (s.Choose(((remember,), ())),))
 
     def _identify(self, event: s.Event) -> x.Expr:
