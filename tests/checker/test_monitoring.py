@@ -15,7 +15,8 @@ from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.traces.runs.validate import decides
-from tests.support.common import is_many_profile, system_of
+from tests.support.common import is_many_profile
+from tests.support.generator import load_text
 from tests.support.generator.shapes.histories import write_history
 
 MONITORS = replace(NO_REDUCTIONS, monitors=True)
@@ -46,7 +47,7 @@ def find_lengths(machine, reductions, states=None, only=None):
 
 def compare(seed):
     text = write_history(random.Random(seed))
-    machine = PythonMachine(system_of(text))
+    machine = PythonMachine(compile_job(load_text(text)))
     expected = find_lengths(machine, NO_REDUCTIONS, 1_500)
     if expected is not None:
         for reductions in (MONITORS, WAYS[seed % len(WAYS)]):

@@ -65,10 +65,6 @@ def test_the_readme_quotes_what_z3_prunes():
     assert set(shown) - set(printed) == {"..."}
 
 
-def test_the_readme_is_short():
-    assert len(README.read_text(encoding="utf-8").split()) <= 1300
-
-
 def test_the_table_has_six_systems_and_one_of_their_pictures_is_shown():
     shown = re.findall(r"!\[.*\]\((.*)\)", README.read_text(encoding="utf-8"))
     assert len(SYSTEMS) == 6

@@ -48,10 +48,12 @@ def recovers_different_rows(job: Job, _: System) -> bool:
 
 def may_access_late(_: Job, system: System) -> bool:
     """Return whether isolation is checked on a transaction that may go on after its write was read."""
+    checked = {prop.name for prop in system.properties}
     for observer in system.observers:
         history = observer.history
         is_recorded = history.object == "transactions" and history.definition is None
-        if not (is_recorded and can_check(observer.promise.guarantee)):
+        is_checked = observer.promise.property in checked
+        if not (is_recorded and is_checked and can_check(observer.promise.guarantee)):
             continue
         steps = (system.init, *(action.body for action in system.actions))
         if history.delegated or not all(_ends_after_writes(step, history.name) for step in steps):
