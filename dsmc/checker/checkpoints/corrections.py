@@ -436,11 +436,15 @@ def _checks_availability_with_aborts(job: Job, system: System) -> bool:
     return "abort" in _list_words(job) and _infers_availability(job, system)
 
 
-def _may_miss_crash_point(job: Job, _: System) -> bool:
+def _may_miss_crash_point(job: Job, system: System) -> bool:
     """Return whether anything could tell a crash within a step from one beside it."""
     features = list_features(unchosen(job))
-    can_tell = {"synchronous", "outage", "Transition", "Scenario", "explore while"}
-    if "Temporal" in features:
+    can_tell = {"synchronous", "outage"}
+    # Without those two, each crash point is in an interrupted step. If there is none, none was missing.
+    has_crash_points = any(action.origin.is_interrupted for action in system.actions)
+    if has_crash_points:
+        can_tell |= {"Transition", "Scenario", "explore while"}
+    if has_crash_points and "Temporal" in features:
         # Earlier versions kept the crash points before the assignments that a temporal property sees.
         can_tell |= {"strong fair", "fair", "unlimited restart", "network", "enabled", "next"}
         if any(map(_may_end_without_effect, _list_nodes(job))):
