@@ -284,6 +284,10 @@ CORRECTED = {
         f"{_CALL_WAITS}a_corrected_verdict[lock_file]",
         Skip("frontend.lower.serve_waits", "_WaitAnalysis._classify_thread", "ServeWaits.NEVER"),
     ),
+    "0.13.0: no fault strikes a late reply": Fault(
+        "reduce/test_late_replies.py::test_a_fault_of_a_late_reply_frees_a_timeout",
+        Skip("ir.access", "records_faults_of", "False"),
+    ),
     "0.13.0: a statement of a database never blocks `serve`": Fault(
         f"{_CALL_WAITS}a_corrected_verdict[row_mutex]",
         Skip("frontend.lower.thread_waits", "ThreadWaits._compute_precondition", "x.TRUE"),

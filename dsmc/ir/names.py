@@ -104,6 +104,8 @@ CUT = own("cut")
 FIRST_ASKED = f"{CUT}.asked"
 #: The short name of what says which nodes of a role are running.
 UP = own("up")
+#: The flag that says whether any fault has occurred in a run.
+FAULT_FLAG = own("fault_occurred")
 #: Between a role and a label: which nodes are at it.
 AT = own("at")
 #: The label of a node whose processes have all finished; with `.name`, of one process.

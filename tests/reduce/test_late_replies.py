@@ -75,6 +75,19 @@ def test_messages_that_others_use_are_neither_discarded_nor_merged(lowered, name
     assert find_counted_channels(system)
 
 
+@pytest.mark.parametrize("fault", ["lose rpc.Reply at most 1", "duplicate rpc.Reply"])
+def test_a_fault_of_a_late_reply_frees_a_timeout(lowered, fault):
+    client = """process {
+      let first = rpc.call(Server, 1)
+      require first == none and not served
+      if rpc.call(Server, 2) == none { got := 2 }
+    }"""
+    spec = write("const SLOW_TIMEOUTS = 1", client, rest="var served: bool = false")
+    system = lowered(spec.replace("last := n", "require n == 1; served := true"), fault)
+    reduced = discard_late_replies(system, list(find_discardable(system, ())))
+    assert any(state["Client.got"] == (2,) for state in list_states(reduced))
+
+
 def test_the_pending_numbers_must_be_exact(lowered):
     system = lowered(write())
     assert not list(find_discardable(system, reset=system.private_calls[0].pending))

@@ -50,6 +50,7 @@ from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.histories.observing.database.cycles import SEARCH_RULES
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import records_faults_of
 from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import FALSE, TRUE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, LOSE_REPLY, MUTATE, THROWING
@@ -586,6 +587,11 @@ def _records_fault_occurrence(_: Job, system: System) -> bool:
     return any(variable.name == FAULT_OCCURRED.name for variable in system.variables)
 
 
+def _records_faults_of_replies(_: Job, system: System) -> bool:
+    """Return whether a fault of a late reply can free a timeout under `SLOW_TIMEOUTS`."""
+    return any(records_faults_of(system, calls.replies) for calls in system.private_calls)
+
+
 def _may_block_server(job: Job, system: System) -> bool:
     """Return whether `on start` or two locks may block a server of a call that has a budget of timeouts."""
     if not _records_fault_occurrence(job, system):
@@ -1035,6 +1041,14 @@ CORRECTIONS: tuple[Correction, ...] = (
         "held-up-handler",
         "`SLOW_TIMEOUTS` could exclude a timeout although a fault had held up a wait in `serve`",
         _records_fault_occurrence,
+    ),
+    Correction(
+        "fault-of-late-reply",
+        "a late reply was discarded although its loss or duplication could allow a timeout under"
+        " `SLOW_TIMEOUTS`",
+        _records_faults_of_replies,
+        is_in_system=False,
+        switches=("dead_messages",),
     ),
     Correction(
         "visible-call-number",

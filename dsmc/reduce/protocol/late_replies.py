@@ -13,7 +13,9 @@ That preserves all safety properties and all temporal ones without `next`, provi
 2. no earlier reduction has removed or reset the pending numbers (`_is_intact`);
 3. no property or probe notices the step that drops a reply (`_is_dropping_noticed`), and a `transition`
    property still sees a step that changes nothing (`discard_late_replies`);
-4. for temporal properties, that step satisfies no fairness constraint of other steps (`_shares_fairness`).
+4. for temporal properties, that step satisfies no fairness constraint of other steps (`_shares_fairness`);
+5. losing or copying the reply cannot be the first fault of a run, which `SLOW_TIMEOUTS` would notice
+   (`_build_late_test`).
 
 The argument is in docs/design/remote-calls.md.
 """
@@ -27,9 +29,9 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.access import find_observed_channels, find_renumbered_channels
+from dsmc.ir.access import find_observed_channels, find_renumbered_channels, records_faults_of
 from dsmc.ir.build import any_of, apply, conj, fields_of, is_node_of, narrowed, read
-from dsmc.ir.names import own
+from dsmc.ir.names import FAULT_FLAG, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
@@ -107,17 +109,20 @@ def discard_late_replies(system: y.System, instances: Sequence[y.PrivateCalls]) 
     so another such step is added if a `transition` property could notice its absence.
     """
     sweeps: dict[y.PrivateCalls, s.Statement] = {}
+    inputs = {calls: {calls.replies, *calls.pending} for calls in instances}
     for calls in instances:
         bag = system.variable(calls.replies)
         assert isinstance(bag.type, t.Bag)
         reply = x.Local(own(f"late{len(sweeps)}"), bag.type.of)
         place = s.Place(x.Global(bag.name, bag.type))
         sweeps[calls] = remove_where(place, reply, _build_late_test(system, calls, reply))
+        if records_faults_of(system, calls.replies):
+            inputs[calls].add(FAULT_FLAG)
 
     actions = []
     for action in system.actions:
         written = s.assigned(action.body)
-        affected = [calls for calls in instances if written & {calls.replies, *calls.pending}]
+        affected = [calls for calls in instances if written & inputs[calls]]
         body = followed_by(action.body, *(sweeps[calls] for calls in affected))
         actions.append(replace(action, body=body))
 
@@ -130,6 +135,7 @@ def _build_late_test(system: y.System, calls: y.PrivateCalls, reply: x.Local) ->
     """Return the condition that the receiver of a reply has no call in progress with its number.
 
     Calls share the highest number once they run out of numbers, so a reply with that one is never late.
+    Neither is one that could still suffer the first fault of a run, since that can free a timeout.
     """
     _server, client, number, _response = fields_of(reply)
     assert isinstance(number.type, t.Int)
@@ -144,4 +150,7 @@ def _build_late_test(system: y.System, calls: y.PrivateCalls, reply: x.Local) ->
         awaited.append(conj(has_number, is_node_of(client, pending.owner), is_pending))
 
     is_unique = apply(Op.LT, number, x.number(number.type.high))
-    return simplify(conj(is_unique, x.negation(any_of(awaited))))
+    is_late = conj(is_unique, x.negation(any_of(awaited)))
+    if records_faults_of(system, calls.replies):
+        is_late = conj(read(system.variable(FAULT_FLAG)), is_late)
+    return simplify(is_late)

@@ -15,12 +15,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, internal
 from dsmc.ir.faults import FROM_START
-from dsmc.ir.names import own
+from dsmc.ir.names import FAULT_FLAG
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Kind
 from dsmc.ir.traversal import insert_after
 
-FAULT_OCCURRED = replace(internal(own("fault_occurred"), t.BOOL, x.FALSE), is_hidden=True)
+FAULT_OCCURRED = replace(internal(FAULT_FLAG, t.BOOL, x.FALSE), is_hidden=True)
 _SET = assign(FAULT_OCCURRED, x.TRUE)
 _MAY_SET = s.Choose(((_SET,), ()))
 
