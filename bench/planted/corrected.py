@@ -78,6 +78,10 @@ CORRECTED = {
         "frontend/test_deadline_cycles.py::test_a_cycle_is_a_violation",
         Edit("frontend.lower.deadline_cycles", "if not (quorums and has_time):", "if True:"),
     ),
+    "0.13.0: clocks that start apart stop each other": Fault(
+        "frontend/test_time.py::test_clocks_that_start_apart_go_on",
+        Skip("frontend.lower.clocks", "_start_apart", "False"),
+    ),
     "0.13.0: two responses in one step cancel out": Fault(
         f"{_LATER_PASS}[pumped reads]",
         Edit("frontend.lower.flips", "limit=2) < 2", "limit=2) < 2 or bits.name.endswith('turn')"),

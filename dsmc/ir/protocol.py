@@ -172,6 +172,8 @@ class Clock(Node):
     variable: str
     type: Int
     drift: int | None
+    #: What is subtracted from its time before that comparison.
+    offset: int = 0
 
     def drifting(self, most: int | None) -> Clock:
         """The clock, if it may drift by as much."""

@@ -58,6 +58,23 @@ def test_a_clock_that_drifts_by_itself(checked: Checked) -> None:
     )
 
 
+APART = """spec apart
+role A { clock now: 0..3 }
+role B { clock now: 5..8 }
+role C { clock now: 2..5 DRIFT }
+reachable in_step { A.1.now == 1 and B.1.now == 6 and C.1.now == 3 }
+reachable one_off { C.1.now - 2 == A.1.now + 1 }
+reachable two_off { C.1.now - 2 == A.1.now + 2 or A.1.now == C.1.now }
+"""
+
+
+@pytest.mark.parametrize(("drift", "faults"), [("drift at most 1", ""), ("", "drift at most 1")])
+def test_clocks_that_start_apart_go_on(checked: Checked, drift: str, faults: str) -> None:
+    """Their times differ by more than the drift, so it limits the difference of their ticks."""
+    found = words(checked(APART.replace("DRIFT", drift), faults))
+    assert found == {"in_step": "reachable", "one_off": "reachable", "two_off": "unreachable"}
+
+
 LEASE = """spec lease
 message Grant(until: 0..6)
 role Server {

@@ -263,6 +263,9 @@ def list_drifting_ticks(spec, state, waiting):
     """Yield the tick of each clock that stays close enough to the others."""
     times = {(clock, node): state.values[clock.slots[node]] for clock, node in spec.clocks}
     moving = {place: time for place, time in times.items() if time < place[0].type.high}
+    starts = {clock: min(max(0, clock.type.low), clock.type.high) for clock, _ in spec.clocks}
+    if max(starts.values()) - min(starts.values()) > spec.drift:  # only their ticks are compared
+        moving = {(clock, node): time - starts[clock] for (clock, node), time in moving.items()}
     for (clock, node), time in moving.items():
         if node not in waiting and time + 1 - min(moving.values()) <= spec.drift:
             after = advance_clock(state, clock, node)

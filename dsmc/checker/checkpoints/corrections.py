@@ -1028,6 +1028,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         missed_steps.may_cycle_quorums,
     ),
     Correction(
+        "clocks-apart",
+        "drifting clocks that start at different times could stop each other",
+        missed_steps.has_clocks_apart,
+    ),
+    Correction(
         "server-by-timer",
         "`partition servers` let a client reach both sides although a timer could change its server",
         missed_steps.may_change_server_unassigned,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import read
 from dsmc.ir.faults import CORRUPT
@@ -24,6 +25,12 @@ def may_cancel_flips(_: Job, system: System) -> bool:
 def may_cycle_quorums(_: Job, system: System) -> bool:
     """Return whether quorum handlers may stop time in a spec without deadlines."""
     return any(is_time_passes(prop) and prop.doc == QUORUM_STANDSTILL for prop in system.properties)
+
+
+def has_clocks_apart(job: Job, _: System) -> bool:
+    """Return whether the clocks of a spec start at different times."""
+    clocks = (clock for code in unchosen(job).codes for clock in code.clocks)
+    return len({t.default(clock.type) for clock in clocks}) > 1
 
 
 def may_postpone_corruption(job: Job, _: System) -> bool:

@@ -30,6 +30,8 @@ def clocks(program: Program) -> Program:
     faults = [fault for fault in program.faults if fault.name == DRIFT]
     for fault in faults:
         found = [clock.drifting(fault.limit) for clock in found]
+    if _start_apart(found):
+        found = [replace(clock, offset=_find_start(clock)) for clock in found]
     taken = names_of(program.steps)
     word = DRIFT if faults else "tick"  # what is said of a run depends on it
     steps = [_alone(clock, found, word, taken) for clock in found if clock.drift != 0]
@@ -38,6 +40,21 @@ def clocks(program: Program) -> Program:
         steps.append(_together(together, found, taken))
     codes = tuple(replace(code, clocks=()) for code in program.codes)
     return replace(program, codes=codes, steps=(*program.steps, *steps))
+
+
+def _find_start(clock: Clock) -> int:
+    start = t.default(clock.type)
+    assert isinstance(start, int)
+    return start
+
+
+def _start_apart(found: Sequence[Clock]) -> bool:
+    """Do the ranges make clocks differ by more than some drift allows, before any of them has ticked?
+
+    A bound on their times would then hold clocks back, perhaps forever. So it applies to their ticks.
+    """
+    starts = [_find_start(clock) for clock in found if clock.drift is not None]
+    return any(clock.drift and max(starts) - min(starts) > clock.drift for clock in found)
 
 
 def _alone(clock: Clock, all_: Sequence[Clock], word: str, taken: set[str]) -> Step:
@@ -98,7 +115,8 @@ class _Hand:
             return x.TRUE
         other = _Hand(clock, _OTHER)
         ahead = x.Apply(Op.SUB, (self.now, other.now), _difference(self._clock.type, clock.type))
-        near = apply(Op.LT, ahead, x.number(max(self._clock.drift, clock.drift)))
+        head_start = self._clock.offset - clock.offset
+        near = apply(Op.LT, ahead, x.number(head_start + max(self._clock.drift, clock.drift)))
         free = disj(near, x.negation(other.goes_on))
         return x.Fold(x.Quantifier.FORALL, (other.binder,), free, t.BOOL)
 
