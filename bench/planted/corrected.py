@@ -353,6 +353,24 @@ CORRECTED = {
         f"{_NEXT_STEP}[one lock twice]",
         Skip("frontend.lower.slow_calls", "_SlownessTests._is_serve_blocked", "x.FALSE"),
     ),
+    "0.12.0: a quorum from a set of nodes counts every role": Fault(
+        "frontend/test_quorums.py::test_a_quorum_counts_only_the_roles_in_its_set[members-2]",
+        Edit("frontend.typecheck.messages", "among == x.whole(of)", "not isinstance(among, x.Lit)"),
+    ),
+    "0.12.0: a further partition removes the kept links": Fault(
+        "frontend/test_kept_links.py::test_a_further_kind_of_partition_takes_no_run_away",
+        Edit(
+            "frontend.lower.faults.partition", "any(map(_splits_servers", "all(map(_splits_servers"
+        ),
+    ),
+    "0.12.0: a lasting partition cannot turn into one that heals": Fault(
+        "frontend/test_kept_links.py::test_a_partition_that_heals_replaces_an_equal_one_that_lasts",
+        Skip("frontend.lower.faults.partition", "_Traits.list_changes", "[]"),
+    ),
+    "0.12.0: a thread receives over the link of another": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_beside_long_poll]",
+        Skip("frontend.lower.faults.kept_links", "KeptLinks._restrict_receipt", "step"),
+    ),
     "0.12.0: a client that is answered later is a server": Fault(
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
         Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),

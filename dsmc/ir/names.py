@@ -102,6 +102,10 @@ ENABLED = f"{own('enabled')}."
 CUT = own("cut")
 #: For each client and session, the receivers of the first request. See `lower/faults/kept_links.py`.
 FIRST_ASKED = f"{CUT}.asked"
+#: Whether the present partition heals. Absent if all do, or none.
+HEALS = f"{CUT}.heals"
+#: Whether clients keep links across the present partition. Absent if they do across every one.
+KEEPS_LINKS = f"{CUT}.servers"
 #: The short name of what says which nodes of a role are running.
 UP = own("up")
 #: The flag that says whether any fault has occurred in a run.

@@ -22,7 +22,14 @@ FOLDER = ROOT / "tests/data/cut_designs"
 HEDGED = (FOLDER / "ok_hedged_reads.dsm").read_text()
 
 
-@pytest.mark.not_in_ci(but=["bad_nested_operations", "bad_write_all_on_hello", "ok_silent_actions"])
+@pytest.mark.not_in_ci(
+    but=[
+        "bad_beside_long_poll",
+        "bad_nested_operations",
+        "bad_write_all_on_hello",
+        "ok_silent_actions",
+    ]
+)
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.dsm")), ids=lambda path: path.stem)
 def test_availability(path):
     (job,) = load(path)
@@ -35,6 +42,53 @@ def test_availability(path):
 def test_a_partition_with_named_sides_keeps_no_link(checked):
     faults = "partition servers at most 1; partition {Client.1} | {Replica.1} at most 1"
     assert words(checked(HEDGED, faults))["available"] == "violated"
+
+
+STALE_READ = """network synchronous
+message Put
+message Stored
+message Get
+message Got(v: 0..1)
+message Copy
+role Client {
+  var phase: 0..4 = 0
+  var is_stale: bool
+  action write when phase == 0 { phase := 1; send Put to Replica.1 }
+  on Stored when phase == 1 { phase := 2 }
+  action read when phase == 2 { phase := 3; send Get to Replica.2 }
+  timeout fall_back when phase == 3 { send Get to Replica.1 }
+  on Got(v) when phase == 3 { is_stale := v == 0; phase := 4 }
+}
+role Replica[2] {
+  var value: 0..1
+  on Put { value := 1; broadcast Copy to others; reply Stored }
+  on Copy { value := 1 }
+  on Get { reply Got(value) }
+}
+invariant fresh { not Client.is_stale }
+"""
+
+
+def test_a_further_kind_of_partition_takes_no_run_away(checked):
+    late = "partition {Client.1} | {Replica.1} at most 1 when Client.phase == 4"
+    report = checked(STALE_READ, f"partition servers at most 1; {late}")
+    assert words(report)["fresh"] == "violated"
+
+
+def test_a_partition_that_heals_replaces_an_equal_one_that_lasts():
+    text = """network synchronous
+    message M(n: 1..2)
+    role A { var n: 0..2; action count when n < 2 { n += 1; send M(n) to B } }
+    role B { var got: set<1..2>; on M(n) { got += n } }
+    invariant no_gap { B.got != {2} }
+    faults {
+      partition {A} | {B} at most 1 when A.n == 0
+      partition {A} | {B} heals at most 1 when A.n == 1
+    }"""
+    with open_text(text) as sample:
+        outcome = compare(sample, 100)
+    assert not outcome.skipped
+    assert not outcome.differences
 
 
 def test_a_trace_names_the_kept_link(checked):

@@ -378,3 +378,22 @@ def test_a_quorum_and_a_handler_of_a_counted_message_may_bind_the_same_name(chec
     }}
     quiescent complete {{ A.1.n == 1 }}"""
     assert set(words(checked(text)).values()) == {"holds"}
+
+
+@pytest.mark.parametrize(
+    ("senders", "fewest"),
+    [("VOTERS", 2), ("members", 2), ("p in {A.1, A.2, B.1}", 2), ("everyone", 3)],
+)
+def test_a_quorum_counts_only_the_roles_in_its_set(checked, senders, fewest):
+    report = checked(f"""message Ack
+        const VOTERS: set<Node> = {{A.1, A.2, B.1}}
+        role Client {{
+          var members: set<Node> = VOTERS
+          var everyone: set<Node> = Node
+          var size: 0..4
+          on quorum of Ack from {senders} as acks {{ size := acks.len }}
+        }}
+        role A[2] {{ start {{ send Ack to Client }} }}
+        role B {{ start {{ send Ack to Client }} }}
+        reachable completes {{ Client.size == {fewest} }}""")
+    assert words(report)["completes"] == "reachable"

@@ -38,12 +38,15 @@ def is_cut(run, sender, receiver):
     if (sender, receiver) not in run.state.cut:
         return False
     clauses = faults.list_clauses(run.spec, "partition", "flap")
-    if not all("servers" in clause.modifiers for clause in clauses) or len(run.spec.roles) == 1:
+    kinds = {"servers" in clause.modifiers for clause in clauses}
+    if True not in kinds or len(run.spec.roles) == 1:
         return True
     for client, server in ((sender, receiver), (receiver, sender)):
         if client.group in _list_named_servers(run.spec):
             continue
         if len(server.group.values) > 1 and _find_first_choice(client.group) == repr(server):
+            if False in kinds:
+                raise Unsupported("a link is kept across only some partitions")
             records = [recorder.get(run.state) for recorder in run.spec.recorders.values()]
             return not any(node is client for record in records for (node, _), _ in record.pending)
     return True

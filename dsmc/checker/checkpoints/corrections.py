@@ -55,7 +55,7 @@ from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import FALSE, TRUE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, LOSE_REPLY, MUTATE, THROWING
 from dsmc.ir.features import list_features
-from dsmc.ir.names import HOST
+from dsmc.ir.names import FIRST_ASKED, HEALS, HOST, KEEPS_LINKS
 from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import (
@@ -420,6 +420,20 @@ def _infers_availability(job: Job, system: System) -> bool:
 def _splits_servers(job: Job, _: System) -> bool:
     """Return whether the spec has `partition servers`, which once cut other links of the clients."""
     return unchosen(job).server_split is not None
+
+
+def _mixes_partitions(_: Job, system: System) -> bool:
+    """Return whether only some partitions heal, or clients keep links across only some."""
+    return any(variable.name in (HEALS, KEEPS_LINKS) for variable in system.variables)
+
+
+def _keeps_links_of_sessions(_: Job, system: System) -> bool:
+    """Return whether a client with several sessions keeps links across a partition."""
+    for variable in system.variables:
+        match variable.type:
+            case t.Map(_, t.Map(sessions)) if variable.name == FIRST_ASKED:
+                return t.size(sessions) != 1
+    return False
 
 
 def _has_late_answers(job: Job, _: System) -> bool:
@@ -1102,6 +1116,21 @@ CORRECTIONS: tuple[Correction, ...] = (
         "altered-call-number",
         "`ENDLESS` was turned on although a fault or the spec could alter or store the number of a call",
         _reads_call_numbers,
+    ),
+    Correction(
+        "quorum-of-nodes",
+        "`quorum of` from a `set<Node>` waited for a majority of all roles",
+        spellings.has_quorum_of_nodes,
+    ),
+    Correction(
+        "mixed-partitions",
+        "a second kind of partition took runs away from the first, or could not replace it",
+        _mixes_partitions,
+    ),
+    Correction(
+        "borrowed-link",
+        "under `partition servers`, a thread received over a link that a client kept for another",
+        _keeps_links_of_sessions,
     ),
     Correction(
         "late-answer",

@@ -145,6 +145,14 @@ def narrows_node_variable(job: Job, _: System) -> bool:
     return _has(job, Corrected.NARROWED_VARIABLE)
 
 
+def has_quorum_of_nodes(job: Job, _: System) -> bool:
+    """Return whether `quorum of` takes its senders from a `set<Node>` that is no constant.
+
+    Earlier releases then waited for a majority of all roles, also of those without a node in the set.
+    """
+    return _has(job, Corrected.QUORUM_OF_NODES)
+
+
 def may_capture_name(job: Job, _: System) -> bool:
     """Return whether a name could be taken for one at the place where its declaration is used.
 

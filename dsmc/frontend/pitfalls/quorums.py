@@ -97,7 +97,8 @@ def check_subsets(code: RoleCode) -> Iterator[Suspect]:
     """Warn where `quorum` means a majority of a role, although only some of its nodes may answer."""
     for quorum in _list_quorums(code):
         match quorum.count, quorum.pattern.senders:
-            case x.Lit(number) as count, x.Apply(Op.IN, (_, nodes)) if count.span.text == "quorum":
+            case count, x.Apply(Op.IN, (_, nodes)) if count.span.text == "quorum":
+                number = count.value if isinstance(count, x.Lit) else max(t.values(count.type))
                 majority = apply(Op.MAJORITY, nodes, type=t.Int(1, number))
                 differs = apply(Op.NE, majority, count)
                 if may_hold(differs):
@@ -105,7 +106,7 @@ def check_subsets(code: RoleCode) -> Iterator[Suspect]:
                         "D805",
                         "`quorum` is a majority of all possible senders, not of the set after `in`",
                         count.span,
-                        f"waits for {number} senders",
+                        f"waits for {'' if isinstance(count, x.Lit) else 'up to '}{number} senders",
                         "write `majority of` for a majority of the set, or give the number",
                     )
                     differs = exists(me(code.role), x.whole(code.role), differs)

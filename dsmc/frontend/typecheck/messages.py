@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import reduce
 from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import did_you_mean
@@ -21,12 +22,14 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import a_message, a_type
-from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.faults import number_nodes
 from dsmc.ir.ops import Op
 from dsmc.ir.signatures import UNBOUNDED
+from dsmc.ir.simplify import simplify
 from dsmc.ir.types import Type
 
 if TYPE_CHECKING:
@@ -435,7 +438,7 @@ def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, en
         case None if count.is_all:
             return x.Apply(Op.COUNT, (among,), t.Int(0, size)).at(count.span)
         case None:
-            return x.number(_count_members(among) // 2 + 1).at(count.span)
+            return _size_quorum(scope, among).at(count.span)
         case _ if _is_majority(scope, count, env):
             return x.Apply(Op.MAJORITY, (among,), t.Int(1, size // 2 + 1)).at(count.span)
         case ast.Number(value) if not 1 <= value <= size:
@@ -454,15 +457,28 @@ def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, en
             return expressions.check(scope, number, env, bounds, "the number of senders")
 
 
-def _count_members(among: x.Expr) -> int:
-    """How many nodes a `quorum` is a majority of: those of the roles that the senders belong to."""
+def _size_quorum(scope: Scope, among: x.Expr) -> x.Expr:
+    """Return a majority of all nodes of the roles that have a node in a set."""
     match among:
-        case x.Lit(nodes, t.Set(t.NodeId(every))):
-            return sum(r.size for r in every if any(0 <= n - r.first < r.size for n in nodes))
         case x.Convert(nodes) if isinstance(t.element_of(nodes.type), t.Role):
-            return _count_members(nodes)
+            return _size_quorum(scope, nodes)
     of = t.element_of(among.type)
-    return t.names_count(of) if isinstance(of, t.Role | t.NodeId) else 1
+    if not isinstance(of, t.NodeId) or among == x.whole(of):
+        return x.number(t.names_count(of) // 2 + 1 if isinstance(of, t.Role | t.NodeId) else 1)
+    if not isinstance(among, x.Lit):
+        scope.corrected.add(Corrected.QUORUM_OF_NODES)
+
+    def list_nodes(role: t.Role) -> x.Expr:
+        nodes = x.Lit(number_nodes([role]), among.type)
+        empty = x.Lit(frozenset(), among.type)
+        members = x.Apply(Op.INTERSECT, (among, nodes), among.type)
+        return x.Cond(x.equal(members, empty), empty, nodes, among.type)
+
+    parts = map(list_nodes, scope.roles)
+    whole_roles = reduce(lambda a, b: x.Apply(Op.UNION, (a, b), a.type), parts)
+    sizes = t.Int(1, t.names_count(of) // 2 + 1)
+    size = simplify(x.Apply(Op.MAJORITY, (whole_roles,), sizes))
+    return x.number(size.value) if isinstance(size, x.Lit) else size
 
 
 def _voters(found: Matched) -> t.Role | t.NodeId:

@@ -42,6 +42,7 @@ class Corrected(enum.Enum):
     CAPTURED_NAME = enum.auto()
     NARROWED_VARIABLE = enum.auto()
     SKIPPED_OPERAND = enum.auto()
+    QUORUM_OF_NODES = enum.auto()
 
 
 class Env(Frozen):

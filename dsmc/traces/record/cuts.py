@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from dsmc.ir.names import FIRST_ASKED
+from dsmc.ir.names import FIRST_ASKED, KEEPS_LINKS
 from dsmc.ir.types import Value
 from dsmc.traces.record.data import Cut, Lane
 from dsmc.traces.record.phrases import Phrase, fill, join
@@ -14,6 +14,8 @@ Pairs = frozenset[tuple[int, int]]
 
 def omit_kept_links(pairs: Collection[tuple[int, int]], state: Mapping[str, Value]) -> Pairs:
     """Return the pairs of a cut, without the links that clients keep for their first requests."""
+    if not state.get(KEEPS_LINKS, True):
+        return frozenset(pairs)
     blocked = set(pairs)
     for client, sessions in enumerate(state.get(FIRST_ASKED, ())):
         for asked in sessions:

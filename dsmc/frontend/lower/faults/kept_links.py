@@ -8,25 +8,30 @@ since it may be put on the side of the first, and then keeps no further link.
 The *first request* is all that the earliest requesting step of a session's outermost operation sends.
 Between operations, requests are treated in the same way. If a client records no operations, each plain
 action starts a new one.
+
+A thread, or a handler that ends an operation, receives only over the links of its own session. Otherwise
+an operation that waits long for the far side would let the others reach both sides.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, node_type
 from dsmc.frontend.lower.clients import is_completion, is_invocation
+from dsmc.frontend.lower.faults.byzantine import lies_of
 from dsmc.frontend.lower.routines import Sending, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.build import apply, assign, conj, default, disj, exists, internal, lit, me, read
-from dsmc.ir.faults import number_nodes
+from dsmc.ir.faults import FORGING, number_nodes
 from dsmc.ir.names import CUT, FIRST_ASKED, SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Program, ServerSplit, Step
+from dsmc.ir.protocol import NetworkKind, Program, ServerSplit, Step
 from dsmc.ir.system import Kind, Purpose, Variable
 from dsmc.ir.traversal import map_blocks
 
@@ -58,26 +63,30 @@ class KeptLinks:
 
     def is_kept(self, cut: Variable, client: x.Expr, server: x.Expr) -> x.Expr:
         """Return the condition that a server got a first request, all of whose receivers are cut off."""
+        is_kept = self._is_kept_by(self._session, cut, client, server)
+        return exists(self._session, x.whole(self._session.type), is_kept)
+
+    def _is_kept_by(self, session: x.Expr, cut: Variable, client: x.Expr, server: x.Expr) -> x.Expr:
         (link_type,) = t.parts(cut.type)
         receiver = x.Local(own("receiver"), self._nodes)
         links = (x.Make(link_type, (client, receiver)), x.Make(link_type, (receiver, client)))
         is_cut = disj(*(apply(Op.IN, link, read(cut)) for link in links))
 
-        asked = read(self._asked, client, self._session)
+        asked = read(self._asked, client, session)
         reaches_one = exists(receiver, asked, x.negation(is_cut))
-        needs_link = conj(apply(Op.IN, server, asked), x.negation(reaches_one))
-        return exists(self._session, x.whole(self._session.type), needs_link)
+        return conj(apply(Op.IN, server, asked), x.negation(reaches_one))
 
-    def track_requests(self) -> Program:
+    def track_requests(self, cut: Variable) -> Program:
         """Return the program with the variables, and with the code that updates them."""
         program = self._program
         init = self._rewrite(program.init, None)
         if init != program.init:
             init = (self._set_settled(default(self._settled.type)), *init)
+        steps = (self._restrict_receipt(step, cut) for step in program.steps)
         return replace(
             program,
             variables=(*program.variables, self._asked, self._open),
-            steps=tuple(map(self._rewrite_step, program.steps)),
+            steps=tuple(map(self._rewrite_step, steps)),
             init=init,
         )
 
@@ -103,6 +112,40 @@ class KeptLinks:
         return {thread: found.pop() for thread, found in sessions.items() if len(found) == 1}
 
     # ------------------------------------------------------------ rewriting
+
+    def _restrict_receipt(self, step: Step, cut: Variable) -> Step:
+        """Keep a step from receiving over a link that only other sessions keep."""
+        role = _find_actor(step)
+        own_session = self._sessions_of_threads.get(step.owed) or self._find_ended_session(step)
+        if step.receive is None or own_session is None or role is None:
+            return step
+        if role not in self._requests or t.size(self._session.type) == 1:
+            return step
+        if self._program.message(step.receive.kind).network is NetworkKind.SYNCHRONOUS:
+            return step  # a guard would block the sender, instead of dropping its message
+
+        client = as_node(self._program, me(role))
+        server = as_node(self._program, x.Local(step.receive.sender, step.receive.sender_type))
+        (link_type,) = t.parts(cut.type)
+        is_cut = apply(Op.IN, x.Make(link_type, (server, client)), read(cut))
+        is_kept = self._is_kept_by(x.Convert(own_session, self._session.type), cut, client, server)
+        passes = disj(x.negation(is_cut), is_kept, *self._list_forgeries())
+        return replace(step, guard=conj(step.guard, passes))
+
+    def _find_ended_session(self, step: Step) -> x.Expr | None:
+        """Return the session whose operation a step may end, if that is always the same."""
+        ends = filter(is_completion, self._list_boundaries(step.body))
+        match list(set(map(_get_session, ends))):
+            case [x.Lit() as session]:
+                return session
+        return None
+
+    def _list_forgeries(self) -> Iterator[x.Expr]:
+        """Yield the conditions under which a message may come over another link than its sender's."""
+        for fault in self._program.faults:
+            if fault.role and FORGING in fault.flags:
+                node = x.Local(own("forger"), fault.role)
+                yield exists(node, x.whole(fault.role), read(lies_of(fault.role), node))
 
     def _rewrite_step(self, step: Step) -> Step:
         body = self._rewrite(step.body, step)

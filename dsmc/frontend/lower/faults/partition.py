@@ -7,7 +7,7 @@ What was in flight stays in flight.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, names_of, node_type, unique
@@ -16,8 +16,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, internal, lit, read
-from dsmc.ir.faults import FLAP, SEPARATING, number_nodes, separated
-from dsmc.ir.names import CUT, FROM, TO, own
+from dsmc.ir.faults import FLAP, SEPARATING, SERVERS, number_nodes, separated
+from dsmc.ir.names import CUT, FROM, HEALS, KEEPS_LINKS, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, ServerSplit, Step
 from dsmc.ir.system import Fairness, Kind, Origin, Param, Purpose, Variable
@@ -33,24 +33,24 @@ def partition(program: Program) -> Program:
     nodes = node_type(program)
     pair = t.Tuple((nodes, nodes))
     cut = internal(CUT, t.Set(pair), None, Purpose.PARTITION)
-    ends = x.Make(pair, (x.Local(FROM, nodes), x.Local(TO, nodes)))
-    passes = x.negation(apply(Op.IN, ends, read(cut)))
-    if links := _find_kept_links(program, faults):
-        program = links.track_requests()
-        sender, receiver = ends.args
+    sender, receiver = x.Local(FROM, nodes), x.Local(TO, nodes)
+    passes = x.negation(apply(Op.IN, x.Make(pair, (sender, receiver)), read(cut)))
+    links = _find_kept_links(program, faults)
+    traits = _Traits(faults, has_kept_links=links is not None)
+    if links:
+        program = links.track_requests(cut)
         is_kept = disj(links.is_kept(cut, sender, receiver), links.is_kept(cut, receiver, sender))
-        passes = apply(Op.OR, passes, is_kept)
-    lasting = _Lasting(faults)
-    budgets: list[Variable] = [*lasting.variables]
+        passes = apply(Op.OR, passes, conj(traits.keeps_links, is_kept))
+    budgets: list[Variable] = [*traits.variables]
     taken, counted = names_of(program.steps), names_of(program.variables)
     steps = list(program.steps)
     for fault in faults:
         name = unique(own("partition"), taken)
         budget = Budget(fault, counted)
         budgets += list(budget.variables)
-        steps.append(_split(name, fault, budget, cut, program, lasting))
+        steps.append(_split(name, fault, budget, cut, program, traits))
     if any(map(must_heal, faults)):
-        steps.append(_heal(cut, lasting))
+        steps.append(_heal(cut, traits))
     return replace(
         program, variables=(*program.variables, cut, *budgets), steps=tuple(steps),
         delivery=conj(program.delivery, passes),
@@ -58,12 +58,19 @@ def partition(program: Program) -> Program:
 
 
 def _find_kept_links(program: Program, faults: list[Fault]) -> KeptLinks | None:
-    """Return the links that clients keep, unless some partition is meant to cut clients off."""
+    """Return the links that clients keep, if some partition separates only the servers."""
     split = program.server_split
     if split is None or not any(client.requests for client in split.quorum_clients):
         return None
-    possible = [fault for fault in faults if fault.limit != 0]
-    return KeptLinks(program, split) if possible and all(map(program.get_split, possible)) else None
+    return KeptLinks(program, split) if any(map(_splits_servers, _list_possible(faults))) else None
+
+
+def _list_possible(faults: list[Fault]) -> list[Fault]:
+    return [fault for fault in faults if fault.limit != 0]
+
+
+def _splits_servers(fault: Fault) -> bool:
+    return SERVERS in fault.flags
 
 
 def must_heal(fault: Fault) -> bool:
@@ -71,37 +78,53 @@ def must_heal(fault: Fault) -> bool:
     return "heals" in fault.flags or fault.name == FLAP
 
 
-class _Lasting:
-    """Which partitions heal: where some do and some do not, a variable says it of the present one."""
+class _Traits:
+    """Whether the present partition heals, and whether clients keep links across it.
 
-    def __init__(self, faults: list[Fault]) -> None:
-        mixed = len(set(map(must_heal, faults))) > 1
-        self.variables = (
-            (internal(f"{CUT}.heals", t.BOOL, None, Purpose.PARTITION),) if mixed else ()
-        )
+    Where the faults differ in such a trait, a variable says it.
+    """
 
-    def made_by(self, fault: Fault) -> s.Block:
-        """What a fault notes of itself."""
-        return tuple(assign(v, lit(must_heal(fault), t.BOOL)) for v in self.variables)
+    def __init__(self, faults: list[Fault], *, has_kept_links: bool) -> None:
+        self._tests: dict[Variable, Callable[[Fault], bool]] = {}
+        #: The conditions that the present partition has each trait, given that some fault has it.
+        self.heals = self._track(HEALS, must_heal, faults)
+        possible = _list_possible(faults) if has_kept_links else []
+        self.keeps_links = self._track(KEEPS_LINKS, _splits_servers, possible)
+
+    def _track(self, name: str, test: Callable[[Fault], bool], faults: list[Fault]) -> x.Expr:
+        if len(set(map(test, faults))) < 2:
+            return x.TRUE
+        variable = internal(name, t.BOOL, None, Purpose.PARTITION)
+        self._tests[variable] = test
+        return read(variable)
 
     @property
-    def healing(self) -> x.Expr:
-        """May the present one heal?"""
-        return conj(*(read(v) for v in self.variables))
+    def variables(self) -> tuple[Variable, ...]:
+        """One for each trait in which the faults differ."""
+        return tuple(self._tests)
+
+    def record(self, fault: Fault) -> s.Block:
+        """Return the code in which a fault notes its traits."""
+        return tuple(assign(v, lit(test(fault), t.BOOL)) for v, test in self._tests.items())
+
+    def list_changes(self, fault: Fault) -> list[x.Expr]:
+        """Return for each trait the condition that a fault changes it."""
+        tests = self._tests.items()
+        return [x.negation(read(v)) if test(fault) else read(v) for v, test in tests]
 
 
 def _split(
-    name: str, fault: Fault, budget: Budget, cut: Variable, program: Program, lasting: _Lasting
+    name: str, fault: Fault, budget: Budget, cut: Variable, program: Program, traits: _Traits
 ) -> Step:
     assert isinstance(cut.type, t.Set)
     params, new = _choice(fault, program, cut.type)
-    differs = apply(Op.NE, new, read(cut))
+    differs = disj(apply(Op.NE, new, read(cut)), *traits.list_changes(fault))
     pair = x.Local(_NEW, cut.type)
     guard = conj(budget.left, fault.when, x.Let(_NEW, new, differs, t.BOOL) if params else differs)
     body = (
         s.Let(_NEW, new),
         assign(cut, pair),
-        *lasting.made_by(fault),
+        *traits.record(fault),
         *budget.spend,
         s.Mark("partition", (pair,)),
     )
@@ -157,9 +180,9 @@ def _require_servers(split: ServerSplit, side: x.Expr, nodes: t.NodeId) -> x.Exp
     return conj(*conditions)
 
 
-def _heal(cut: Variable, lasting: _Lasting) -> Step:
+def _heal(cut: Variable, traits: _Traits) -> Step:
     empty = lit(frozenset(), cut.type)
     origin = Origin(Kind.RECOVERY, "heal", "", "")
     body = (assign(cut, empty), s.Mark("heal", ()))
-    guard = conj(apply(Op.NE, read(cut), empty), lasting.healing)
+    guard = conj(apply(Op.NE, read(cut), empty), traits.heals)
     return Step(own("heal"), (), None, guard, body, Fairness.WEAK, origin)
