@@ -296,6 +296,10 @@ CORRECTED = {
         "reduce/test_late_replies.py::test_a_fault_of_a_late_reply_frees_a_timeout",
         Skip("ir.access", "records_faults_of", "False"),
     ),
+    "0.13.0: the condition of a fault is defined for a late reply": Fault(
+        "reduce/test_late_replies.py::test_the_condition_of_a_fault_must_be_defined",
+        Skip("ir.total", "has_undefined_fault", "False"),
+    ),
     "0.13.0: a statement of a database never blocks `serve`": Fault(
         f"{_CALL_WAITS}a_corrected_verdict[row_mutex]",
         Skip("frontend.lower.thread_waits", "ThreadWaits._compute_precondition", "x.TRUE"),

@@ -10,7 +10,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import OPS, Op
-from dsmc.ir.system import Action, Function, Param
+from dsmc.ir.system import Action, Function, Param, System
 from dsmc.ir.types import Type
 
 #: Variants with the case that they are known to have, and sequences with an index below their length.
@@ -106,6 +106,17 @@ def split_head(action: Action, functions: Functions) -> Iterator[HeadPart]:
 def can_head_fail(action: Action, functions: Functions) -> bool:
     """Can the parameters, the names or the guard of an action cause a range error?"""
     return any(part.can_fail for part in split_head(action, functions))
+
+
+def has_undefined_fault(system: System, bag: str) -> bool:
+    """Return whether the `when` of a fault such as `lose` may have a range error for a message in a bag."""
+    for action in system.actions:
+        domains = (param.domain for param in action.params)
+        takes_message = any(bag in x.collect_names(domain).variables for domain in domains)
+        is_network_fault = takes_message and not action.origin.node
+        if is_network_fault and can_head_fail(action, system.functions_by_name):
+            return True
+    return False
 
 
 def _list_operands(e: x.Apply) -> list[x.Expr]:

@@ -88,6 +88,14 @@ def test_a_fault_of_a_late_reply_frees_a_timeout(lowered, fault):
     assert any(state["Client.got"] == (2,) for state in list_states(reduced))
 
 
+@pytest.mark.parametrize(
+    ("condition", "is_discarded"), [("response == 1", True), ("1 div (response - 1) == 1", False)]
+)
+def test_the_condition_of_a_fault_must_be_defined(lowered, condition, is_discarded):
+    system = lowered(write(), f"lose rpc.Reply at most 1 when {condition}")
+    assert bool(list(find_discardable(system, ()))) == is_discarded
+
+
 def test_the_pending_numbers_must_be_exact(lowered):
     system = lowered(write())
     assert not list(find_discardable(system, reset=system.private_calls[0].pending))

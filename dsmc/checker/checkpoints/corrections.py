@@ -69,6 +69,7 @@ from dsmc.ir.system import (
     Transition,
     is_time_passes,
 )
+from dsmc.ir.total import has_undefined_fault
 from dsmc.ir.types import BOOL
 from dsmc.ir.width import list_wide_choices
 from dsmc.reduce.symmetry.observed import find_all_events
@@ -606,6 +607,11 @@ def _records_faults_of_replies(_: Job, system: System) -> bool:
     return any(records_faults_of(system, calls.replies) for calls in system.private_calls)
 
 
+def _has_undefined_fault_of_reply(_: Job, system: System) -> bool:
+    """Return whether the condition of a fault may have a range error for a late reply."""
+    return any(has_undefined_fault(system, calls.replies) for calls in system.private_calls)
+
+
 def _may_block_server(job: Job, system: System) -> bool:
     """Return whether `on start` or two locks may block a server of a call that has a budget of timeouts."""
     if not _records_fault_occurrence(job, system):
@@ -1066,6 +1072,13 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a late reply was discarded although its loss or duplication could allow a timeout under"
         " `SLOW_TIMEOUTS`",
         _records_faults_of_replies,
+        is_in_system=False,
+        switches=("dead_messages",),
+    ),
+    Correction(
+        "undefined-for-late-reply",
+        "a late reply was discarded although the condition of a fault could have a range error for it",
+        _has_undefined_fault_of_reply,
         is_in_system=False,
         switches=("dead_messages",),
     ),

@@ -15,7 +15,8 @@ That preserves all safety properties and all temporal ones without `next`, provi
    property still sees a step that changes nothing (`discard_late_replies`);
 4. for temporal properties, that step satisfies no fairness constraint of other steps (`_shares_fairness`);
 5. losing or copying the reply cannot be the first fault of a run, which `SLOW_TIMEOUTS` would notice
-   (`_build_late_test`).
+   (`_build_late_test`);
+6. the condition of such a fault has no range error (`has_undefined_fault`).
 
 The argument is in docs/design/remote-calls.md.
 """
@@ -34,6 +35,7 @@ from dsmc.ir.build import any_of, apply, conj, fields_of, is_node_of, narrowed, 
 from dsmc.ir.names import FAULT_FLAG, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
+from dsmc.ir.total import has_undefined_fault
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.dead import remove_where
@@ -54,6 +56,8 @@ def find_discardable(system: y.System, reset: Collection[str]) -> Iterator[y.Pri
             continue
         dropping = _list_dropping_actions(system, calls)
         if _is_dropping_noticed(system, calls, dropping):
+            continue
+        if has_undefined_fault(system, calls.replies):
             continue
         if checks_liveness and _shares_fairness(system, dropping):
             reason = (
