@@ -130,7 +130,7 @@ def test_only_the_full_level_has_the_search_and_every_cause(run):
     for phrase in ("transitions", "depth", "Sender broadcasts 1", "with that decision reversed"):
         assert phrase in full
         assert phrase not in short
-    assert full.count("\ncause: ") > short.count("\ncause: ")
+    assert full.count("\norder: ") > short.count("\norder: ")
 
 
 def test_a_note_on_the_method_is_left_to_the_full_level_and_to_programs(run):

@@ -36,9 +36,10 @@ def format_row(finding: EventFinding, recording: Events) -> str:
     if finding.unfinished:
         details.append(_count(len(finding.unfinished), f"unfinished {noun}"))
     verdict = history_text.word(finding.verdict)
-    return (
-        f"  {finding.guarantee:<{_NAME_WIDTH}}  {verdict:<8}  {'; '.join(details)}".rstrip() + "\n"
-    )
+    name = f"{finding.guarantee:<{_NAME_WIDTH}}"
+    if not details:
+        return f"  {name}  {verdict}\n"
+    return f"  {name}  {verdict:<8}  {'; '.join(details)}\n"
 
 
 def explain_all(findings: Sequence[EventFinding], recording: Events) -> str:
