@@ -652,7 +652,8 @@ def _collects_in_timeout(job: Job, _: System) -> bool:
 def _has_hidden_code(job: Job, _: System) -> bool:
     """Return whether a component of the spec has a `hide` line, which hides its procedures."""
     components = (node for node in _list_nodes(job) if isinstance(node, ast.Component))
-    return any(isinstance(member, ast.Hide) for one in components for member in one.members)
+    members = (member for component in components for member in component.members)
+    return any(isinstance(member, ast.Hide) for member in members)
 
 
 def _reads_call_numbers(job: Job, _: System) -> bool:

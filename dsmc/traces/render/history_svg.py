@@ -71,10 +71,7 @@ def _legend(happened: Happenings, found: Violated, drawn: Timeline) -> list[str]
     if any(reason.kind == "wr" for reason in found.reasons):
         rest.insert(0, "wr: from a write to a read of its value")
     if happened.noun == "event":
-        return [
-            f"one possible order runs down{colours}",
-            *rest,
-        ]
+        return [f"one possible order runs down{colours}", *rest]
     return [f"{time} · each bar is {article} {happened.noun}{colours}", *rest]
 
 

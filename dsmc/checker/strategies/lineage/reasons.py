@@ -35,7 +35,7 @@ class Reasons(ABC):
 
     def __init__(self, system: System, slots: Slots) -> None:
         self.formulas: Formulas[Fact] = Formulas()
-        self.functions = {function.name: function for function in system.functions}
+        self.functions = system.functions_by_name
         self._system = system
         self._slots = slots
         self._known: dict[int, tuple[Expr, bool]] = {}
