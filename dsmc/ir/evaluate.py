@@ -159,9 +159,8 @@ def _call(function: str, args: list[Value], world: World) -> Value:
         return world.results[function, tuple(args)]
     definition = world.functions[function]
     if world.depth >= MAX_DEPTH:
-        world.results = (
-            None  # or the results of the inner calls would let this one succeed next time
-        )
+        # Otherwise the results of the inner calls would let this one succeed next time.
+        world.results = None
         raise CallDepthError(f"calls nested deeper than {MAX_DEPTH}")
     world.depth += 1
     try:

@@ -30,8 +30,8 @@ class Shortcut(Frozen):
     allows: frozenset[str]
     #: The features that break the argument, or for which nobody has made it.
     declines: frozenset[str] = frozenset()
-    #: Whether `disabled_shortcuts` of a job can name it. A shortcut has no switch if the language defines
-    #: it, or if specs cannot be checked without it.
+    #: Whether `selfcheck` switches it off, through `disabled_shortcuts` of a job. A shortcut has no switch
+    #: if the language defines it, or if specs cannot be checked without it.
     has_switch: bool = True
 
     def applies(self, program: Program, despite: Iterable[str] = ()) -> bool:

@@ -234,14 +234,12 @@ class Scope:
             return member is not None
 
         rivals: list[Node] = []
+        declared = self.declared.get(name)
         if isinstance(member.node, ast.Function):
-            rivals += (
-                f for f in self.functions_named.get(name, ()) if not is_prelude(f.span.source)
-            )
-        elif name in self.declared and isinstance(
-            self.declared[name].node, ast.Const | ast.Variable
-        ):
-            rivals.append(self.declared[name].node)
+            functions = self.functions_named.get(name, ())
+            rivals += (function for function in functions if not is_prelude(function.span.source))
+        elif declared is not None and isinstance(declared.node, ast.Const | ast.Variable):
+            rivals.append(declared.node)
         if member.node.span.source is env.top_level_file:
             rivals = [rival for rival in rivals if rival.span.source is env.top_level_file]
         if rivals:

@@ -22,6 +22,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, node_type
 from dsmc.frontend.lower.clients import is_completion, is_invocation
 from dsmc.frontend.lower.faults.byzantine import lies_of
+from dsmc.frontend.lower.network.synchronous import takes_synchronous
 from dsmc.frontend.lower.routines import Sending, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -31,7 +32,7 @@ from dsmc.ir.build import apply, assign, conj, default, disj, exists, internal, 
 from dsmc.ir.faults import FORGING, number_nodes
 from dsmc.ir.names import CUT, FIRST_ASKED, SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import NetworkKind, Program, ServerSplit, Step
+from dsmc.ir.protocol import Program, ServerSplit, Step
 from dsmc.ir.system import Kind, Purpose, Variable
 from dsmc.ir.traversal import map_blocks
 
@@ -121,7 +122,7 @@ class KeptLinks:
             return step
         if role not in self._requests or t.size(self._session.type) == 1:
             return step
-        if self._program.message(step.receive.kind).network is NetworkKind.SYNCHRONOUS:
+        if takes_synchronous(step, self._program):
             return step  # a guard would block the sender, instead of dropping its message
 
         client = as_node(self._program, me(role))

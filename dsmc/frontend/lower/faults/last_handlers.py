@@ -114,5 +114,6 @@ def reads_no_other_node(step: Step, program: Program) -> bool:
             case x.Global(name) if name in owned:
                 reads += 1
             case x.Apply(Op.GET, (x.Global(name), x.Local(node))) if name in owned:
-                own_reads += node == SELF
+                if node == SELF:
+                    own_reads += 1
     return reads == own_reads
