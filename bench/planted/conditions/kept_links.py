@@ -31,6 +31,6 @@ FAULTS = {
     ),
     "kept links: only between servers": Fault(
         f"{_TESTS}::test_a_partition_with_named_sides_keeps_no_link",
-        Edit("frontend.lower.faults.partition", "all(map(program.get_split, possible))", "True"),
+        Edit("frontend.lower.faults.partition", "conj(traits.keeps_links, is_kept)", "is_kept"),
     ),
 }
