@@ -393,7 +393,8 @@ class SystemChecker:
     def find_run(self, timeline: Timeline) -> Replay | None:
         """Search briefly for a run."""
         self.offer_values(timeline)
-        return self._make_decider(timeline, None).find_run(self.advise(self, timeline))
+        run = self._make_decider(timeline, None).find_run(self.advise(self, timeline))
+        return None if run and self._depends_on_merging(run) else run
 
     def find_guide(self, timeline: Timeline, *, interruptions: bool) -> Guide | None:
         """Follow each node alone to the end of its lines, briefly."""

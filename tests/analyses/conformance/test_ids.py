@@ -12,7 +12,10 @@ import dsmc
 from dsmc.analyses.conformance.api import LogChecker
 from dsmc.analyses.conformance.ids import finding
 from dsmc.analyses.conformance.ids.resizing import list_id_types
+from dsmc.analyses.conformance.ids.scripting import Scripter
 from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
+from dsmc.analyses.conformance.ids.splitting import COMMON
+from dsmc.analyses.conformance.whole import SystemChecker
 from tests.support.generator import load_text
 from tests.support.id_trials import run_trial
 from tests.support.raft_groups import Cluster
@@ -627,3 +630,20 @@ role R[2] { start { emit up }
     (tmp_path / "b.log").write_text("met oslo\n")
     report = compile_spec(text).check(sorted(tmp_path.glob("*.log")), tmp_path / "r.toml")
     assert "may start late" in report.reason
+
+
+def test_a_run_that_needs_unmerged_copies_leaves_its_id_undecided(check, monkeypatch):
+    """The run of the system that keeps copies apart must not be read with the merged one."""
+    decide = SystemChecker.decide
+
+    def decide_unmerged(self, *args, **options):
+        return decide(self, *args, **options)._replace(unmerged=self)
+
+    monkeypatch.setattr(
+        Scripter, "find", lambda self, id: self._find_common() if id == COMMON else None
+    )
+    monkeypatch.setattr(SystemChecker, "decide", decide_unmerged)
+    monkeypatch.setattr(SystemChecker, "find_run", lambda *_: None)
+    report = check(SHOP, orders(1, 2))
+    assert report.verdict == "unknown"
+    assert "give `duplicate` a budget" in report.reason

@@ -65,6 +65,7 @@ _FEWEST_STATES = 1000
 #: A role with at most this many nodes is a fixed cluster, unless the logs have more than it declares.
 _CLUSTER = 8
 
+_NEEDS_COPIES = "fits only if identical messages are kept apart; give `duplicate` a budget"
 _NOT_CONFIRMED = "the run of one id violates it, but no such run was found from the initial state"
 
 
@@ -356,7 +357,13 @@ class _Check:
             self._failures[id] = _Failure(rank, [id], result)
             return None
         # Runs that keep to the order of the ranks are the easiest to interleave.
-        run = self._single.find_run(timeline.force_guessed_order()) or result.run
+        run = self._single.find_run(timeline.force_guessed_order())
+        if run is None and result.unmerged:
+            # That run belongs to another system, so it cannot be merged with those of other ids.
+            report = result.report.retract(f"{self._name_id(id)} {_NEEDS_COPIES}")
+            self._failures[id] = _Failure(math.inf, [id], result._replace(report=report))
+            return None
+        run = run or result.run
         run = self._scripter.finish(run, timeline, starts=None, omitted=set())
         return Script(run, self._split.select_lines(id), is_whole=True)
 
@@ -527,7 +534,7 @@ class _Check:
     def _describe_failure(self, failure: _Failure) -> LogReport:
         """Check the lines of a failure again, to explain and draw it."""
         original = failure.result.report
-        if original.trace:
+        if original.trace or failure.result.run:
             return original
         if isinstance(original.reason, Stop):
             report = self._decide_group(failure.group, _FEWEST_STATES).retract(original.reason)
