@@ -5,8 +5,9 @@ crash after the step, so lowering omits that crash point. But if the step handle
 its sender goes on in between, and the argument fails.
 
 Every engine searches what a shortcut leaves, so comparing engines cannot find a mistake in one. A row
-therefore lists the features (see `features.py`) for which its argument holds, and the shortcut declines a
-program with any other. It lists those too, so that a test can tell when a new feature is in neither list.
+therefore lists the features (see `features.py`) for which its argument holds, and a shortcut with a switch
+declines a program with any other. A row lists those too, so that a test can tell when a new feature is in
+neither list. For a shortcut without a switch, that test is what makes someone review the new feature.
 """
 
 from __future__ import annotations

@@ -46,7 +46,7 @@ def run_pytest(folder, tests, *options):
     )
 
 
-@pytest.mark.not_in_ci(but=["all"])
+@pytest.mark.not_in_ci(but=["all", "ci"])
 @pytest.mark.parametrize(
     ("options", "expected"),
     [

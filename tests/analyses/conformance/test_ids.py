@@ -644,6 +644,6 @@ def test_a_run_that_needs_unmerged_copies_leaves_its_id_undecided(check, monkeyp
     )
     monkeypatch.setattr(SystemChecker, "decide", decide_unmerged)
     monkeypatch.setattr(SystemChecker, "find_run", lambda *_: None)
-    report = check(SHOP, orders(1, 2))
+    report = check(SHOP, orders(1, 2), complete=True)
     assert report.verdict == "unknown"
     assert "give `duplicate` a budget" in report.reason
