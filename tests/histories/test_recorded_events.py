@@ -88,7 +88,8 @@ def test_the_recorder_in_the_manual_leaves_a_timeout_open(check):
     history = io.StringIO()
     names = {"json": json, "time": time, "lock": threading.Lock(), "history": history}
     exec(re.search(r"(?s)```python\n(def record.*?)```", MANUAL)[1], names)
-    names["record"]("a", "x", "write", time_out, arg=1)
+    with pytest.raises(TimeoutError):
+        names["record"]("a", "x", "write", time_out, arg=1)
     assert names["record"]("b", "x", "read", lambda: 1) == 1
     assert check(history.getvalue(), "-g", "linearizable").exit_code == 0
 
