@@ -6,8 +6,11 @@ import textwrap
 
 import pytest
 
-from dsmc.checker.api import compile_job, load
-from dsmc.checker.explanations.advice.next_steps import advise_on_symmetry
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Options, check, compile_job, load
+from dsmc.checker.explanations.advice.next_steps import advise_on_symmetry, list_next_steps
+from dsmc.checker.results import Result
+from dsmc.engine.outcome import Limits, Verdict
 
 #: It has 5 ** DIGITS states, and only the last of them violates `deep`.
 DIGITS = """spec digits
@@ -94,3 +97,12 @@ def test_symmetry_is_advised_only_for_its_last_obstacle(spec, named, is_advised)
     lines = [f"invariant calm_{n} {{ not Peer.{n}.busy }}" for n in range(1, named + 1)]
     (job,) = load(spec("\n".join(["role Peer[3] { var busy: bool = false }", *lines])))
     assert bool(list(advise_on_symmetry(job, compile_job(job)))) == is_advised
+
+
+def test_no_command_is_advised_for_range_errors_after_a_violation(spec):
+    report = check(*load(spec(DIGITS)), Options(limits=Limits(5)))
+    deep, range_errors = report.results
+    assert any("dsmc simulate" in hint for hint in list_next_steps(report, Options()))
+
+    violated = replace(report, results=(Result(deep.prop, Verdict.VIOLATED), range_errors))
+    assert not any("dsmc " in hint for hint in list_next_steps(violated, Options()))

@@ -132,7 +132,11 @@ def _advise_on_commands(report: Report) -> Iterator[str]:
     """Yield a command that needs no exhaustive search: a proof if a bug seems unlikely, or random runs."""
     system = report.system
     unknown = _list_unknown(report)
-    declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
+    declared = [p for p in unknown if not isinstance(p, y.NoError)]
+    if not declared:
+        if any(result.verdict is Verdict.VIOLATED for result in report.results):
+            return  # a search for range errors can wait until the violation is fixed
+        declared = unknown
     if all(isinstance(p, y.APART) or y.is_never_stuck(p) for p in declared):
         return  # neither command checks laws, scenarios, temporal properties or stuck states
     if measure_longest_wait(system) > NARROW:
