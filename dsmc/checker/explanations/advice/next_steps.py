@@ -132,7 +132,7 @@ def _advise_on_commands(report: Report) -> Iterator[str]:
     """Yield a command that needs no exhaustive search: a proof if a bug seems unlikely, or random runs."""
     system = report.system
     unknown = _list_unknown(report)
-    declared = [p for p in unknown if not isinstance(p, y.NoError)]
+    declared: list[y.Property] = [p for p in unknown if not isinstance(p, y.NoError)]
     if not declared:
         if any(result.verdict is Verdict.VIOLATED for result in report.results):
             return  # a search for range errors can wait until the violation is fixed
