@@ -316,10 +316,12 @@ def _is_final(fault: Fault) -> bool:
 
 def _has_event(step: Step) -> bool:
     """May a step tell the observer of a history anything?"""
-    return any(
-        isinstance(st, s.Event) or (isinstance(st, s.Send | s.Broadcast) and bool(st.requests))
-        for st in s.walk(step.body)
-    )
+    for statement in s.walk(step.body):
+        if isinstance(statement, s.Event):
+            return True
+        if isinstance(statement, s.Send | s.Broadcast) and statement.requests:
+            return True
+    return False
 
 
 def _list_accessed(step: Step) -> set[str]:
