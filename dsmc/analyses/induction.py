@@ -6,6 +6,7 @@ import math
 from collections.abc import Collection, Iterable, Sequence
 
 from dsmc.analyses.candidate_lemmas import write_candidates
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
@@ -72,7 +73,8 @@ class Inductions:
         self._clock = clock
         self._system = drop_observers(job, whole)
         self._in_whole = match_properties(self._system.properties, whole.properties)
-        self._machine = self._audited = PythonMachine(self._system)
+        self._machine: PythonMachine = LeapingMachine(self._system)
+        self._audited = self._machine
         self._wanted = asked(self._system)
         self._proofs: dict[int, Proven] = {}
         #: For each property that a run decides, the base case that found it, or the audit's run.
@@ -309,7 +311,7 @@ def _describe_proof(prop: y.Property, proof: Proven) -> str:
 def narrow_machine(machine: PythonMachine) -> PythonMachine:
     """Return a machine for random runs. If a step has too many choices, it takes only some."""
     is_wide = most_choices(machine.system) > _MOST_CHOICES
-    return PythonMachine(narrow_choices(machine.system)) if is_wide else machine
+    return LeapingMachine(narrow_choices(machine.system)) if is_wide else machine
 
 
 def sample_states(machine: PythonMachine) -> list[State]:

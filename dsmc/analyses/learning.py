@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import enforce, overtime
@@ -101,7 +102,7 @@ def learn(
         solver_work=min(max_work, _SOLVER_WORK * max(1.0, tuning.budget)),
         explains=True,
     )
-    machine = PythonMachine(system)
+    machine = LeapingMachine(system)
     learning = Learning()  # updated after each stage, so that a limit keeps the earlier results
     try:
         with catch_stop() as caught, enforce(seconds, spent=spent):

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from functools import partial
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.renumbering import Renumbering
 from dsmc.base.executor import WorkerLost, open_executor
@@ -98,7 +99,7 @@ def _walk_task(
     system: System, wanted: frozenset[int], engine: str, memory: int | None, plan: Plan
 ) -> tuple[Simulated, Renumbering]:
     """Take a task's runs in a worker. The renumbering lets another process read their states."""
-    machine = PythonMachine(system)
+    machine = LeapingMachine(system)
     with catch_stop() as caught, enforce(plan.seconds, memory):
         part = walk(machine, wanted, plan, engine)
     if caught.reason:

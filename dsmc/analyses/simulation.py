@@ -9,6 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.executor import WorkerLost, open_executor
@@ -146,8 +147,8 @@ def _take_runs(
     parallel: Options | None,
 ) -> tuple[tuple[Result, ...], Simulated]:
     """Simulate one system of a job. Return a result for each property, and the statistics."""
-    machine = PythonMachine(system)
-    walker = PythonMachine(add_leaps(system)) if has_long_waits(system) else machine
+    machine = LeapingMachine(system)
+    walker = LeapingMachine(add_leaps(system)) if has_long_waits(system) else machine
     wanted = frozenset(n for n, p in enumerate(system.properties) if not _is_apart(p))
     if parallel and is_parallel(parallel):
         from dsmc.analyses.parallel_runs import walk_on_workers

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import functools
 import threading
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from typing import Any
 from weakref import WeakValueDictionary
 
@@ -95,9 +95,10 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
 from dsmc.ir.system import Observer
 from dsmc.ir.types import Type
-from dsmc.reduce.symmetry.permute import Named, permuted, transposition
 
 _Step = tuple[int, int, tuple[Register, ...]]
+#: Gives a value of a type with other names in it, such as those of two symmetric nodes exchanged.
+Renaming = Callable[[Type, t.Value], t.Value]
 
 
 class Numbered:
@@ -114,7 +115,7 @@ class Numbered:
         self._known: dict[tuple[Any, ...], int] = {}
         #: For each state, the arguments of `after` that first led to it.
         self._origins: dict[int, _Step] = {}
-        self._swapped: dict[tuple[Named, int, int], dict[int, int]] = {}
+        self._renamed: dict[Renaming, dict[int, int]] = {}
         self._lock = threading.Lock()
 
     @property
@@ -136,16 +137,19 @@ class Numbered:
         """Return the state of the observer that has a number."""
         return self._memories[number]
 
-    def swap(self, number: int, of: Named, a: int, b: int) -> int:
-        """The state with two names exchanged: where the events that led to it lead when renamed."""
-        known = self._swapped.setdefault((of, a, b), {n: n for n in (BROKEN, INITIAL, UNDECIDED)})
-        exchange, path = transposition(of, a, b), [number]
+    def rename(self, number: int, renaming: Renaming) -> int:
+        """Return the state that the events behind a state lead to, once they are renamed.
+
+        The results are kept for each `renaming`, so pass the same object again.
+        """
+        known = self._renamed.setdefault(renaming, {n: n for n in (BROKEN, INITIAL, UNDECIDED)})
+        path = [number]
         while path[-1] not in known:
             path.append(self._origins[path[-1]][1])
         for state in reversed(path[:-1]):
             event, before, about = self._origins[state]
             args = zip(self._occasions[event].types, about, strict=True)
-            about = tuple(encode(u, permuted(u, decode(u, arg), exchange)) for u, arg in args)
+            about = tuple(encode(u, renaming(u, decode(u, arg))) for u, arg in args)
             known[state] = self.after(event, known[before], about)
         return known[number]
 

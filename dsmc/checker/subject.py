@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Frozen
 from dsmc.checker.coverage.vacuity import Probed, probed
 from dsmc.frontend.project import Job

@@ -10,9 +10,9 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 
+from dsmc.backends.accelerated.forms import forms
 from dsmc.backends.choices import check_actions
 from dsmc.backends.python.enumeration import is_too_wide
-from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits, Precision, SearchConfig

@@ -16,10 +16,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dsmc.analyses.simulation import simulate as simulate_job
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.limits import enforce
 from dsmc.checker.api import compile_job, load

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dsmc.backends.python.forms import forms
+from dsmc.backends.accelerated.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, compile_job, load

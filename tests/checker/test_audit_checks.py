@@ -2,6 +2,7 @@
 
 import pytest
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.audit import audit_system
@@ -135,7 +136,7 @@ def test_an_undefined_law():
 
 
 def test_a_delay_step_that_is_no_tick(monkeypatch):
-    machine = PythonMachine(
+    machine = LeapingMachine(
         system_of("""role Holder {
           timer lease: 0..30000 = 30000
           var leading: bool = true

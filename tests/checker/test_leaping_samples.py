@@ -4,7 +4,7 @@ import pytest
 
 from dsmc.analyses.induction import sample_states
 from dsmc.analyses.simulation import simulate
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.audit import audit_system
 from dsmc.checker.coverage.walks import take_walks
@@ -42,7 +42,7 @@ WARNINGS = {
 
 @pytest.fixture
 def machine(spec):
-    return PythonMachine(compile_job(*load(spec(TAKEOVER))))
+    return LeapingMachine(compile_job(*load(spec(TAKEOVER))))
 
 
 @pytest.mark.not_in_ci("D804-1000000")

@@ -8,8 +8,8 @@ from random import Random
 
 import pytest
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.events import Emitted
-from dsmc.backends.python.wide import build_machine
 from dsmc.backends.python.worlds import make_world
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.ir.evaluate import evaluate

@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job, load, program_of
 from dsmc.frontend.lower import lower

@@ -2,8 +2,8 @@
 
 import pytest
 
+from dsmc.backends.accelerated.stubborn import StubbornMachine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y

@@ -3,8 +3,8 @@
 import pytest
 
 from dsmc import Options, Reductions, check, load
+from dsmc.backends.accelerated.stubborn import StubbornMachine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import replace
 from dsmc.base.work import limit_work
 from dsmc.checker.audit.reductions import audit_reductions

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from dsmc.backends.python.forms import make_permuter
+from dsmc.backends.accelerated.forms import make_permuter
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir.system import System
 from dsmc.reduce.symmetry.detect import symmetry

@@ -7,7 +7,7 @@ import pytest
 from dsmc.analyses.explorer.paths import encode_path
 from dsmc.analyses.explorer.session import Session
 from dsmc.analyses.simulation import simulate
-from dsmc.backends.python.wide import build_machine, needs_sampling
+from dsmc.backends.accelerated.wide import build_machine, needs_sampling
 from dsmc.backends.symbolic.combinations import Sampling
 from dsmc.checker.api import check, load
 from dsmc.checker.audit.effort import Effort, OverrunError

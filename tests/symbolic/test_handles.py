@@ -5,10 +5,10 @@ from contextlib import closing
 
 import pytest
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.handles import expressions
 from dsmc.backends.handles.interface import Question
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.backends.symbolic.paths import UnsupportedError
 from dsmc.checker.api import compile_job
 from dsmc.engine.outcome import Limits, SearchConfig

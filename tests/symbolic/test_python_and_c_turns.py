@@ -6,8 +6,8 @@ import weakref
 import pytest
 
 from dsmc import Limits, Options, check, load
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.c.toolchain.tinycc import CompileError
-from dsmc.backends.python.wide import build_machine
 from dsmc.checker.api import compile_job
 from dsmc.engine.outcome import PausedSearches, SearchConfig
 from dsmc.search.api import search

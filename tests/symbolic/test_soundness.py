@@ -8,9 +8,9 @@ import pytest
 from bench.planted.edits import Skip
 from bench.planted.planting import plant
 from dsmc import Options, check, load
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.handles.interface import Question
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.backends.symbolic.machine import SymbolicMachine
 from dsmc.backends.symbolic.paths import Condition, Path, UnsupportedError
 from dsmc.base.work import add_work

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.cache.last import retrace

@@ -2,7 +2,7 @@
 
 import pytest
 
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.checker.api import check
 from dsmc.checker.run.shrinking import lower_magnitudes
 from dsmc.engine.outcome import Run

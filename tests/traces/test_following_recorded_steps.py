@@ -1,7 +1,7 @@
 """Recorded steps are taken again by their action and parameters."""
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.checker.api import Options, check, compile_job
 from dsmc.checker.cache.last import retrace
 from dsmc.traces.record.following import Follower, Path

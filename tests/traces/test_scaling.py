@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from dsmc import Options, Overrides, check, load
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.work import measure_work, meter_apart
 from dsmc.checker.api import compile_job
 from dsmc.checker.cache.last import retrace

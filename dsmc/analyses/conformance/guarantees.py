@@ -15,6 +15,7 @@ from dsmc.analyses.conformance.properties import name_safety_part
 from dsmc.analyses.conformance.raw import RawMark, get_action_number, get_marks, get_target
 from dsmc.analyses.conformance.replay import Replay, find_violations, list_steps, without_joins
 from dsmc.analyses.conformance.report import UncheckedProperty
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
@@ -118,7 +119,7 @@ class _Follower:
     def __init__(self, program: Program, plain: PythonMachine) -> None:
         self._plain = plain
         self.choices = Choices()
-        self.machine = PythonMachine(self.choices.narrow(lower(program)))
+        self.machine = LeapingMachine(self.choices.narrow(lower(program)))
         self.choices.attach(self.machine)
 
         system = self.machine.system

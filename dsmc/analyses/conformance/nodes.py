@@ -12,8 +12,9 @@ from typing import Any, TypeAlias
 
 from dsmc.analyses.conformance.raw import RawMark, make_scratch
 from dsmc.analyses.conformance.slicing import ACTING, Slice
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.codec import decode, encode, entry_shift, mask
-from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.backends.python.machine import RawStep
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import convert
@@ -50,7 +51,7 @@ class SlicedMachine:
 
     def __init__(self, sliced: Slice) -> None:
         self.slice = sliced
-        self.machine = PythonMachine(sliced.system)
+        self.machine = LeapingMachine(sliced.system)
         roles = sliced.system.roles
         self.nodes = [NodeMachine(self, role, n) for role in roles for n in range(role.size)]
         self._ids = t.NodeId(roles)

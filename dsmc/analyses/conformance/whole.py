@@ -32,6 +32,7 @@ from dsmc.analyses.conformance.report import (
 )
 from dsmc.analyses.conformance.slicing import lower_relaxed, slice_system
 from dsmc.analyses.conformance.timeline import Positions, Timeline
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -131,7 +132,7 @@ class SystemChecker:
             raise Mistakes(
                 (Diagnostic("D780", f"`{job.path}` emits no events", NOWHERE, "", help),)
             )
-        self.machine = PythonMachine(self.system)
+        self.machine = LeapingMachine(self.system)
         if error := self.machine.start_error:
             raise Mistakes(
                 (Diagnostic("D408", f"the initial state is undefined: {error.reason}", NOWHERE),)

@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from dsmc.analyses.explorer.sampling import build_sampler, describe_values
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.engine.machine import State
@@ -67,7 +68,7 @@ def encode_path(execution: Execution) -> list[str]:
         machine = build_sampler(execution.system, values)
     else:
         values = ""
-        machine = PythonMachine(execution.system)
+        machine = LeapingMachine(execution.system)
     state = execution.first
     if state not in machine.starts:
         return ["0"]

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.codec import Register, encode
 from dsmc.backends.python.access import ValueLister
 from dsmc.backends.python.events import CHOICE, INTERNAL_CHOICE, Chosen, Event
@@ -71,7 +72,7 @@ def make_start_cue(events: Sequence[Event]) -> Cue:
     return Cue(action=None, arguments=(), choices=choices, events=events)
 
 
-class CuedMachine(PythonMachine):
+class CuedMachine(LeapingMachine):
     """A machine in which each wide choice takes one given value.
 
     It borrows the code of all other actions from a `twin` for the same system, if it has one.

@@ -22,6 +22,7 @@ from itertools import pairwise
 from random import Random
 from typing import Any
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.choices import check_count
 from dsmc.backends.codec import Register, encode, members
 from dsmc.backends.python.access import ValueLister
@@ -67,7 +68,7 @@ _INIT = -1
 _REMEMBERED = 20_000
 
 
-class SampledMachine(PythonMachine):
+class SampledMachine(LeapingMachine):
     """Machines with the same `offers` can repeat each other's runs. With `random`, each wide choice also
     takes a few random values.
     """
@@ -90,7 +91,7 @@ class SampledMachine(PythonMachine):
     @cached_property
     def exact(self) -> PythonMachine:
         """See `PythonMachine`."""
-        return PythonMachine(self.system)
+        return LeapingMachine(self.system)
 
     def for_system(self, system: System) -> PythonMachine:
         """See `PythonMachine`."""

@@ -20,7 +20,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from random import Random
 
-from dsmc.backends.python.stubborn import StubbornMachine
+from dsmc.backends.accelerated.stubborn import StubbornMachine
 from dsmc.checker.audit.stepping import MismatchError, Stepper, Successors, Walk
 from dsmc.engine.machine import State
 from dsmc.reduce.partial_order.sets import StubbornSets, list_bits

@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from operator import itemgetter
 
+from dsmc.backends.accelerated.random_leaps import compile_leaps
 from dsmc.backends.python.machine import PythonMachine, RawStep
-from dsmc.backends.python.random_leaps import compile_leaps
 from dsmc.base.frozen import Frozen
 from dsmc.checker.audit.effort import Effort
 from dsmc.engine.growing import EnoughError

@@ -10,6 +10,7 @@ import functools
 from collections.abc import Iterable
 from random import Random
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.codec import Register, encode, members
 from dsmc.backends.python.iterations import IterationCounter
 from dsmc.backends.python.machine import PythonMachine
@@ -77,11 +78,11 @@ def thin_out(system: System, count: IterationCounter) -> PythonMachine:
     The machine reports the iterations of its loops to `count`.
     """
     if not is_thinned(list_wide_choices(system)):
-        return PythonMachine(system, count=count)
+        return LeapingMachine(system, count=count)
     # Without `tries_all`, the engine would tighten each range by the guard, which differs in the two systems.
     untightened = replace(system, tries_all=True)
     # The same values are offered in every step and state.
-    return PythonMachine(untightened, lambda _step, _state: _list_values, count)
+    return LeapingMachine(untightened, lambda _step, _state: _list_values, count)
 
 
 def _list_values(_name: str, type_: t.Type, *bounds: int) -> Iterable[Register]:

@@ -12,8 +12,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
+from dsmc.backends.accelerated.stubborn import StubbornMachine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.checkpoints.inputs import normalise
 from dsmc.checker.findings import SearchOutcome, summarise
@@ -211,7 +212,7 @@ def load_search(
         attempts=tuple(manifest.identity["attempts"].split()),
         claims=json.dumps(claims),
     )
-    machine = StubbornMachine(stubborn) if stubborn else PythonMachine(system)
+    machine = StubbornMachine(stubborn) if stubborn else LeapingMachine(system)
     return SavedSearch(folder, provenance, machine, hints, numbers, claims, labels)
 
 

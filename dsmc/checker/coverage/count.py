@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen
@@ -87,7 +87,7 @@ def _never(guard: Guard, which: bool, decided: frozenset[int]) -> bool:
     return decided.isdisjoint(these) and not decided.isdisjoint(others)
 
 
-class _Counting(PythonMachine):
+class _Counting(LeapingMachine):
     """Counts how often steps and initial states break each assertion."""
 
     def __init__(self, system: y.System) -> None:

@@ -12,9 +12,9 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
+from dsmc.backends.accelerated.wide import build_machine, needs_sampling
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.backends.python.machine import ByAction
-from dsmc.backends.python.wide import build_machine, needs_sampling
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.engine.growing import some_of

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.aliases import forward
 from dsmc.base.limits import LimitReached
 from dsmc.checker.explanations.advice.next_steps import is_symbolic, list_next_steps

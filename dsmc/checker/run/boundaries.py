@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -69,7 +70,7 @@ def hunt_boundaries(
     query = replace(query, question=question)
     try:
         attempt = _plan_attempt(hunt, measure_step(system, kept))
-        found = explore(PythonMachine(cut_choices(system, kept)), query, attempt)
+        found = explore(LeapingMachine(cut_choices(system, kept)), query, attempt)
     except TooManyChoices:  # of a kind that is not cut, such as subsets
         return skip_search().add(hopeless)
 
@@ -97,7 +98,7 @@ def _build_replay_machines(system: System, kept: Boundaries) -> list[PythonMachi
     wider = kept._replace(constants=(*kept.constants, *_SMALL))
     options = (kept, wider) if measure_step(system, wider) <= _SHORT_STEP else (kept,)
     marked = mark_picks(system)
-    return [PythonMachine(cut_choices(marked, values)) for values in options]
+    return [LeapingMachine(cut_choices(marked, values)) for values in options]
 
 
 def _list_smaller_runs(

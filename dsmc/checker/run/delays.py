@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.caching import cached_property
 from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace

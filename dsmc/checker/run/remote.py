@@ -13,6 +13,7 @@ from typing import Any, TypeAlias
 
 from ray.exceptions import RayError, RayTaskError
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.renumbering import Renumbering
 from dsmc.base.cluster import Cluster, connect, fetch
@@ -185,7 +186,7 @@ def _search_task(
     Each process numbers the states of observers in its own order, so the caller also gets a `Renumbering`
     with which to read the runs.
     """
-    machine = PythonMachine(system)
+    machine = LeapingMachine(system)
     with catch_stop() as caught, enforce_limits(query.limits):
         found = search(machine, query, attempt, watch)
     if caught.reason:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
@@ -55,7 +56,7 @@ def check(
     system = drop_observers(job, whole)
     clock = Clock(options.limits.seconds, options.limits.given)
     search = Bounded(system, asked(system), Solver(clock))
-    machine, known = PythonMachine(system), dict[int, Result]()
+    machine, known = LeapingMachine(system), dict[int, Result]()
 
     def announce_new() -> None:
         for number in sorted(search.found.keys() - known.keys()):
@@ -152,7 +153,7 @@ def follower(machine: PythonMachine, found: Found) -> PythonMachine:
     """What takes the steps of a run: where there are too many to choose from, these steps only."""
     if most_choices(machine.system) <= _MOST_CHOICES:
         return machine
-    return PythonMachine(following(machine.system, found.taken))
+    return LeapingMachine(following(machine.system, found.taken))
 
 
 def run_of(machine: PythonMachine, found: Found) -> Run:

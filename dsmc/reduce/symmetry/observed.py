@@ -3,7 +3,7 @@
 An *observer* follows the events of a history, and its variable holds only the number of its state. So a
 permutation cannot rename the nodes and symbols in it directly. But an observer compares them only for
 equality. A permutation therefore maps its state after some events to its state after the permuted events
-(`backends.observing.Numbered.swap`). That must be done for every type in those events (`find_observed`).
+(`backends.observing.Numbered.rename`). That must be done for every type in those events (`find_observed`).
 """
 
 from __future__ import annotations

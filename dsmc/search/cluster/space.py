@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 
+from dsmc.backends.accelerated.stubborn import get_stubborn_sets
 from dsmc.backends.c.codegen.generate import generate
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.python.machine import PythonMachine
@@ -46,7 +47,7 @@ def open_cluster_space(
     system = machine.system
     model = Model(
         system=system,
-        text=generate(system, Layout(system), symmetric, stubborn=machine.stubborn),
+        text=generate(system, Layout(system), symmetric, stubborn=get_stubborn_sets(machine)),
         properties=goal.properties,
         max_states=limits.states,
         fingerprints=config.fingerprints,

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
-from dsmc.backends.python.forms import make_permuter
+from dsmc.backends.accelerated.forms import make_permuter
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.operations import list_part_types, sort_bags
 from dsmc.backends.symbolic.paths import (

@@ -24,6 +24,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.aliases import forward
 from dsmc.base.frozen import replace
@@ -179,7 +180,7 @@ def _list_out_of_monitors(
 
 def _try_bounds(attempt: Attempt, prepared: Prepared) -> Proof:
     """Look for a proof, and charge for each value that the random runs try in a wide choice."""
-    machine = PythonMachine(prepared.system)
+    machine = LeapingMachine(prepared.system)
     with machine.report_choices(lambda values: spend(_VALUE_WORK * values)):
         return _widen_until_proved(attempt, prepared, machine)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
 from dsmc.engine.judge import expand, is_within, judge_states
@@ -51,7 +52,7 @@ def build_caching_machine(machine: PythonMachine) -> PythonMachine:
     if not slow:
         return machine
 
-    copy = PythonMachine(machine.system)
+    copy = LeapingMachine(machine.system)
     cached_deciders = {number: _cache_decider(copy, number) for number in slow}
     copy.state_deciders = copy.state_deciders | cached_deciders
     return copy

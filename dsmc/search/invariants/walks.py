@@ -14,8 +14,8 @@ from math import log
 from random import Random
 from typing import TypeAlias, TypeVar
 
+from dsmc.backends.accelerated.random_leaps import compile_leaps
 from dsmc.backends.python.machine import ByAction, PythonMachine
-from dsmc.backends.python.random_leaps import compile_leaps
 from dsmc.base.frozen import replace
 from dsmc.engine.growing import Growing
 from dsmc.engine.judge import is_within

@@ -22,7 +22,7 @@ from abc import abstractmethod
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 
-from dsmc.backends.python.forms import forms
+from dsmc.backends.accelerated.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State

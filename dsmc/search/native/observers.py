@@ -10,6 +10,7 @@ import functools
 from collections.abc import Callable, Sequence
 from typing import TypeAlias
 
+from dsmc.backends.accelerated.forms import make_swap
 from dsmc.backends.c.codegen.layout import words
 from dsmc.backends.codec import Register
 from dsmc.backends.python.machine import numbered
@@ -50,7 +51,7 @@ def make_resolver(observers: Sequence[Observer]) -> Resolver:
         if event >= event_count:
             # The numbers past the events stand for swaps (`runtime/model/canonical.h`).
             swapped_type = swappable_types[observer][event - event_count]
-            return automaton.swap(state, swapped_type, *arguments)
+            return automaton.rename(state, make_swap(swapped_type, *arguments))
 
         try:
             return automaton.after(event, state, decode(observer, event, arguments))

@@ -13,7 +13,7 @@ from functools import partial
 from itertools import count
 from typing import NamedTuple, TypeAlias
 
-from dsmc.backends.python.forms import make_permuter
+from dsmc.backends.accelerated.forms import make_permuter
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.operations import has_bag, list_part_types
 from dsmc.backends.symbolic.paths import Number, Term, linearise

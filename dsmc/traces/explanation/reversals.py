@@ -13,6 +13,7 @@ from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Mistakes
@@ -54,7 +55,7 @@ from dsmc.traces.record.following import Path, count_differences
 from dsmc.traces.record.timers import is_tick
 
 
-class _Machine(PythonMachine):
+class _Machine(LeapingMachine):
     """Runs an instrumented system with one decision `reversed`, and records those that it has `met`.
 
     It makes the same choices as the `plain` machine of that system.

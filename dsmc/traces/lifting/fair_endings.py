@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.backends.python.leaps import Leaps
+from dsmc.backends.accelerated.leaps import Leaps
 from dsmc.backends.python.machine import Owed, PythonMachine
 from dsmc.engine.outcome import Run
 from dsmc.ir import stmt as s
@@ -20,7 +20,7 @@ def propose_lassos(machine: PythonMachine, run: Run) -> Iterator[Run]:
     """Yield ever longer lassos that begin with a run. The caller tests whether their cycles are fair."""
     fair_actions = [a for a in machine.system.actions if a.fairness is not Fairness.NONE]
     delay = find_delay(machine.system)
-    leaps = Leaps(machine.system, PythonMachine) if delay else None
+    leaps = Leaps(machine.system) if delay else None
     most_ticks = 1 if delay and _may_skip_strong_step(machine.system, delay) else None
     path = list(run.states)
     constraints: list[Owed | None] = [None] * run.length

@@ -12,8 +12,8 @@ from collections.abc import Callable, Sequence
 from itertools import pairwise
 from typing import Any
 
-from dsmc.backends.python.forms import forms
-from dsmc.backends.python.leaps import Leaps
+from dsmc.backends.accelerated.forms import forms
+from dsmc.backends.accelerated.leaps import Leaps
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.judge import expand
@@ -100,7 +100,7 @@ def _continue_fairly(machine: PythonMachine, path: Sequence[State]) -> tuple[lis
     system = machine.system
     fair_actions = [action for action in system.actions if action.fairness is not Fairness.NONE]
     has_delay = find_delay(system) is not None
-    leaps = Leaps(system, PythonMachine) if has_delay else machine.leaps
+    leaps = Leaps(system) if has_delay else machine.leaps
     most_single_ticks = 1 if has_delay else TICKS_IN_REACH
 
     state = path[-1]

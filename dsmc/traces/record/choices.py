@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from itertools import pairwise
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.backends.python.wide import build_machine
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import convert

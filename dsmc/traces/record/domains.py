@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from dsmc.backends.python.wide import MOST_REPLAYED
+from dsmc.backends.accelerated.wide import MOST_REPLAYED
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.joining import ends_of

@@ -1,7 +1,7 @@
 """Takes ticks at a fraction of the cost of other steps, and many of them as one step.
 
 A *tick* advances time by one unit. A *wait* is a series of ticks with no other step between them. A *leap*
-is a wait whose result is computed at once, without the states in between (see `backends.python.leaps`).
+is a wait whose result is computed at once, without the states in between (see `backends.accelerated.leaps`).
 """
 
 from __future__ import annotations
@@ -10,8 +10,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from weakref import WeakKeyDictionary
 
-from dsmc.backends.python.leaps import Leaps, build_leaps
-from dsmc.backends.python.machine import PythonMachine, RawStep, StepKey, TracedStep
+from dsmc.backends.python.machine import Leaper, PythonMachine, RawStep, StepKey, TracedStep
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll, polled
@@ -28,7 +27,7 @@ SHORTEST = 30
 MOST_TICKS = 5_000
 #: The ticks of a leap that are taken one by one: its first, and so many more at equal distances.
 _CONFIRMED = 16
-_watching: WeakKeyDictionary[PythonMachine, Leaps | None] = WeakKeyDictionary()
+_watching: WeakKeyDictionary[PythonMachine, Leaper | None] = WeakKeyDictionary()
 
 
 class Schedule(Frozen):
@@ -64,7 +63,7 @@ def count_ticks(step: TracedStep) -> int:
     return step.ticks if isinstance(step, Wait) else 1
 
 
-def find_watching_leaps(machine: PythonMachine) -> Leaps | None:
+def find_watching_leaps(machine: PythonMachine) -> Leaper | None:
     """Return the leaps within which no invariant and no guard of a timeout changes, if they are known."""
     if machine not in _watching:
         system = machine.system
@@ -74,7 +73,7 @@ def find_watching_leaps(machine: PythonMachine) -> Leaps | None:
                 if action.origin.kind is Kind.TIMEOUT:
                     guard = substitute(action.guard, dict(action.names))
                     watched.append(quantify(Quantifier.EXISTS, action.params, guard))
-        _watching[machine] = build_leaps(system, PythonMachine, watched)
+        _watching[machine] = machine.build_leaps(watched)
     return _watching[machine]
 
 

@@ -11,12 +11,11 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.events import Event
-from dsmc.backends.python.leaps import Leaps, build_leaps
-from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.python.machine import Leaper, PythonMachine, TracedStep
 from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import poll
@@ -147,7 +146,7 @@ def _enact_with_leaps(
             return ticked
     system = machine.system
     expected = [line.expr for line in scenario.steps if isinstance(line, y.Expectation)]
-    waits = build_leaps(system, PythonMachine, expected) or machine.leaps
+    waits = machine.build_leaps(expected) or machine.leaps
     waited = _Play(_offer_arguments(system, scenario), within, waits=waits).enact(scenario)
     return waited if waited.stuck is None else _enact_widely(system, scenario, within)
 
@@ -209,7 +208,7 @@ class _Play:
         machine: PythonMachine,
         within: Callable[[int], bool],
         route: Sequence[dict[str, Value]] | None = None,
-        waits: Leaps | None = None,
+        waits: Leaper | None = None,
         gap_states: float = math.inf,
     ) -> None:
         self._machine, self._route, self._waits = machine, route, waits

@@ -10,9 +10,9 @@ from collections.abc import Iterable, Iterator
 from itertools import groupby, takewhile
 from typing import NamedTuple
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.events import MessageEvent
 from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.escaping import can_import
 from dsmc.base.frozen import replace

@@ -11,8 +11,8 @@ from functools import partial
 from itertools import pairwise, takewhile
 from typing import NamedTuple
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause, cause_of, raise_stop

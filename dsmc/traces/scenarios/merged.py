@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower import lower
 from dsmc.frontend.lower.faults.copies import is_added_by_checker, list_merged

@@ -15,8 +15,8 @@ from unittest import mock
 import pytest
 
 from dsmc.analyses.prove import prove
+from dsmc.backends.accelerated.forms import forms
 from dsmc.backends.c.codegen.support import find_obstacle
-from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace

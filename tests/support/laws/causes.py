@@ -16,9 +16,9 @@ from contextlib import suppress
 from itertools import permutations
 from typing import NamedTuple
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.events import Described
 from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Node, replace
 from dsmc.engine.outcome import Run
 from dsmc.frontend.lower import lower

@@ -9,7 +9,7 @@ from itertools import pairwise
 from typing import Any, NamedTuple
 from unittest import mock
 
-from dsmc.backends.python.wide import needs_sampling
+from dsmc.backends.accelerated.wide import needs_sampling
 from dsmc.base.source import COMMAND_LINE
 from dsmc.frontend.syntax import ast
 from dsmc.traces.record.findings import Reversal

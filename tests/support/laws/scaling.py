@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc import Mistakes
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.frontend.syntax import ast
 from dsmc.ir.system import NoError, Scenario
 from dsmc.traces.scaling import scale_up

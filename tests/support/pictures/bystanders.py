@@ -1,6 +1,6 @@
 """Confirms on a fresh machine that a run fails without the node that a picture calls a bystander."""
 
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.worlds import make_world
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Quiescent

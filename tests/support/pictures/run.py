@@ -3,8 +3,8 @@
 import re
 from typing import NamedTuple
 
+from dsmc.backends.accelerated.wide import needs_sampling
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.wide import needs_sampling
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.names import UP, written
 from dsmc.ir.show import node_name, show, show_message

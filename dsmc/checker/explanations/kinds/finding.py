@@ -6,8 +6,8 @@ import math
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.backends.python.wide import build_machine
 from dsmc.checker.cache.last import follow_to_end, retrace
 from dsmc.checker.details.kinds import Kind, name_handler
 from dsmc.checker.explanations.kinds.blame import (

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from functools import partial
 
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase

@@ -5,8 +5,8 @@ from __future__ import annotations
 from functools import partial
 from itertools import islice
 
+from dsmc.backends.accelerated.stubborn import StubbornMachine
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.source import NOWHERE
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.growing import some_of

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -59,7 +60,7 @@ def check(
     refuse_unknown(job, system, options.properties)
     on_compiled(system)
     _refuse(system, options.properties)
-    machine = PythonMachine(system)
+    machine = LeapingMachine(system)
     initial, violated = machine.initial()
     refuse_no_start(len(initial), {number: Run(()) for number in violated})
     return _Checking(job, options, machine).report(announce)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import Probed
 from dsmc.checker.expectations import list_expected_lengths

@@ -239,7 +239,7 @@ class Driver:
         length = self._check.options.audit_length
         if not (length and audit.switches):
             return
-        from dsmc.backends.python.wide import build_machine
+        from dsmc.backends.accelerated.wide import build_machine
         from dsmc.checker.run.audits import run_audit
 
         request = AuditRequest(

@@ -14,8 +14,8 @@ The argument is in docs/design/stuck-states.md. This graph gives no counterexamp
 
 from __future__ import annotations
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.enumeration import is_too_wide
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.checker.strategies.stuck.counterexamples import list_goals, select_goals
 from dsmc.checker.strategies.stuck.graphs import GraphResult, GraphSearch
@@ -51,7 +51,7 @@ class Subsystems(Method):
         if focused is None:
             return None
 
-        machine = PythonMachine(focused.system)
+        machine = LeapingMachine(focused.system)
         goals = list_goals(focused.system)
         graphs = GraphSearch(task.check, machine, goals, presumed=abstraction.presumed)
         searched = search_reduced(graphs, task)

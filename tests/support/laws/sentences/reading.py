@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from dsmc.backends.python.wide import needs_sampling
+from dsmc.backends.accelerated.wide import needs_sampling
 from dsmc.ir import system as y
 from dsmc.traces.story.build import build_full_story, build_story
 from dsmc.traces.story.model import Topic

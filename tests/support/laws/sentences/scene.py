@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 from typing import Any, NamedTuple
 
-from dsmc.backends.python.wide import build_machine
+from dsmc.backends.accelerated.wide import build_machine
 from dsmc.ir import system as y
 from tests.reference import roles
 from tests.reference.state import FAULT

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.machine import Form
@@ -10,12 +12,25 @@ from dsmc.ir.system import System
 from dsmc.reduce.symmetry.canonical import Canonical
 from dsmc.reduce.symmetry.observed import find_permuted
 from dsmc.reduce.symmetry.permute import (
+    Named,
     Permutation,
     Symmetric,
     Values,
     count_pinned,
+    permuted,
     permuted_state,
+    transposition,
 )
+
+if TYPE_CHECKING:
+    from dsmc.backends.observing import Renaming
+
+
+@functools.cache
+def make_swap(of: Named, a: int, b: int) -> Renaming:
+    """Return the renaming that exchanges two values of a type. Equal arguments give the same object."""
+    exchange = transposition(of, a, b)
+    return lambda value_type, value: permuted(value_type, value, exchange)
 
 
 def make_permuter(
@@ -32,7 +47,7 @@ def make_permuter(
             to, name = list(permutation.get(of, ())), observer.variable
             for a in range(len(to)):
                 while (b := to[a]) != a:
-                    state[name] = numbered(observer).swap(state[name], of, a, b)
+                    state[name] = numbered(observer).rename(state[name], make_swap(of, a, b))
                     to[a], to[b] = to[b], b
         return state
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices, most_choices
@@ -28,7 +29,7 @@ def build_machine(system: System, random: Random | None = None) -> PythonMachine
     If it `is_sampled`, the absence of a run proves nothing. With `random`, it adds random values.
     """
     if not needs_sampling(system):
-        return PythonMachine(system)
+        return LeapingMachine(system)
     from dsmc.backends.symbolic.sampled import SampledMachine
 
     return SampledMachine(system, random=random)

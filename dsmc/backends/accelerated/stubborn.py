@@ -5,18 +5,19 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import ByAction, Facts, PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.engine.liveness.ltl import may_be
 from dsmc.reduce.partial_order.sets import StubbornSets, list_bits
 
 
-class StubbornMachine(PythonMachine):
+class StubbornMachine(LeapingMachine):
     """Takes only the transitions in the stubborn set of each state."""
 
     def __init__(self, stubborn: StubbornSets) -> None:
         super().__init__(stubborn.system)
-        self.stubborn: StubbornSets = stubborn
+        self.stubborn = stubborn
 
     @cached_property
     def _actions(self) -> list[ByAction]:
@@ -48,3 +49,8 @@ class StubbornMachine(PythonMachine):
             if kind.is_own:
                 own = len(successors)
         return work, own
+
+
+def get_stubborn_sets(machine: PythonMachine) -> StubbornSets | None:
+    """Return the tables that select a machine's transitions, if it is under partial-order reduction."""
+    return machine.stubborn if isinstance(machine, StubbornMachine) else None
