@@ -18,6 +18,7 @@ REPAIRED = {
     "commit_lost_decision",
     "commit_unlogged_prepare",
     "conv_lost_update",
+    "conv_no_catch_up",
 }
 
 

@@ -21,7 +21,7 @@ BUGS = {
     "frozen_cursor": ("Feed: compact", "Feed: on Fetch"),
     "orphan_lock": ("Worker.1: crash", "Worker.2: while not held"),
     "poison_message": ("Api: on start", "Worker: jobs: requeue malformed"),
-    "polling_shard": ("Coord: crash", "Shard.1: ask"),
+    "polling_shard": ("Coord: on Vote from Shard.1, interrupted by a crash", "Shard.1: ask"),
     "short_watchdog": ("Pod: on start", "Pod: kill"),
     "silent_duplicate": ("Packed from Depot to Shop is lost", "Shop: resend"),
     "stale_epoch": ("Broker: crash", "Producer: on Fenced"),
