@@ -46,6 +46,7 @@ GALLERY = {
     "rolling_upgrade/bug/readable": "An old server gets an entry in the new format.",
     "refund_rounding/bug/within_charge": "Two rounded refunds exceed the charge by one cent.",
     "stuck_refund/bug/all_or_compensated_at_rest": "A refund is refused forever.",
+    "gossip_members/bug/agree": "Two peers gossip forever, and never agree.",
     "stuck_commit/bug/atomic_commit_ac5": "A shard asks forever for an outcome that never comes.",
     "stuck_consumer/bug/payment_handled": "A malformed event blocks its queue.",
     "approval_threshold/bug/large_payouts_approved": "An approval releases an amended payout.",
