@@ -82,6 +82,10 @@ CORRECTED = {
         "frontend/test_time.py::test_clocks_that_start_apart_go_on",
         Skip("frontend.lower.clocks", "_start_apart", "False"),
     ),
+    "0.13.0: `drift` removes the tick of all clocks": Fault(
+        "frontend/test_time.py::test_drift_removes_no_run",
+        Skip("frontend.lower.common_tick", "needs_common_tick", "False"),
+    ),
     "0.13.0: two responses in one step cancel out": Fault(
         f"{_LATER_PASS}[pumped reads]",
         Edit("frontend.lower.flips", "limit=2) < 2", "limit=2) < 2 or bits.name.endswith('turn')"),

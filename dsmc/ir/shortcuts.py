@@ -270,6 +270,14 @@ UNWATCHED_CYCLES = Shortcut(
     allows=REVIEWED,
     has_switch=False,
 )
+SINGLE_TICKS = Shortcut(
+    name="single ticks",
+    module="frontend.lower.common_tick",
+    omits="Under `drift`, the tick of all clocks at once, unless a property of steps or runs can see it.",
+    argument="The ticks of the single clocks lead to the same state. Neither `explore while` nor a step "
+    "that time waits for may stop them on the way.",
+    allows=REVIEWED,
+)
 
 # ---------------------------------------------------------------- the search plan
 

@@ -172,12 +172,21 @@ def test_no_run_is_inferred_where_a_range_error_hides_it(spec, faults):
     assert (profile.smallest, profile.unknown) == (((0,),), ((1,),))
 
 
-def test_drift_replaces_the_joint_tick(spec):
+def test_drift_keeps_the_joint_tick(spec):
     text = """role W[2] { clock now: 0..2 }
     transition one_by_one { exists w in W: w.now == old(w.now) }
     """
     profile = compare_with_every_point(spec(text), "drift at most 1")["one_by_one"]
-    assert profile.exceptions == ((1,),)
+    assert (profile.smallest, profile.exceptions) == (((0,),), ())
+
+
+def test_a_larger_drift_limits_times_instead_of_ticks(spec):
+    text = """role A { clock now: 0..4 }
+    role B { clock now: 2..6 }
+    invariant near { B.1.now - A.1.now < 3 }
+    """
+    profile = compare_with_every_point(spec(text), "drift at most 2")["near"]
+    assert profile.exceptions == ((2,),)
 
 
 #: In each, declaring the fault adds a step that makes progress, although the fault does not occur.

@@ -75,6 +75,57 @@ def test_clocks_that_start_apart_go_on(checked: Checked, drift: str, faults: str
     assert found == {"in_step": "reachable", "one_off": "reachable", "two_off": "unreachable"}
 
 
+TWINS = "role A[2] { clock now: 0..2 }\n"
+#: Each has a property `p` that only a run without the fault violates.
+WITHOUT_DRIFT = {
+    "liveness": TWINS + "eventually p { A.1.now != A.2.now }",
+    "transition": TWINS + "transition p { A.1.now == old(A.1.now) or A.2.now == old(A.2.now) }",
+    "explore while": TWINS + "explore while A.1.now == A.2.now\ninvariant p { A.1.now < 2 }",
+    "enabled": """role A[2] { clock now: 0..1; var on_time: bool = false
+          action look when now == 0 { on_time := true } }
+        eventually p { enabled(A.1.look) != enabled(A.2.look) }""",
+    "next": """role A[2] { clock now: 0..1; var seen: bool = false
+          timeout look when now == 1 and not seen { seen := true } }
+        ltl p { not next next next (A.1.seen and A.2.seen) }""",
+    "two clocks": """role A { clock a: 0..1; clock b: 0..1; var done: bool = false
+          deadline act when not done and a + b > 0 { done := true } }
+        invariant p { A.1.a + A.1.b == 2 implies A.1.done }""",
+    "synchronous": """message Ping synchronous
+        role A[2] { clock now: 0..1; var got: bool = false
+          on Ping when now == 1 { got := true }
+          punctual process { pick peer in others; send Ping to peer } }
+        invariant p { A.1.now + A.2.now == 2 implies A.1.got or A.2.got }""",
+    "deadlines in turn": """role A[2] { clock now: 0..1; var due: bool = false; var seen: bool = false
+          action ask when not due { due := true }
+          deadline act when due { due := false }
+          timeout look when now == 1 and not seen { seen := true } }
+        eventually p { A.1.seen }""",
+    "declared limit": """role A { clock now: 2..6 }
+        role B { clock now: 0..5 drift at most 2 }
+        invariant p { A.1.now < 6 implies B.1.now <= A.1.now }""",
+}
+
+
+@pytest.mark.parametrize("name", WITHOUT_DRIFT)
+def test_drift_removes_no_run(checked: Checked, name: str) -> None:
+    assert words(checked(WITHOUT_DRIFT[name], "drift at most 1"))["p"] == "violated"
+
+
+def test_time_does_not_stand_still_once_drifting_clocks_have_ended(checked: Checked) -> None:
+    report = checked(WITHOUT_DRIFT["liveness"], "drift at most 1")
+    assert "D815" not in [warning.code for warning in report.warnings]
+
+
+def test_a_scenario_may_tick_all_clocks_under_drift(checked: Checked) -> None:
+    text = TWINS + "scenario both { tick A.1; expect A.2.now == 1 }"
+    assert words(checked(text, "drift at most 1")) == {"both": "possible"}
+
+
+def test_drift_has_only_single_ticks_if_no_property_can_tell(checked: Checked) -> None:
+    text = TWINS + "invariant near { A.1.now <= A.2.now + 1 }\neventually up { A.1.up }"
+    assert size(checked(text, "drift at most 1")) == (7, 8)
+
+
 LEASE = """spec lease
 message Grant(until: 0..6)
 role Server {

@@ -20,9 +20,13 @@ def prepare(spec):
     spec.timers = [place for place in places if isinstance(place[0].node, ast.Timer)]
     spec.timers += [(variable, None) for variable in spec.variables if is_shared_timer(variable)]
     spec.clocks = [place for place in places if place[0].is_clock]
-    drifts = [v.scope.compute(v.node.drift) for v, _ in spec.clocks if v.node.drift]
-    drifts += [inf if c.limit is None else c.limit for c in faults.list_clauses(spec, "drift")]
-    spec.drift = max(drifts, default=0) if spec.clocks else 0
+    declared = {v.scope.compute(v.node.drift) if v.node.drift else 0 for v, _ in spec.clocks}
+    allowed = [inf if c.limit is None else c.limit for c in faults.list_clauses(spec, "drift")]
+    if allowed and len(declared) > 1:
+        raise Unsupported("the fault `drift` beside clocks that are declared with different drifts")
+    spec.drift = max(*declared, *allowed, 0) if spec.clocks else 0
+    #: Whether only the fault makes clocks drift. They may then still tick together.
+    spec.keeps_common_tick = not any(declared)
     spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
     spec.punctual = {role: punctual.list_punctual(role) for role in spec.roles}
     parts = (part for role in spec.roles for routine in role.routines for part in routine.parts)
@@ -260,7 +264,9 @@ def list_ticks(spec, state, waiting):
 
 
 def list_drifting_ticks(spec, state, waiting):
-    """Yield the tick of each clock that stays close enough to the others."""
+    """Yield the tick of each clock that stays close enough to the others, and perhaps that of all."""
+    if spec.keeps_common_tick:
+        yield from list_ticks(spec, state, waiting)
     times = {(clock, node): state.values[clock.slots[node]] for clock, node in spec.clocks}
     moving = {place: time for place, time in times.items() if time < place[0].type.high}
     starts = {clock: min(max(0, clock.type.low), clock.type.high) for clock, _ in spec.clocks}
@@ -272,6 +278,8 @@ def list_drifting_ticks(spec, state, waiting):
             step = make_fair_step(
                 after, Event("tick", node), Fairness(None, (clock, node), spec.time_waits)
             )
+            if spec.keeps_common_tick:  # no run needs to drift
+                step = step._replace(enables=frozenset(), satisfies=frozenset())
             yield step._replace(parts=((Event("tick", node), Event("drift", node)),))
 
 

@@ -1054,6 +1054,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         missed_steps.has_clocks_apart,
     ),
     Correction(
+        "common-tick",
+        "the fault `drift` removed the runs in which all clocks tick at once",
+        missed_steps.may_lack_common_tick,
+    ),
+    Correction(
         "server-by-timer",
         "`partition servers` let a client reach both sides although a timer could change its server",
         missed_steps.may_change_server_unassigned,

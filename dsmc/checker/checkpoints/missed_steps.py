@@ -8,11 +8,11 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import read
-from dsmc.ir.faults import CORRUPT
+from dsmc.ir.faults import CORRUPT, DRIFT
 from dsmc.ir.features import list_features
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.shortcuts import CORRUPTION_AT_HEAD
-from dsmc.ir.system import QUORUM_STANDSTILL, Purpose, System, is_time_passes
+from dsmc.ir.system import QUORUM_STANDSTILL, Construct, Purpose, System, is_time_passes
 
 
 def may_cancel_flips(_: Job, system: System) -> bool:
@@ -31,6 +31,17 @@ def has_clocks_apart(job: Job, _: System) -> bool:
     """Return whether the clocks of a spec start at different times."""
     clocks = (clock for code in unchosen(job).codes for clock in code.clocks)
     return len({t.default(clock.type) for clock in clocks}) > 1
+
+
+def may_lack_common_tick(job: Job, system: System) -> bool:
+    """Return whether the clocks of a spec tick both alone and together under the fault `drift`."""
+    if not any(fault.name == DRIFT for fault in unchosen(job).faults):
+        return False
+    ticks = [action for action in system.actions if action.origin.construct is Construct.TICK]
+    has_single_ticks = any(tick.params for tick in ticks)
+    return has_single_ticks and (
+        any(not tick.params for tick in ticks) or has_clocks_apart(job, system)
+    )
 
 
 def may_postpone_corruption(job: Job, _: System) -> bool:

@@ -92,7 +92,7 @@ class _Time:
             guard = disj(tick.guard, *map(self._is_running_anywhere, self._counting))
             ticks = [replace(tick, guard=guard, body=(*tick.body, *self._advance()))]
         if self._urgent:  # weak fairness would let an endless series of deadlines stop time
-            ticks = [replace(tick, fairness=Fairness.STRONG) for tick in ticks]
+            ticks = [_strengthen_fairness(tick) for tick in ticks]
         return [replace(a, guard=conj(a.guard, *self._list_waits(a, drifting))) for a in ticks]
 
     def _build_empty_tick(self) -> Action:
@@ -208,6 +208,13 @@ class _Time:
     def _advance_at(self, variable: Variable, node: x.Expr) -> s.Statement:
         place = s.Place(x.Global(variable.name, variable.type), (s.Key(node),))
         return s.If(self._is_running_at(variable, node), (_count_down(place),))
+
+
+def _strengthen_fairness(tick: Action) -> Action:
+    """Make a fair tick strongly fair. One that only the fault `drift` allows need not occur."""
+    if tick.fairness is Fairness.NONE:
+        return tick
+    return replace(tick, fairness=Fairness.STRONG)
 
 
 def _is_timer_of(variable: Variable, node: x.Expr) -> bool:

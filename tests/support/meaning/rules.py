@@ -13,7 +13,7 @@ from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import LOSE_REPLY
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.shortcuts import MERGED_COPIES
-from dsmc.ir.system import Purpose
+from dsmc.ir.system import Construct, Purpose
 from tests.support.meaning.lowered import Lowered
 
 _ASSERTIONS = ("assert_line_", "deadline_", "time_passes")
@@ -131,6 +131,21 @@ def _split_early_crashes(lowered, expected, found):
     return replace(expected, steps=expected.steps - early), found
 
 
+def _split_common_ticks(lowered, expected, found):
+    """Drop the interpreter's ticks of several clocks, if dsmc takes only single ones under `drift`."""
+    ticks = [a for a in lowered.system.actions if a.origin.construct is Construct.TICK]
+    if not ticks or not all(tick.params for tick in ticks):
+        return expected, found
+    clocks = [clock for code in lowered.program.codes for clock in code.clocks]
+    names = tuple(f".{lowered.system.variable(clock.variable).short_name}" for clock in clocks)
+
+    def count_ticking(source, target):
+        return sum(name.endswith(names) for name, _ in target - source)
+
+    common = {step for step in expected.steps - found.steps if count_ticking(*step) > 1}
+    return replace(expected, steps=expected.steps - common), found
+
+
 def _merge_lost_calls(lowered, expected, found):
     """Match a step of dsmc from a call that may lose its reply with several of the interpreter.
 
@@ -232,6 +247,12 @@ RULES = (
         "reference/semantics",
         "a final crash on taking a synchronous message becomes a step before the sender's",
         _split_early_crashes,
+    ),
+    Rule(
+        "single ticks",
+        "reference/semantics",
+        "dsmc omits that tick if nothing can tell it from a series of single ones",
+        _split_common_ticks,
     ),
     Rule(
         "merged call",

@@ -52,7 +52,9 @@ def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagno
     ticks = list_ticks(cycle.system)
     if not ticks or any(step.action in ticks for step in cycle.steps):
         return
-    machine = _restrict(cycle.system, [replace(tick, guard=x.TRUE) for tick in ticks])
+    # Only its guard stops the tick of one node's clock at the end of its range.
+    unhindered = [tick if tick.params else replace(tick, guard=x.TRUE) for tick in ticks]
+    machine = _restrict(cycle.system, unhindered)
     # Time waits for the steps of punctual threads, and for declared deadlines.
     numbers = count(1)  # for fresh names
     punctual = [complete_guard(a, numbers) for a in cycle.system.actions if a.origin.holds_time]
