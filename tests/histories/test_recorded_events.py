@@ -200,6 +200,7 @@ def test_a_nanosecond_orders_two_events(form):
 def test_a_restart_for_one_id_does_not_excuse_the_node_in_others():
     failures = [make_row("b", "crash", id=None), make_row("b", "restart", id="y")]
     assert judge_rows([*failures, *LOST], "reliable_recovered", complete=True) == "violated"
+    assert judge_rows([*LOST, *failures], "reliable_recovered", complete=True) == "violated"
 
 
 def test_a_veto_counts_although_its_node_is_not_named():

@@ -47,7 +47,7 @@ class Events(Frozen):
     subject: Subject
     #: The events of each saga, transaction or group, in the order of their lines.
     by_id: Mapping[Value, Sequence[Event]]
-    #: For each node, the failures that name no id, and so concern all.
+    #: For each node, the failures that concern all ids: its restarts, and those that name no id.
     failures: Mapping[Value, Sequence[Event]]
     nodes: Sequence[Value]
     #: The number of events in the file.
@@ -59,7 +59,7 @@ class Events(Frozen):
             yield from events
 
     def collect_failures(self, nodes: Iterable[Value]) -> list[Event]:
-        """Return the failures of some nodes that name no id."""
+        """Return the failures of some nodes that concern all ids."""
         return [event for node in nodes for event in self.failures.get(node, ())]
 
 

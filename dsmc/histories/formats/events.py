@@ -213,8 +213,10 @@ class _Reader:
     def _add_failure(self, id: Value, event: Event) -> None:
         if event.method == "crash":
             self._down.add(event.node)
-        elif event.method == "restart" and id is None:  # the other ids must learn of it too
+        elif event.method == "restart":
             self._down.discard(event.node)
+            if id is not None:  # a node that is up again is up for every id
+                self._add_failure(None, event)
 
         if id is not None:
             self._by_id.setdefault(id, []).append(event)
