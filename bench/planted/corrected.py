@@ -537,6 +537,15 @@ CORRECTED = {
         "checker/test_guarantee_parts.py::test_a_strict_check_covers_the_part_under_the_tolerated_faults",
         Skip("checker.comparison.tolerance.pins", "_demand_parts", "()"),
     ),
+    "0.13.0: a strict check ignores excuses with tolerated faults": Fault(
+        "checker/test_tolerated_excuses.py::test_a_run_that_is_excused_with_the_tolerated_faults_fails",
+        Edit("checker.comparison.strict.tolerated", "if point != self._lattice.top:", "if False:"),
+    ),
+    "0.13.0: another violation excuses the part of a tolerant guarantee": Fault(
+        "checker/test_guarantee_parts.py"
+        "::test_another_violation_does_not_excuse_the_part_of_a_tolerant_guarantee",
+        Edit("checker.expectations", "pinned = list_pinned_names(job)", "pinned = []"),
+    ),
     "0.13.0: times within a microsecond are equal": Fault(
         f"{_RECORDED}a_nanosecond_orders_two_events",
         Edit("base.timestamps", " * 1000 + nanoseconds", " * 1000"),
@@ -547,7 +556,7 @@ CORRECTED = {
     ),
     "0.13.0: a restart for one id hides that the node is up": Fault(
         f"{_RECORDED}a_restart_for_one_id_does_not_excuse_the_node_in_others",
-        Edit("histories.formats.events", '"restart" and id is None', '"restart"'),
+        Edit("histories.formats.events", "self._add_failure(None, event)", "pass"),
     ),
     "0.13.0: the veto of an unnamed node is ignored": Fault(
         f"{_RECORDED}a_veto_counts_although_its_node_is_not_named",

@@ -232,7 +232,10 @@ def update_excused_traces(pictures: Pictures, report: Report) -> list[str]:
     """Write the excused runs that fail a strict check to their own folder, and remove older ones."""
     from dsmc.reports.stale_traces import find_settled_excuses, name_excuse_folder
 
-    excuses = (excuse for result in report.results for excuse in result.excuses)
+    excuses = [excuse for result in report.results for excuse in result.excuses]
+    excuses += [
+        unmet.excuse for unmet in report.surprises if unmet.excuse and unmet.tolerated_faults
+    ]
     results = [excuse.counterexample for excuse in excuses if excuse.counterexample]
     job = replace(report.job, name=name_excuse_folder(report))
     lines = []

@@ -124,7 +124,7 @@ def name_excuse_folder(report: Report) -> str:
 
 def find_settled_excuses(report: Report) -> Settled | None:
     """Return the folder of the excused runs, unless a check leaves open which old ones still apply."""
-    for result in report.results:
+    for result in (*report.results, *report.tolerated_results):
         accepted = list_accepted_excuses(report.job, result.name)
         has_untraced = any(not e.counterexample and e.name not in accepted for e in result.excuses)
         if result.verdict is Verdict.UNKNOWN or result.excuse_doubt or has_untraced:

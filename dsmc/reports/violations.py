@@ -17,7 +17,7 @@ Example:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import Frozen, replace
@@ -58,9 +58,7 @@ def describe_violation(job: Job, system: System, result: Result) -> Violation:
     return _describe(job, system, result, result.name, name_guarantee(job, system, result.name))
 
 
-def list_unmet_violations(
-    job: Job, system: System, results: Sequence[Result], unmet: Surprise
-) -> list[Violation]:
+def list_unmet_violations(job: Job, system: System, unmet: Surprise) -> list[Violation]:
     """Return the runs of other checks that contradict an expectation, such as an excused run."""
     found = [result for result in unmet.counterexamples if result.shown]
     if not (found and is_excused_run(unmet)):
@@ -69,10 +67,12 @@ def list_unmet_violations(
     (result,) = found
     violation = _describe(job, system, result, unmet.property, name_subject(job, system, unmet))
     advice = list(violation.advice)
-    for owner in results:
-        for excuse in owner.excuses:
-            if owner.name == unmet.property and excuse.name == result.name:
-                advice += _explain_excuse(excuse)
+    if unmet.tolerated_faults:
+        advice.append(
+            f"note: this was found with {unmet.tolerated_faults}, as in a `tolerates` line"
+        )
+    if unmet.excuse:
+        advice += _explain_excuse(unmet.excuse)
     if job.name:  # otherwise the report offers a whole model
         advice.append(f"help: {unmet.describe_acceptance()}")
     return [replace(violation, advice=tuple(advice))]

@@ -118,3 +118,23 @@ def test_a_strict_check_covers_the_part_under_the_tolerated_faults(spec):
     assert failure.found == "violated with lose at most 1"
     assert not list_failures(failure.accepted_by, is_strict=True)
     assert not list_failures("", is_strict=False)
+
+
+def test_another_violation_does_not_excuse_the_part_of_a_tolerant_guarantee(spec):
+    text = """
+    history b: broadcast<1..1>
+    message M
+    role A { start { b.send(1); send M to B } }
+    role B { on M { b.deliver(1) } }
+    guarantee exactly_once(b)
+    invariant wrong { not A.up }
+    model m {
+      faults { lose at most 1 }
+      expect exactly_once tolerates { lose at most 1 }
+      expect wrong violated
+    }
+    """
+    (job,) = load(spec(text))
+    (failure,) = check(job, Options(fail_on_caveats=True)).surprises
+    assert failure.accepted_by == "expect exactly_once_at_rest violated"
+    assert not check(job).surprises

@@ -282,7 +282,7 @@ def _describe_surprise(
         with contain_defect("locating a cause"):
             finding = replace(finding, cause=locate_cause(job, result))
 
-    violations = list_unmet_violations(job, report.system, report.results, surprise)
+    violations = list_unmet_violations(job, report.system, surprise)
     if not surprise.counterexamples and is_counterexample(job, result):
         violations = [describe_violation(job, report.system, result)]
     finding = failures.add_to_unmet(finding, surprise, violations)

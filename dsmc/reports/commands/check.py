@@ -151,7 +151,7 @@ def _list_unmet_runs(report: Report) -> Iterator[Violation | str]:
     violated = (result for result in report.results if is_counterexample(report.job, result))
     own = [result.shown for result in violated if result.shown]
     for unmet in report.surprises:
-        violations = list_unmet_violations(report.job, report.system, report.results, unmet)
+        violations = list_unmet_violations(report.job, report.system, unmet)
         if is_excused_run(unmet):
             yield from violations
         elif new := [other for other in violations if not find_same_run(other.trace, own)]:
@@ -524,7 +524,7 @@ def _build_verdicts(
     def describe(result: Result) -> Violation:
         for unmet in filter(is_excused_run, report.surprises):
             if _is_among(result, unmet.counterexamples):
-                return list_unmet_violations(job, report.system, report.results, unmet)[0]
+                return list_unmet_violations(job, report.system, unmet)[0]
         return describe_violation(job, report.system, result)
 
     is_judged = job.expectations or any(unmet.describe_acceptance() for unmet in report.surprises)
@@ -546,6 +546,8 @@ def find_evidence(report: Report | Simulation | Proof, unmet: Surprise) -> Resul
     """Return the result that contradicts an expectation, if one does."""
     if unmet.counterexamples:
         return unmet.counterexamples[0]
+    if unmet.tolerated_faults:
+        return None  # the model's own result is about more faults
     return next((result for result in report.results if result.name == unmet.property), None)
 
 

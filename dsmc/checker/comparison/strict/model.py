@@ -30,7 +30,7 @@ def add_strict_failures(report: Report, options: Options) -> Report:
         return report
     unmet = list(report.surprises)
     if options.explores_states and not report.interrupted:
-        unmet += _refuse_needless_acceptances(report)
+        unmet += _refuse_needless_acceptances(report, options)
 
     if options.fail_on_caveats:
         failing = {surprise.property for surprise in report.surprises}
@@ -38,7 +38,7 @@ def add_strict_failures(report: Report, options: Options) -> Report:
             if result.name in failing or not should_hold(report.job, result, report.results):
                 continue
             if result.verdict is Verdict.HOLDS:
-                unmet += _refuse_excuses(report, result)
+                unmet += refuse_excuses(report, result)
             elif not _has_other_cause(report.job, result):
                 unmet.append(demand_holding(result))
     if report.interrupted or report.has_lost_node:  # a higher limit would not help
@@ -46,7 +46,7 @@ def add_strict_failures(report: Report, options: Options) -> Report:
     return replace(report, surprises=tuple(unmet))
 
 
-def _refuse_excuses(report: Report, result: Result) -> Iterator[Surprise]:
+def refuse_excuses(report: Report, result: Result) -> Iterator[Surprise]:
     """Yield a failure for each way in which a property holds only by disregarding runs (an *excuse*).
 
     Those that an `expect … excuses` line accepts are skipped. An excuse is found by checking a stricter
@@ -63,6 +63,7 @@ def _refuse_excuses(report: Report, result: Result) -> Iterator[Surprise]:
                 counterexamples=(excuse.counterexample,) if excuse.counterexample else (),
                 accepted_by=f"expect {result.name} excuses {excuse.name}",
                 kind=CaveatKind.EXCUSE,
+                excuse=excuse,
             )
     for name, doubt in result.undecided_readings:
         if name not in accepted:
@@ -87,7 +88,7 @@ def _has_other_cause(job: Job, result: Result) -> bool:
     return is_excused_unknown(job, result) or cause_of(result.note) is Cause.FIRST_FOUND
 
 
-def _refuse_needless_acceptances(report: Report) -> Iterator[Surprise]:
+def _refuse_needless_acceptances(report: Report, options: Options) -> Iterator[Surprise]:
     """Yield a failure for each `expect … vacuous` or `expect … excuses` line that is no longer true.
 
     Such a line would hide the next regression.
@@ -95,15 +96,23 @@ def _refuse_needless_acceptances(report: Report) -> Iterator[Surprise]:
     holding = {result.name: result for result in report.results if result.verdict is Verdict.HOLDS}
     for line in report.job.acceptances:
         result = holding.get(line.name)
-        if result is None:
-            continue
-        if isinstance(line, AcceptVacuity) and result.vacuous is Vacuous.NO:
+        if isinstance(line, AcceptVacuity) and result and result.vacuous is Vacuous.NO:
             yield Surprise(f"{line.name} vacuous", "it holds non-vacuously", span=line.span)
-        elif isinstance(line, AcceptExcuse):
-            names = [excuse.name for excuse in result.excuses]
-            may_have_more = result.undecided_readings or report.missing_reviews
-            # Released models had to accept D807 of `convergent` even where a search now refutes it.
-            may_be_refuted = line.excuse == "D807"
-            if line.excuse not in names and not (may_have_more or may_be_refuted):
-                found = f"it excuses {', '.join(names) or 'no run'}"
-                yield Surprise(f"{line.name} excuses {line.excuse}", found, span=line.span)
+        elif isinstance(line, AcceptExcuse) and (result or options.fail_on_caveats):
+            yield from _refuse_needless_excuse(report, line)
+
+
+def _refuse_needless_excuse(report: Report, line: AcceptExcuse) -> Iterator[Surprise]:
+    """Yield a failure if a property lacks an accepted excuse, with the model's faults and the tolerated."""
+    results = [
+        result
+        for result in (*report.results, *report.tolerated_results)
+        if result.name == line.name and result.verdict is Verdict.HOLDS
+    ]
+    names = dict.fromkeys(excuse.name for result in results for excuse in result.excuses)
+    may_have_more = report.missing_reviews or any(result.undecided_readings for result in results)
+    # Released models had to accept D807 of `convergent` even where a search now refutes it.
+    may_be_refuted = line.excuse == "D807"
+    if results and line.excuse not in names and not (may_have_more or may_be_refuted):
+        found = f"it excuses {', '.join(names) or 'no run'}"
+        yield Surprise(f"{line.name} excuses {line.excuse}", found, span=line.span)

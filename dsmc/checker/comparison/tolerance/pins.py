@@ -22,6 +22,7 @@ from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import catch_stop
+from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.models import ExpectTolerance
@@ -38,6 +39,7 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
 
     options = replace(options, properties=names)
     began = time.perf_counter()
+    seconds_left = TimeLeft(options.limits.seconds)
     with catch_stop() as caught:
         if report.interrupted:
             raise KeyboardInterrupt
@@ -53,7 +55,16 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
         unmet = tolerance.surprises
         if options.fail_on_caveats:
             unmet += tuple(_demand_parts(tolerance))
-        interrupted = tolerance.interrupted
+        report = replace(report, interrupted=tolerance.interrupted)
+        if options.fail_on_caveats or report.job.acceptances:
+            from dsmc.checker.comparison.strict.tolerated import ToleratedReview
+
+            left = replace(options, limits=options.limits.with_left(seconds_left()))
+            review = ToleratedReview(
+                tolerance.lattice, _map_met_pins(tolerance, unmet), left, check, watch
+            )
+            report = review.add_to(report)
+        interrupted = report.interrupted
     if caught.reason:
         unmet = tuple(
             Surprise(f"the tolerance of {name} is decided", caught.reason, name, unknown=True)
@@ -61,6 +72,18 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
         )
         interrupted = caught.is_interrupt
     return replace(report, surprises=(*report.surprises, *unmet), interrupted=interrupted)
+
+
+def _map_met_pins(found: Tolerance, unmet: Iterable[Surprise]) -> dict[str, list[Point]]:
+    """Return the budgets of each `tolerates` line that is met, by the name of its property."""
+    names = {profile.prop.name for profile in found.profiles}
+    names -= {surprise.property for surprise in unmet}
+    pinned = {}
+    for pin in list_pins(found.job):
+        if pin.name in names:
+            points = (_find_point(found.job, found.lattice, block) for block in pin.budgets)
+            pinned[pin.name] = [point for point in points if point is not None]
+    return pinned
 
 
 def _demand_parts(found: Tolerance) -> Iterator[Surprise]:
