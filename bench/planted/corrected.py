@@ -138,6 +138,10 @@ CORRECTED = {
         f"{_DROPPED}a_role_that_cannot_get_its_block_is_an_error[an imported role]",
         Edit("frontend.typecheck.expansion.instances", "if is_meant and", "if False and"),
     ),
+    "0.13.0: an abstract call loses its delay bound": Fault(
+        "frontend/test_refined_components.py::test_the_abstract_call_gets_the_concrete_delay",
+        Edit("frontend.typecheck.refinement", "0 if is_zero else 1", "0"),
+    ),
     "0.13.0: a node's variable has its type in the first role": Fault(
         "frontend/test_captured_names.py::test_a_variable_of_several_roles_keeps_its_values",
         Edit("frontend.typecheck.members", "[value.type, result.type]", "[value.type]"),

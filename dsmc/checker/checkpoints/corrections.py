@@ -878,6 +878,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         spellings.passes_alias_in_component,
     ),
     Correction(
+        "abstract-component",
+        "`refines` could ignore the `WORKERS` or the `DELAY` that it gave to the abstract spec",
+        spellings.refines_component,
+    ),
+    Correction(
         "narrowed-node-variable",
         "a variable that several roles have was narrowed to its type in the first of them",
         spellings.narrows_node_variable,

@@ -140,6 +140,11 @@ def passes_alias_in_component(job: Job, _: System) -> bool:
     return False
 
 
+def refines_component(job: Job, _: System) -> bool:
+    """Return whether `refines` sets the constants of a remote call or a queue in the abstract spec."""
+    return _has(job, Corrected.ABSTRACT_COMPONENT)
+
+
 def narrows_node_variable(job: Job, _: System) -> bool:
     """Return whether a spec reads `p.x` of a `Node`, and the first role's `x` has the narrower type."""
     return _has(job, Corrected.NARROWED_VARIABLE)

@@ -5,8 +5,9 @@ from __future__ import annotations
 import copy
 from collections.abc import Iterable, Iterator
 from pathlib import PurePath
+from typing import TypeAlias
 
-from dsmc.base.diagnostics import Note, Problems
+from dsmc.base.diagnostics import Diagnostic, Note, Problems
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
@@ -21,10 +22,11 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import poisoned
 from dsmc.frontend.typecheck.expansion import Expanded, expand
+from dsmc.frontend.typecheck.expansion.threads import ThreadCount
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.properties import PROPERTY
 from dsmc.frontend.typecheck.protocol import Items
-from dsmc.frontend.typecheck.scope import CONSTANT, Scope
+from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -34,13 +36,18 @@ from dsmc.ir.protocol import Abstraction, Program
 from dsmc.ir.retype import retype
 
 _ALWAYS_HIDDEN = (y.Storage.INTERNAL, y.Storage.CONTROL, y.Storage.LOCAL)
+#: The value of a thread count that is not set.
+_UNSET = ast.Nothing()
+
+#: The values of abstract constants, by name.
+_Values: TypeAlias = "dict[str, ast.Expr | x.Lit]"
 
 
 def check_refinements(
     scope: Scope, declared: Iterable[tuple[ast.Refines, Parsed]]
 ) -> Iterator[tuple[y.Transition, Abstraction]]:
     """Yield the placeholder of each property (see `Abstraction`) that has no error."""
-    specs: dict[object, _AbstractSpec] = {}
+    specs: dict[str, _AbstractSpec] = {}
     for node, parsed in declared:
         homes = parsed.files if isinstance(parsed, Expanded) else (parsed,)
         home = next(file for file in homes if file.source is node.span.source)
@@ -48,10 +55,9 @@ def check_refinements(
         if files is None or any(isinstance(item, ast.Broken) for item in node.items):
             continue  # already reported
 
-        given = tuple(item.name for item in node.items if isinstance(item, ast.Const))
-        key = (files[-1].source.name, given)
+        key = files[-1].source.name
         if key not in specs:
-            specs[key] = _AbstractSpec(files, given)
+            specs[key] = _AbstractSpec(files)
         with scope.unit():
             checked = _Refines(scope, node, specs[key]).check(parsed.doc(node))
         if checked:
@@ -59,16 +65,38 @@ def check_refinements(
 
 
 class _AbstractSpec:
-    """An expanded spec, and its valid instances by their constants and types.
+    """The files of a spec, their expansions, and its valid instances by their constants and types."""
 
-    The expansion depends on which constants are `given`, such as a thread count, but not on their values.
-    """
-
-    def __init__(self, files: tuple[Parsed, ...], given: tuple[ast.Ident, ...]) -> None:
-        # Any placeholder will do, except 0, which asks for no threads.
-        instance = Instance(tuple((name, ast.Number(1)) for name in given))
-        self.files, _, self.errors = expand(files, instance)
+    def __init__(self, files: tuple[Parsed, ...]) -> None:
+        self._files = files
+        self._expansions: dict[Instance, tuple[tuple[Parsed, ...], tuple[Diagnostic, ...]]] = {}
         self.instances: dict[object, tuple[Scope, Program]] = {}
+
+    def declare(self, values: _Values) -> tuple[Scope, Items]:
+        """Return a new scope with the declarations of the spec, in which some constants have `values`.
+
+        The expansion depends on them: a standard component runs threads only if their count is set, and
+        has a delay bound only if that is not 0.
+        """
+        stand_ins = ((ast.Ident(name), _choose_stand_in(value)) for name, value in values.items())
+        instance = Instance(tuple(stand_ins))
+        if instance not in self._expansions:
+            files, _, errors = expand(self._files, instance)
+            self._expansions[instance] = files, errors
+
+        files, errors = self._expansions[instance]
+        scope, items = program.scope_of(files, Instance(), Problems())
+        scope.problems.extend(errors)
+        scope.overrides |= {name: value for name, value in values.items() if value != _UNSET}
+        return scope, items
+
+
+def _choose_stand_in(value: ast.Expr | x.Lit) -> ast.Expr:
+    """Return a value that gives the same expansion, so that blocks with other numbers can share it."""
+    if value == _UNSET:
+        return _UNSET
+    is_zero = isinstance(value, x.Lit) and value.value == 0
+    return ast.Number(0 if is_zero else 1)
 
 
 class _Refines:
@@ -77,10 +105,10 @@ class _Refines:
     def __init__(self, scope: Scope, node: ast.Refines, spec: _AbstractSpec) -> None:
         self._scope = scope
         self._node = node
+        self._spec = spec
         self._instances = spec.instances
         self._earlier_errors = len(scope.problems)
-        self._abstract, self._items = program.scope_of(spec.files, Instance(), Problems())
-        self._abstract.problems.extend(spec.errors)
+        self._abstract, self._items = spec.declare({})
         #: In a file that is imported under a name, this qualifies the concrete names.
         self._prefix = node.name.text[: node.name.text.rfind(".") + 1]
         #: The concrete type for each role of the abstract spec that has one.
@@ -150,8 +178,9 @@ class _Refines:
 
     def _instantiate(self) -> Program | None:
         """Check the abstract spec with the concrete constants and types, ignoring its own `refines`."""
-        self._bind_constants()
+        values = self._choose_constants()
         if not self._has_failed:
+            self._abstract, self._items = self._spec.declare(values)
             self._bind_types()
         if self._has_failed:
             return None
@@ -170,23 +199,41 @@ class _Refines:
         self._scope.corrected |= self._abstract.corrected
         return checked
 
-    def _bind_constants(self) -> None:
-        """Set each abstract constant from its line in the block, or from a concrete one of its name."""
+    def _choose_constants(self) -> _Values:
+        """Return the value of each abstract constant that has a line in the block, or a concrete namesake."""
         scope = self._scope
         known = self._list_declared(ast.Const)
         lines = [(item.name.text, item) for item in self._node.items if isinstance(item, ast.Const)]
         given = self._index_lines(lines, "constant", known)
+        values: _Values = {}
         for name in known:
             line = given.get(name)
             declared = self._abstract.declared[name].node
-            if isinstance(line, ast.Const) and line.value is not None:
-                self._abstract.overrides[name] = self._evaluate(line.value)
+            if isinstance(declared, ThreadCount) and self._leaves_unset(declared, line):
+                values[name] = _UNSET
+            elif isinstance(line, ast.Const) and line.value is not None:
+                values[name] = self._evaluate(line.value)
             elif twin := scope.constants.get(self._prefix + name):
-                self._abstract.overrides[name] = _export(twin, self._node.name.span)
+                values[name] = _export(twin, self._node.name.span)
             elif isinstance(declared, ast.Const) and declared.value is None:
                 message = f"the constant `{name}` of `{self._node.path.text}` has no value"
                 help = f"add `const {name} = …`"
                 scope.problems.add("D612", self._node.name.span, message, help=help)
+
+        if any(isinstance(self._abstract.declared[name].node, ThreadCount) for name in values):
+            scope.corrected.add(Corrected.ABSTRACT_COMPONENT)
+        return values
+
+    def _leaves_unset(self, count: ThreadCount, line: Node | None) -> bool:
+        """Does an abstract thread count have the line `none`, or no line and a value in neither spec?"""
+        if isinstance(line, ast.Const) and line.value is not None:
+            return line.value == ast.Nothing()
+        name = self._prefix + count.name.text
+        twin = self._scope.declared.get(name)
+        if twin is None or not isinstance(twin.node, ThreadCount):
+            return False
+        concrete = self._scope.overrides.get(name, twin.node.value)
+        return concrete is twin.node.default and count.value is count.default
 
     def _evaluate(self, written: ast.Expr) -> ast.Expr | x.Lit:
         """Evaluate a `const` line. A member of an abstract enum is left for the abstract spec to resolve."""

@@ -43,6 +43,7 @@ class Corrected(enum.Enum):
     NARROWED_VARIABLE = enum.auto()
     SKIPPED_OPERAND = enum.auto()
     QUORUM_OF_NODES = enum.auto()
+    ABSTRACT_COMPONENT = enum.auto()
 
 
 class Env(Frozen):
