@@ -7,6 +7,7 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower.servers import find_cap_topology
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
+from tests.support.spec_files import list_diagnostics
 
 STANDBY = """message Subscribe
 message Entry
@@ -121,3 +122,9 @@ def test_the_reference_interpreter_agrees():
         outcome = compare(sample, 5000)
     assert not outcome.skipped
     assert not outcome.differences
+
+
+@pytest.mark.parametrize("roles", ["{Shard, Standby}", "(Shard, Standby)", "= [Shard]"])
+def test_brackets_around_the_roles_get_a_hint(spec, roles):
+    (problem,) = list_diagnostics(spec(f"{STANDBY}servers {roles}\n"))
+    assert "`servers A, B`" in problem.help

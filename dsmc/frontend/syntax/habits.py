@@ -46,6 +46,7 @@ _HABITS = (
         r"\b([\d.]+ *(?:%(?! *[\d(A-Z])|percent\b)|0\.\d+)[^;}]*",
         "faults have no probabilities, because every case is checked; give a budget: `at most 1`",
     ),
+    (r"^\s*servers *([{(\[=]).*", "list the roles without brackets or `=`: `servers A, B`"),
     # TLA+ and PlusCal
     (r"^\s*(-{4,}\s*MODULE\b.*)", "write `spec NAME`"),
     (r"^\s*(={4,}|-{4,})\s*$", "remove this line"),
