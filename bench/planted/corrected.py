@@ -387,6 +387,18 @@ CORRECTED = {
         "frontend/test_kept_links.py::test_availability[bad_beside_long_poll]",
         Skip("frontend.lower.faults.kept_links", "KeptLinks._restrict_receipt", "step"),
     ),
+    "0.12.0: an operation waits for the answer that another thread gets": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_shared_answer]",
+        Skip("frontend.lower.shared_answers", "SharedAnswers.pass_through_variables", "False"),
+    ),
+    "0.12.0: a handler relays an answer from the link of another operation": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_relay_beside_long_poll]",
+        Skip("frontend.lower.shared_answers", "SharedAnswers.pass_over_links", "False"),
+    ),
+    "0.12.0: an operation waits for the answers that earlier ones have left": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_second_answers]",
+        Edit("frontend.lower.contacts", "self.leaves_answer = True", "pass"),
+    ),
     "0.12.0: a client that is answered later is a server": Fault(
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
         Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),

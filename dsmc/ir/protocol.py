@@ -284,6 +284,8 @@ class QuorumClient(Frozen):
     servers: tuple[Role, ...]
     #: The kinds of its requests, if its side may lack all receivers of one. It then keeps a link to them.
     requests: frozenset[str] = frozenset()
+    #: Its operations may share answers, so those that overlap keep the same link.
+    joins_operations: bool = False
 
 
 class DeclaredServers(Frozen):

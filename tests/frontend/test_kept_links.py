@@ -7,6 +7,7 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.checker.api import check_variant
 from dsmc.frontend.compile import program_of
+from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.variants import derive
 from dsmc.traces.wording.words import marks
 from tests.support.common import ROOT, words
@@ -26,7 +27,11 @@ HEDGED = (FOLDER / "ok_hedged_reads.dsm").read_text()
     but=[
         "bad_beside_long_poll",
         "bad_nested_operations",
+        "bad_relay_beside_long_poll",
+        "bad_second_answers",
+        "bad_shared_answer",
         "bad_write_all_on_hello",
+        "ok_own_entries",
         "ok_silent_actions",
     ]
 )
@@ -121,6 +126,14 @@ def test_the_reference_interpreter_agrees_on_greetings(reaction, greeters):
         outcome = compare(sample, 5000)
     assert not outcome.skipped
     assert not outcome.differences
+
+
+@pytest.mark.parametrize(
+    "name", ["ok_own_entries", "ok_rpc_threads", "ok_shared_version", "ok_threads_in_turn"]
+)
+def test_threads_that_share_no_answers_reach_both_sides(name):
+    (job,) = load(FOLDER / f"{name}.dsm")
+    assert not find_cap_topology(program_of(job)).quorum_clients
 
 
 def test_a_count_of_release_0_9_is_still_accepted(spec):

@@ -437,6 +437,13 @@ def _keeps_links_of_sessions(_: Job, system: System) -> bool:
     return False
 
 
+def _may_share_answers(job: Job, _: System) -> bool:
+    """Return whether a client now has other links under `partition servers` than in release 0.11."""
+    program = unchosen(job)
+    split, earlier = program.server_split, revert_to_0_11(program).server_split
+    return bool(split and earlier and split.servers == earlier.servers and split != earlier)
+
+
 def _has_late_answers(job: Job, _: System) -> bool:
     """Return whether a partition or a majority concerns a role that is now a client for its late answers."""
     program = unchosen(job)
@@ -444,7 +451,8 @@ def _has_late_answers(job: Job, _: System) -> bool:
         earlier = find_topology(program, [promise.history], as_in_0_11=True)
         if earlier.servers != find_topology(program, [promise.history]).servers:
             return True
-    return revert_to_0_11(program).server_split != program.server_split
+    split, earlier_split = program.server_split, revert_to_0_11(program).server_split
+    return bool(split and earlier_split and split.servers != earlier_split.servers)
 
 
 def _checks_availability_with_aborts(job: Job, system: System) -> bool:
@@ -1160,6 +1168,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "late-answer",
         "a client counted as a server if its answer came from a timeout or an action",
         _has_late_answers,
+    ),
+    Correction(
+        "shared-answer",
+        "under `partition servers`, an operation reached the other side through another of its client",
+        _may_share_answers,
     ),
 )
 

@@ -55,7 +55,7 @@ def _revert_to(release: Release, program: Program) -> Program:
 _RELEASES = (
     _Release(
         "0.11.0",
-        "missed the timeouts of calls to a blocked server, and took some clients for servers",
+        "missed the timeouts of calls to a blocked server, and cut other links of some clients",
         revert_to_0_11,
     ),
     _Release(

@@ -9,6 +9,9 @@ operation. A timeout may resend to `target`, unless some code has changed that v
 A message that a server sends unasked, such as a greeting, may come from either side. So it must be the
 operation's first contact, and its sender is then the server of that operation.
 
+An operation that ends before all its answers have come may leave one to a later operation. The proof notes
+that, and can then be repeated with all operations joined into one.
+
 The proof follows every path through the client's code, and ignores conditions. A handler or timeout may
 run wherever another routine waits or ends, and between any two steps of a thread. So it starts with what
 is known at all of those places.
@@ -16,12 +19,13 @@ is known at all of those places.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.clients import is_completion, is_invocation
 from dsmc.frontend.lower.flow.merging import continues_step
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiver, is_wait
+from dsmc.frontend.lower.shared_answers import MANY_ANSWERS
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -40,6 +44,8 @@ class _Knowledge(Frozen):
     copies: frozenset[frozenset[x.Expr]] = frozenset()
     #: No operation is open, except perhaps in these histories.
     open_histories: frozenset[str] = frozenset()
+    #: At most so many answers to the current operation are outstanding.
+    outstanding: int = 0
 
     def find_aliases(self, node: x.Expr) -> frozenset[x.Expr]:
         """Return all expressions that name the same node as one, including itself."""
@@ -72,25 +78,31 @@ def _join(paths: Iterable[_Knowledge | None]) -> _Knowledge | None:
     server = frozenset.intersection(*servers) if servers else None
     copies = frozenset.intersection(*(known.copies for known in reached))
     open_histories = frozenset(name for known in reached for name in known.open_histories)
-    return _Knowledge(server, copies, open_histories)
+    outstanding = max(known.outstanding for known in reached)
+    return _Knowledge(server, copies, open_histories, outstanding)
 
 
 class ContactProof:
     """The proof for the `routines` of one client, whose `requests` are the sends that may be answered.
 
-    `unsolicited` are the kinds of message that it may get without having asked.
+    Each request comes with the largest number of its answers. `unsolicited` are the kinds of message that
+    the client may get without having asked. If it `joins_operations`, they must all use the same server.
     """
 
     def __init__(
         self,
         code: Routines,
         routines: Sequence[Routine],
-        requests: Collection[Sending],
+        requests: Mapping[Sending, int],
         histories: Collection[str],
         *,
         unsolicited: Collection[str] = (),
         sees_nesting: bool = True,
+        joins_operations: bool = False,
     ) -> None:
+        #: Whether an operation may succeed while an answer to it is outstanding.
+        self.leaves_answer = False
+        self._joins_operations = joins_operations
         self._unsolicited = unsolicited
         self._sees_nesting = sees_nesting
         self._code = code
@@ -107,6 +119,8 @@ class ContactProof:
         self._jumps: dict[s.Statement, _Knowledge | None] = {}
         #: Whether the current statement is inside one step.
         self._is_atomic = True
+        #: Whether the current routine is a timeout, which repeats a request whose answer has not come.
+        self._is_retry = False
         self._has_failed = False
 
     def uses_one_server(self) -> bool:
@@ -120,7 +134,7 @@ class ContactProof:
         while previous != self._between_steps:
             previous = self._between_steps
             for routine in self._routines:
-                if routine.is_initiative and not records_operations:
+                if routine.is_initiative and not (records_operations or self._joins_operations):
                     # Without events, each action or process counts as one operation.
                     self._follow_routine(routine, _Knowledge())
                 else:
@@ -133,6 +147,9 @@ class ContactProof:
         self._only_cleared = self._find_only_cleared(rivals)
         self._jumps = {}
         self._is_atomic = routine.is_atomic
+        self._is_retry = routine.is_atomic and not (routine.trigger or routine.is_initiative)
+        if routine.trigger:
+            known = _count_answer(known)
         at_end = self._follow(routine.body, self._receive(routine.trigger, known))
         self._let_others_run(at_end, *self._jumps.values())
 
@@ -209,7 +226,12 @@ class ContactProof:
             case s.Loop() | s.While() | s.For():
                 return self._repeat(statement, known)
             case s.Receive(arms):
+                if any(arm.pattern for arm in arms):
+                    # A timeout counts too, since there is also a run in which the answer is in time.
+                    known = _count_answer(known)
                 return _join(self._follow(a.body, self._receive(a.pattern, known)) for a in arms)
+            case s.Await(condition) if self._is_set_by_handler(condition):
+                return _count_answer(known)
             case s.If(_, then, orelse):
                 return _join((self._follow(then, known), self._follow(orelse, known)))
             case s.Choose(branches):
@@ -223,9 +245,18 @@ class ContactProof:
     def _cross_boundary(self, event: s.Event, known: _Knowledge) -> _Knowledge:
         """Let the client choose a server anew, unless an operation of another history may go on."""
         others = known.open_histories - {event.history}
-        server = known.server if others and self._sees_nesting else None
         open_histories = others | {event.history} if is_invocation(event) else others
-        return replace(known, server=server, open_histories=open_histories)
+        known = replace(known, open_histories=open_histories)
+        if self._joins_operations or (others and self._sees_nesting):
+            return known
+        if known.outstanding and _is_success(event):
+            self.leaves_answer = True
+        return replace(known, server=None, outstanding=0)
+
+    def _is_set_by_handler(self, condition: x.Expr) -> bool:
+        reads = self._code.list_reads([condition])
+        handlers = (routine for routine in self._routines if routine.trigger)
+        return any(not s.assigned(handler.body).isdisjoint(reads) for handler in handlers)
 
     def _send(self, request: Sending, known: _Knowledge) -> _Knowledge:
         """Let the first request of an operation choose its server. A later one must go there too."""
@@ -233,6 +264,13 @@ class ContactProof:
         if receiver is None:
             self._has_failed = True
             return known
+
+        answers = self._requests[request]
+        if self._is_retry:
+            outstanding = max(known.outstanding, answers)
+        else:
+            outstanding = min(known.outstanding + answers, MANY_ANSWERS)
+        known = replace(known, outstanding=outstanding)
 
         aliases = known.find_aliases(_normalise(receiver))
         if known.server is None:
@@ -301,6 +339,16 @@ class ContactProof:
         if not isinstance(statement, s.Event) or statement.history not in self._histories:
             return False
         return is_invocation(statement) or is_completion(statement)
+
+
+def _count_answer(known: _Knowledge) -> _Knowledge:
+    if known.outstanding in (0, MANY_ANSWERS):
+        return known
+    return replace(known, outstanding=known.outstanding - 1)
+
+
+def _is_success(event: s.Event) -> bool:
+    return event.kind == "end" or (event.kind, event.method) == ("does", "commit")
 
 
 def _is_none(value: x.Expr) -> bool:

@@ -43,6 +43,8 @@ class Routine(Frozen):
     quorum: x.Expr = _ONE
     #: Whether it is one step, so that no other code runs between its statements.
     is_atomic: bool = True
+    #: The name under which a process knows the number of its thread.
+    thread: str = ""
 
     @cached_property
     def sends(self) -> list[Sending]:
@@ -101,6 +103,26 @@ class Routines:
         self._synchronous = find_synchronous_kinds(program)
         self._program = program
 
+    @cached_property
+    def is_timed(self) -> bool:
+        """Whether a timer, a clock or a duration may tell some code how long it has waited."""
+        if self._program.timers or any(code.clocks for code in self._program.codes):
+            return True
+        statements = (statement for routine in self.all for statement in s.walk(routine.body))
+        arms = (arm for wait in statements if isinstance(wait, s.Receive) for arm in wait.arms)
+        return any(isinstance(arm, s.Arm) and arm.after is not None for arm in arms)
+
+    @cached_property
+    def call_numbers(self) -> set[str]:
+        """The variables in which the clients of `RemoteCall` number their calls."""
+        return {
+            f"{role.name}.{prefix}{member}"
+            for role in self._program.roles
+            for instance in self._program.call_instances
+            for prefix in instance.member_prefixes
+            for member in ("calls", "pending")
+        }
+
     def find_changing(self, routines: Iterable[Routine]) -> set[str]:
         """Return the variables that may change while only some of the routines run."""
         return find_changing(self._program, (routine.body for routine in routines))
@@ -114,6 +136,10 @@ class Routines:
         if not isinstance(statement, Sending):
             return False
         return not self._synchronous.isdisjoint(list_kinds(statement.message))
+
+    def takes_synchronous(self, pattern: s.Pattern) -> bool:
+        """Return whether a pattern matches a message that is handled in the step that sends it."""
+        return pattern.kind in self._synchronous
 
     def find_influences(self, seeds: Iterable[Routine]) -> list[Routine]:
         """Return the cone of influence of some routines: they, and all that affect them through
@@ -215,5 +241,10 @@ def _list_routines(code: RoleCode) -> Iterator[Routine]:
     for process in code.processes:
         is_initiative = not is_periodic(process.action) if process.action else not process.is_task
         yield Routine(
-            role, process.body, is_initiative=is_initiative, threads=process.count, is_atomic=False
+            role,
+            process.body,
+            is_initiative=is_initiative,
+            threads=process.count,
+            is_atomic=False,
+            thread=process.thread,
         )

@@ -9,12 +9,13 @@ These rules infer the author's intent, so reports list the result, and a spec ca
 
 A client that waits for answers may reach both sides of a partition only if `contacts.py` proves that it
 needs one server for each operation. Any other is on one side, and keeps only the links of
-`faults/kept_links.py`.
+`faults/kept_links.py`. Operations that may share answers count as one (see `shared_answers.py`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
+from functools import partial
 
 from dsmc.base.frozen import Frozen
 from dsmc.frontend.guarantees import find_subject, is_recovery, is_update_request
@@ -88,7 +89,7 @@ def find_topology(
 
     `as_in_0_8` selects the rule of that release, which placed a client only if it named a whole role.
     With `as_in_0_9`, no client keeps a link, and the proof ignores unsolicited messages and nesting.
-    With any of these flags, only a handler's sends count as answers.
+    With any of these flags, only a handler's sends count as answers, and operations never share them.
     """
     routines = Routines(program)
     observed = set(routines.list_reads(conditions))
@@ -97,9 +98,17 @@ def find_topology(
         records = any(event.history in histories for event in routine.events)
         if records or observed & s.assigned(routine.body):
             seeds.append(routine)
-    memories = () if as_in_0_8 or as_in_0_9 or as_in_0_11 else program.variables
+    is_earlier = as_in_0_8 or as_in_0_9 or as_in_0_11
+    memories = () if is_earlier else program.variables
     relevant = routines.find_influences(seeds)
-    roles = _Roles(routines, relevant, histories, memories, only_whole_roles=as_in_0_8)
+    roles = _Roles(
+        routines,
+        relevant,
+        histories,
+        memories,
+        only_whole_roles=as_in_0_8,
+        sees_sharing=not is_earlier,
+    )
     involved = [role for role in program.roles if roles.list_routines(role)]
     inferred_clients = roles.find_clients(involved)
     server_names = {role.name for role in involved if role not in inferred_clients}
@@ -119,7 +128,8 @@ def find_topology(
                 requests = roles.list_tracked_kinds(client, servers, used)
         if used:
             ordered = tuple(sorted(used, key=servers.index))
-            quorum_clients.append(QuorumClient(client, ordered, requests))
+            joins_operations = bool(requests) and roles.must_share_link(client)
+            quorum_clients.append(QuorumClient(client, ordered, requests, joins_operations))
     bystanders = tuple(role for role in program.roles if role not in (*servers, *clients))
     return Topology(servers, tuple(clients), bystanders, tuple(quorum_clients))
 
@@ -151,7 +161,9 @@ class _Roles:
         memories: Collection[Variable],
         *,
         only_whole_roles: bool,
+        sees_sharing: bool,
     ) -> None:
+        self._sees_sharing = sees_sharing
         self._only_whole_roles = only_whole_roles
         self._routines = routines
         self._relevant = relevant
@@ -201,23 +213,42 @@ class _Roles:
     ) -> list[t.Role]:
         """Return the roles that a client asks, unless it provably needs one node for each operation."""
         from dsmc.frontend.lower.contacts import ContactProof
+        from dsmc.frontend.lower.shared_answers import AnswerCounter, SharedAnswers
 
         own = self.list_routines(client)
         requests = self._map_requests(client, servers)
         unsolicited = [] if as_in_0_9 else self._list_unsolicited(client, servers)
-        proof = ContactProof(
+        serving = [routine for routine in self._relevant if routine.role in servers]
+        counter = AnswerCounter(own, serving)
+        build_proof = partial(
+            ContactProof,
             self._routines,
             own,
-            requests,
+            {request: counter.count_caused(request) for request in requests},
             self._histories,
             unsolicited=unsolicited,
             sees_nesting=not as_in_0_9,
         )
         awaits_quorum = any(routine.awaits_quorum for routine in own)
+        proof = build_proof()
         if not awaits_quorum and proof.uses_one_server():
-            return []
+            if not self._sees_sharing:
+                return []
+            sharing = SharedAnswers(self._routines, client)
+            shares_answers = proof.leaves_answer or sharing.pass_through_variables()
+            if not shares_answers or build_proof(joins_operations=True).uses_one_server():
+                return []
         asked = {role for roles in requests.values() for role in roles}
         return [role for role in servers if role in asked] or list(servers)
+
+    def must_share_link(self, client: t.Role) -> bool:
+        """Return whether an operation of a client could profit from a link that is kept for another."""
+        from dsmc.frontend.lower.shared_answers import SharedAnswers
+
+        if not self._sees_sharing:
+            return False
+        sharing = SharedAnswers(self._routines, client)
+        return sharing.pass_through_variables() or sharing.pass_over_links()
 
     def list_tracked_kinds(
         self, client: t.Role, servers: Collection[t.Role], used: Collection[t.Role]

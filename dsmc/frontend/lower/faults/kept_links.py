@@ -10,7 +10,8 @@ Between operations, requests are treated in the same way. If a client records no
 action starts a new one.
 
 A thread, or a handler that ends an operation, receives only over the links of its own session. Otherwise
-an operation that waits long for the far side would let the others reach both sides.
+an operation that waits long for the far side would let the others reach both sides. Where operations may
+share answers, that is not enough. All sessions then have the same first request, until none is open.
 """
 
 from __future__ import annotations
@@ -45,6 +46,7 @@ class KeptLinks:
         self._requests: dict[t.Type, frozenset[str]] = {
             client.role: client.requests for client in split.quorum_clients if client.requests
         }
+        self._joining = {client.role for client in split.quorum_clients if client.joins_operations}
         self._nodes = node_type(program)
         self._servers = lit(number_nodes(split.servers), t.Set(self._nodes))
 
@@ -198,7 +200,10 @@ class KeptLinks:
 
         session = self._session
         own_session = self._sessions_of_threads.get(step.owed) if step else None
-        if own_session is not None:
+        is_concerned: x.Expr
+        if send.sender.type in self._joining:
+            is_concerned = x.TRUE
+        elif own_session is not None:
             is_concerned = x.equal(x.Convert(own_session, session.type), session)
         else:
             # Code that begins no operation works for the open ones, or else for whichever comes next.
@@ -223,11 +228,16 @@ class KeptLinks:
             changed = apply(op, histories, this_history, type=histories.type)
             return assign(self._open, changed, node, session)
 
+        if _get_node(event).type in self._joining:
+            is_idle = _is_empty(read(self._open, node))
+            forget = self._for_sessions(is_idle, self._forget(node, self._session))
+        else:
+            is_idle = _is_empty(read(self._open, node, self._session))
+            forget = s.If(_is_empty(histories), self._forget(node, session))
         if is_completion(event):
-            return update(Op.MINUS), s.If(_is_empty(histories), self._forget(node, session))
+            return update(Op.MINUS), forget
 
         # A request from before the operation must not give it a second link. One of this step is its own.
-        is_idle = _is_empty(read(self._open, node, self._session))
         is_stale = conj(is_idle, apply(Op.IN, self._session, self._settled))
         forget_stale = self._for_sessions(is_stale, self._forget(node, self._session))
         # A server may have recorded the end of the last operation, which is then still listed as open.

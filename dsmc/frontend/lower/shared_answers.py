@@ -1,0 +1,268 @@
+"""Finds out whether an operation of a client may depend on an answer that another operation gets.
+
+`partition servers` lets each operation reach one server, on either side. Two operations can therefore
+reach both sides, and a store that needs both would seem available if one of them could wait for the other.
+
+Example: one thread asks `Replica.1` and then runs `await is_copied`. A second thread asks `Replica.2`, and
+sets that variable. The operations of such a client count as one.
+
+An operation may read what other code assigns, provided that it does not wait for the value. The other
+operation may be slow, so a run in which the value has not changed yet shows whether it is needed. That
+argument fails if time is bounded, and every read then counts as a wait.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.frontend.lower.clients import is_completion, is_invocation
+from dsmc.frontend.lower.routines import Routine, Routines, Sending, is_wait
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.flow import AnyLoop, Flow
+from dsmc.ir.ops import Op
+
+#: The histories in which a thread has an open operation.
+_Open = frozenset[str]
+#: Stands for an operation that the thread does not record.
+_UNRECORDED: _Open = frozenset({""})
+#: Answers are counted up to this number, which stands for any larger one too.
+MANY_ANSWERS = 3
+
+
+class SharedAnswers:
+    """The ways in which answers can pass between the operations of one role of clients."""
+
+    def __init__(self, code: Routines, role: t.Role) -> None:
+        self._code = code
+        self._routines = [routine for routine in code.all if routine.role == role]
+        self._threads = [routine for routine in self._routines if not routine.is_atomic]
+        self._steps = [routine for routine in self._routines if routine.is_atomic]
+        self._records_operations = bool(_list_sessions(self._routines))
+
+    def pass_through_variables(self) -> bool:
+        """Return whether an operation may wait for a variable or a lock that another one controls."""
+        if not self._may_overlap():
+            return False
+        for thread in self._threads:
+            awaited = self._find_awaited_by_thread(thread)
+            others = [routine for routine in self._routines if routine is not thread]
+            if awaited & self._find_controlled(others):
+                return True
+            if thread.threads > 1:
+                shared = self._find_controlled([thread]) & self._find_common_entries(thread)
+                if awaited & shared:
+                    return True
+
+        # Handlers and timeouts work for one session, unless their events name several.
+        rivals = self._routines if _are_several(_list_sessions(self._steps)) else self._threads
+        return bool(self._find_awaited_by_steps() & self._find_controlled(rivals))
+
+    def pass_over_links(self) -> bool:
+        """Return whether an operation may use a message from a link that the client keeps for another.
+
+        `kept_links.py` prevents that only for asynchronous messages to code that has one evident session.
+        """
+        if not _are_several(_list_sessions(self._routines)):
+            return False
+        awaited = self._find_awaited_by_steps()
+        awaited = awaited.union(*map(self._find_awaited_by_thread, self._threads))
+        for routine in self._routines:
+            is_synchronous = any(map(self._code.takes_synchronous, routine.patterns))
+            is_restricted = self._has_own_session(routine) and not is_synchronous
+            has_effect = routine.sends or routine.events or awaited & s.assigned(routine.body)
+            if routine.patterns and has_effect and not is_restricted:
+                return True
+        return False
+
+    def _may_overlap(self) -> bool:
+        """Return whether two operations may be open at once. Without events, each process is one."""
+        if self._records_operations:
+            return _are_several(_list_sessions(self._routines))
+        requesting = [r for r in self._routines if r.is_initiative and r.sends]
+        return sum(routine.threads for routine in requesting) > 1
+
+    def _has_own_session(self, routine: Routine) -> bool:
+        """Return whether a thread always begins, or a handler always ends, operations of one session."""
+        is_boundary = is_completion if routine.is_atomic else is_invocation
+        match list({_get_session(event) for event in routine.events if is_boundary(event)}):
+            case [session]:
+                is_fixed = x.free_names(session) <= {routine.thread}
+                return is_fixed and not self._code.list_reads([session])
+        return False
+
+    def _find_awaited_by_thread(self, thread: Routine) -> set[str]:
+        """Return the variables and locks for which a thread may wait on behalf of an operation."""
+        waits = _Waits(self._code, opens_on_send=not self._records_operations)
+        is_helper = self._records_operations and not any(map(is_invocation, thread.events))
+        if is_helper and not (thread.sends or thread.events):
+            return set()  # it affects operations only through the variables that it assigns
+        waits.run(thread.body, {_UNRECORDED if is_helper else frozenset()})
+        return waits.awaited
+
+    def _find_awaited_by_steps(self) -> set[str]:
+        """Return what handlers and timeouts read. They may run repeatedly, so each read is a wait."""
+        awaited: set[str] = set()
+        if not self._records_operations:
+            return awaited
+        for step in self._steps:
+            if step.is_initiative and any(map(is_invocation, step.events)):
+                continue  # its guard only delays the beginning of an operation
+            awaited.update(self._code.list_reads(step.guards))
+            for statement in s.walk(step.body):
+                awaited.update(self._code.list_reads(_list_steering(statement)))
+        return awaited
+
+    def _find_controlled(self, routines: Sequence[Routine]) -> set[str]:
+        """Return the variables and locks that some routines may change in response to an answer."""
+        controlled: set[str] = set()
+        for routine in routines:
+            reads = self._code.list_reads((*routine.guards, *s.all_exprs(routine.body)))
+            assigned = s.assigned(routine.body)
+            if routine.patterns or routine.guards or not assigned.issuperset(reads):
+                controlled |= assigned
+            for statement in s.walk(routine.body):
+                if isinstance(statement, s.Lock) and any(map(_blocks, s.walk(statement.body))):
+                    controlled.add(statement.mutex.base.name)
+        # A remote call only takes its number from these, and accepts no reply but its own.
+        return controlled - self._code.call_numbers
+
+    def _find_common_entries(self, thread: Routine) -> set[str]:
+        """Return the variables that a process uses other than at the index of the running thread."""
+        common: set[str] = set()
+        waiting = [part for statement in s.walk(thread.body) for part in _list_accesses(statement)]
+        for part in waiting:  # the list grows meanwhile
+            if _is_own_entry(part, thread.thread):
+                continue
+            if isinstance(part, x.Global | x.Call):
+                common.update(self._code.list_reads([part]))
+            else:
+                waiting += x.children(part)
+        return common
+
+
+class _Waits(Flow[_Open]):
+    """Collects the variables and locks for which a thread may wait while it has an open operation."""
+
+    def __init__(self, code: Routines, *, opens_on_send: bool) -> None:
+        super().__init__()
+        self.awaited: set[str] = set()
+        self._code = code
+        self._opens_on_send = opens_on_send
+        #: The loops that may repeat within one operation, and so poll what they read.
+        self._polling: set[s.Statement] = set()
+
+    def test_loop(self, loop: AnyLoop, facts: set[_Open], *, repeats: bool) -> set[_Open]:
+        if any(facts) and not isinstance(loop, s.For):
+            self._polling.add(loop)
+            self.awaited.update(self._code.list_reads(s.exprs_of(loop)))
+        return super().test_loop(loop, facts, repeats=repeats)
+
+    def visit(self, statement: s.Statement, facts: set[_Open]) -> set[_Open]:
+        if any(facts) and self._is_waiting(statement):
+            self.awaited.update(self._code.list_reads(_list_steering(statement)))
+
+        if isinstance(statement, s.Event) and is_invocation(statement):
+            return {histories | {statement.history} for histories in facts}
+        if isinstance(statement, s.Event) and is_completion(statement):
+            return {histories - {statement.history} for histories in facts}
+        if isinstance(statement, Sending) and self._opens_on_send:
+            return {_UNRECORDED}
+        return super().visit(statement, facts)
+
+    def _is_waiting(self, statement: s.Statement) -> bool:
+        if self._code.is_timed or _blocks(statement):
+            return True
+        for outer in self.around:
+            # An atomic block runs only once all its statements can.
+            is_guarded = isinstance(outer, s.Atomic) and any(map(_blocks, s.walk(outer.body)))
+            if is_guarded or outer in self._polling:
+                return True
+        return False
+
+
+class AnswerCounter(Flow[int]):
+    """Counts the messages that the `serving` routines send to a `client` because of one request."""
+
+    def __init__(self, client: Sequence[Routine], serving: Sequence[Routine]) -> None:
+        super().__init__()
+        self._client = client
+        self._serving = serving
+
+    def count_caused(self, send: Sending) -> int:
+        """Return the most answers on any path through the code that receives a message, or passes it on."""
+        counts = {0}
+        for receiver in self._serving:
+            if receiver.accepts(send):
+                others = [routine for routine in self._serving if routine is not receiver]
+                counts |= AnswerCounter(self._client, others).run(receiver.body, {0})
+        return max(counts)
+
+    def visit(self, statement: s.Statement, facts: set[int]) -> set[int]:
+        """Add the answers that a send is, or that it causes."""
+        if not isinstance(statement, Sending):
+            return super().visit(statement, facts)
+        is_answer = any(routine.accepts(statement) for routine in self._client)
+        added = 1 if is_answer else self.count_caused(statement)
+        return {min(count + added, MANY_ANSWERS) for count in facts}
+
+    def test_loop(self, loop: AnyLoop, facts: set[int], *, repeats: bool) -> set[int]:
+        """Follow only one round of a loop that receives requests, since the next serves another."""
+        takes_requests = any(isinstance(part, s.Receive) for part in s.walk(loop.body))
+        if takes_requests and isinstance(loop, s.Loop):
+            return {0} if repeats else facts
+        return super().test_loop(loop, facts, repeats=repeats)
+
+
+def _blocks(statement: s.Statement) -> bool:
+    return is_wait(statement) or isinstance(statement, s.Lock | s.Require | s.Pick)
+
+
+def _list_steering(statement: s.Statement) -> list[x.Expr]:
+    """Return the expressions of a statement that can affect how the code goes on."""
+    match statement:
+        case s.Event() | s.Mark() | s.Assert():
+            return []
+        case s.Lock(mutex):
+            return [mutex.value]
+        case s.Assign(place, value):
+            return [value, *(step.key for step in place.path if isinstance(step, s.Key))]
+    return s.exprs_of(statement)
+
+
+def _list_accesses(statement: s.Statement) -> Iterator[x.Expr]:
+    """Yield the places that a statement changes, and the expressions that steer it."""
+    if isinstance(statement, s.Assign):
+        yield statement.place.value
+    yield from _list_steering(statement)
+
+
+def _is_own_entry(value: x.Expr, thread: str) -> bool:
+    """Return whether a value is `variable[thread]`, for a variable of the role."""
+    match value:
+        case x.Apply(Op.GET, (x.Apply(Op.GET, (x.Global(), _)), key)):
+            index = key.of if isinstance(key, x.Convert) else key
+            return isinstance(index, x.Local) and index.name == thread
+    return False
+
+
+def _list_sessions(routines: Sequence[Routine]) -> set[x.Expr]:
+    """Return the sessions in which some routines begin or end operations."""
+    events = [event for routine in routines for event in routine.events]
+    return {_get_session(e) for e in events if is_invocation(e) or is_completion(e)}
+
+
+def _are_several(sessions: set[x.Expr]) -> bool:
+    numbers: set[t.Value] = set()
+    for session in sessions:
+        numbers.update([session.value] if isinstance(session, x.Lit) else t.values(session.type))
+    return len(numbers) > 1
+
+
+def _get_session(event: s.Event) -> x.Expr:
+    match event.client:
+        case x.Lit((*_, session)):
+            return x.number(session)
+    _, named = x.children(event.client)
+    return named
