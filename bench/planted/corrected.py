@@ -19,6 +19,8 @@ CORRECTED_CONDITIONS = (
     "checkpoints: no level is completed after an observer has failed",
     "lowering: requests: no partition forces an abort",
     "observer cache: a length has more than 16 bits",
+    "widening: every history is judged",
+    "widening: no alarm stays open",
 )
 
 _UNSEEN = "histories/test_unseen_events.py"

@@ -14,6 +14,7 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
    is exhausted only once its regions have passed an audit (`search.symbolic.audit`). Its coarse search
    gives only proofs, and its search with few zones only runs (`Precision`).
 2. `record_reduced_search`: the same on a reduced system, if every reduction preserves the property.
+   A proof about quiescent states or range errors does not count if the alarm of a monitor stays open.
 3. `record_static_proofs`: a reduction proved it without a search, and what that assumes is proved.
 4. `record_temporal`: the graph of the system, or of a reduced one, has no fair violating cycle
    (`NoFairCycle`). The graph may be partial, and the proof then has no certificate, if no run that
@@ -433,7 +434,22 @@ def record_reduced_search(found: SearchResult, claims: Claims) -> Ledger:
     if found.precision is Precision.COARSE and may_have_alarm:
         return ledger.retract()  # after an alarm, a monitor no longer follows its observer
     not_preserved = ledger.proved - claims.proves
-    return ledger.retract(not_preserved)
+    return _withdraw_behind_open_alarm(ledger.retract(not_preserved), claims)
+
+
+def _withdraw_behind_open_alarm(ledger: Ledger, claims: Claims) -> Ledger:
+    """Withdraw the proofs that need a monitor whose alarm a complete search has neither hit nor excluded.
+
+    Widening can prove some properties and leave an alarm open. After that alarm, the monitor may keep a
+    state from being quiescent, or miss a range error.
+    """
+    alarms = claims.stop_at - claims.hidden_by_alarm
+    open_alarms = alarms.intersection(ledger.open)
+    if not open_alarms:
+        return ledger
+    reason = ledger.entries[min(open_alarms)]
+    withdrawn = ledger.proved & claims.hidden_by_alarm
+    return Ledger({**ledger.entries, **dict.fromkeys(withdrawn, reason)})
 
 
 def _record_end(found: SearchResult, reductions: tuple[str, ...]) -> dict[int, Entry]:

@@ -18,6 +18,7 @@ from dsmc.checker.api import compile_job
 from dsmc.checker.ledger import record_search
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause
+from dsmc.reduce.plan import Reductions
 from dsmc.search.goal import Goal
 from dsmc.search.handles import turns
 from dsmc.search.handles.oracle import Oracle
@@ -196,6 +197,49 @@ def test_a_hit_of_widening_stays_unknown_if_the_exact_search_gives_up(monkeypatc
     goal = Goal(frozenset({0, 1}))
     space = SymbolicSpace(machine, goal, (), time.perf_counter(), narrow=1)
     assert record_search(explore(space, goal, Limits())).proved == {1, machine.error}
+
+
+FAR_HISTORY = """history h: {history}
+role R {{
+  var x: 0..10**12 = 0
+  var late: bool = false
+  timeout rise(d in 1..10**6) when not late and x + d <= 10**12 {{ x += d }}
+  timeout arrive when not late and x == 10**12 {{ {events}; late := true }}
+  {rest}
+}}
+invariant positive {{ R.x >= 0 }}
+"""
+
+
+@pytest.fixture
+def check_far(monkeypatch, widens_at_once):
+    """Check a spec whose history begins too late for the exact search, which soon gives up."""
+    monkeypatch.setattr(loops, "MOST_EFFORT", -1)
+    monkeypatch.setattr(loops, "MOST_ROUNDS", 4)
+
+    def list_words(text):
+        options = Options(engine="symbolic", reductions=Reductions(after=0), hunt=False)
+        return {result.name: result.word for result in check(load_text(text), options).results}
+
+    return list_words
+
+
+def test_widening_proves_no_guarantee_with_an_inconclusive_history(check_far):
+    # `causal` cannot judge a `cas`, and so misses the read of a value that was never written.
+    events = "begin h.cas(0, 1); end h.cas -> true; begin h.read; end h.read -> 2"
+    text = FAR_HISTORY.format(history="cas_register<0..2> = 0", events=events, rest="")
+    assert check_far(text + "guarantee causal(h)\n") == {"positive": "holds", "causal": "unknown"}
+
+
+def test_an_alarm_that_widening_leaves_open_voids_proofs_at_rest(check_far):
+    # After the violation, these events change the monitor but not the observer, so the system is at rest.
+    idle = "timeout add when late { h.apply(0) }\n  timeout drop when late { h.forget() }"
+    text = FAR_HISTORY.format(
+        history="replicas<0..1, 0..1>", events="h.show(0); h.show(1)", rest=idle
+    )
+    words = check_far(text + "guarantee strong_convergence(h)\nquiescent early { not R.late }\n")
+    assert words["positive"] == "holds"
+    assert words["early"] == words["strong_convergence"] == "unknown"
 
 
 @pytest.mark.usefixtures("widens_at_once")

@@ -119,6 +119,14 @@ FAULTS = {
         f"{_TEST}a_hit_of_widening_stays_unknown_if_the_exact_search_gives_up",
         Skip(_SPACE, "SymbolicSpace._refuse_unproved", "None"),
     ),
+    "widening: every history is judged": Fault(
+        f"{_TEST}widening_proves_no_guarantee_with_an_inconclusive_history",
+        Skip(_SPACE, "SymbolicSpace._list_inconclusive", "frozenset()"),
+    ),
+    "widening: no alarm stays open": Fault(
+        f"{_TEST}an_alarm_that_widening_leaves_open_voids_proofs_at_rest",
+        Edit("checker.ledger", "if not open_alarms:", "if True:"),
+    ),
     "symbolic audit: every state is in its region": Fault(
         f"{_TEST}the_audit_finds_a_lost_state", Skip(_AUDIT, "is_in_region")
     ),

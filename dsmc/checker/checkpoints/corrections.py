@@ -72,6 +72,7 @@ from dsmc.ir.system import (
 from dsmc.ir.total import has_undefined_fault
 from dsmc.ir.types import BOOL
 from dsmc.ir.width import list_wide_choices
+from dsmc.reduce.delays.step import add_long_delays
 from dsmc.reduce.symmetry.observed import find_all_events
 
 
@@ -555,6 +556,11 @@ def _shares_counted_name(job: Job, _: System) -> bool:
         if isinstance(node, ast.QuorumHandler):
             in_quorums.update(list_pattern_names(node.pattern))
     return not in_handlers.isdisjoint(in_quorums)
+
+
+def _may_widen_history(_: Job, system: System) -> bool:
+    """Return whether the symbolic engine may widen a loop in a spec with a guarantee or a refinement."""
+    return bool(system.observers) and bool(list_wide_choices(system) or add_long_delays(system))
 
 
 def _may_order_symbolically(job: Job, system: System) -> bool:
@@ -1173,6 +1179,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "shared-answer",
         "under `partition servers`, an operation reached the other side through another of its client",
         _may_share_answers,
+    ),
+    Correction(
+        "widened-history",
+        "a proof by widening ignored an inconclusive history, or the alarm of a monitor",
+        _may_widen_history,
+        is_in_system=False,
     ),
 )
 

@@ -13,8 +13,8 @@ properties that were neither hit nor refused, provided that:
 3. each successor is stored, unless it is covered (see `store`) or outside the state constraint, in
    which case its properties are still evaluated (`_store_successor`);
 4. each property is evaluated for all values of a state (see `properties`);
-5. a search with widening has ended without a range error (`_list_proved`), and the properties that it
-   has not proved are refused (`_refuse_unproved`);
+5. a search with widening has ended without a range error, and proves no guarantee whose observer gave up
+   in it (`_list_proved`). The properties that it has not proved are refused (`_refuse_unproved`);
 6. random concrete runs agree with the result (`_finish`). This only guards against bugs in the rest.
 
 When to widen, to start over or to give up is a heuristic. It can only change whether there is a verdict.
@@ -459,7 +459,16 @@ class SymbolicSpace(StateSpace):
             return frozenset()
         if self.error in self._judge.hits:
             return frozenset()  # the error may be real, and would hide the states behind it
-        return self._judge.list_open() | {self.error}
+        return (self._judge.list_open() - self._list_inconclusive()) | {self.error}
+
+    def _list_inconclusive(self) -> frozenset[int]:
+        """Return the guarantees and refinements whose observers could not judge a history of this search.
+
+        An exact search reports such a history as the hit of a probe, but the hits of widening are ignored.
+        """
+        names = self.machine.reported.inconclusive
+        numbered = enumerate(self._system.properties)
+        return frozenset(number for number, prop in numbered if prop.name in names)
 
     def _is_settled_by_widening(self) -> bool:
         """Return whether the search with widening has proved every needed property."""
