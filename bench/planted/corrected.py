@@ -342,6 +342,14 @@ CORRECTED = {
         "frontend/test_thread_steps.py::test_a_corrected_verdict[skipped_argument]",
         Skip("frontend.lower.procs", "_Inliner._check_arguments", "()"),
     ),
+    "0.13.0: an evident test does not commit to its branch": Fault(
+        "frontend/test_thread_steps.py::test_a_corrected_verdict[evident_branch]",
+        Skip("frontend.lower.flow.commitment", "Commitments.find_needed", "set()"),
+    ),
+    "0.13.0: a match on the thread's number leaves its label": Fault(
+        "frontend/test_thread_steps.py::test_a_corrected_verdict[match_at_label]",
+        Skip("frontend.lower.flow.build", "Builder._offer_arms", "first"),
+    ),
     "0.13.0: a literal set shows no call number": Fault(
         "checker/test_call_numbers.py::test_each_use_of_a_number_is_found[literal set]",
         Edit("frontend.call_numbers", "case x.Make(t.Set()):", "case x.Make(t.Bool()):"),

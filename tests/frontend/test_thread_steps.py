@@ -16,6 +16,9 @@ CORRECTED = {
     "client_awaits_start": ("no_deadlock", "blocked-client"),
     "timeout_in_quorum": ("no_deadlock", "idle-in-quorum"),
     "skipped_argument": ("no_range_error", "skipped-argument"),
+    "evident_branch": ("no_deadlock", "first-test"),
+    "evident_timeout": ("no_deadlock", "first-test"),
+    "match_at_label": ("leaves", "first-test"),
 }
 
 
@@ -65,3 +68,65 @@ final { true }
 reachable is_set { x == 1 }
 """)
     assert report.result("is_set").word == "reachable"
+
+
+def with_process(header, body):
+    """Return the spec `evident_branch` with another process."""
+    start, _, _ = read("evident_branch").partition("  process")
+    return f"{start}  {header} {{ {body} }}\n}}\n"
+
+
+@pytest.mark.parametrize(
+    ("header", "branch", "verdict"),
+    [
+        ("process", "if is_open and is_positive(LIMIT) { x := 2 }; await is_open", "violated"),
+        ("process", "while x == x { await is_open }", "violated"),
+        ("process", "mark(false); if x == x { await is_open }", "violated"),
+        ("process", "if self == A.1 { await is_open }", "violated"),
+        ("process w[1]", "if w == 0 { await is_open }", "violated"),
+        (
+            "process w[2]",
+            "if x == x { match (w, 0) { (0, _) => { await false } else => { } } }",
+            "violated",
+        ),
+        ("process", "if LIMIT == 0 { await is_open }", "holds"),
+        ("process", "if is_positive(LIMIT) and is_open { x := 2 }; await is_open", "holds"),
+        ("process w[2]", "match (w, 0) { (0, _) => { await is_open } else => { } }", "holds"),
+        ("process w[2]", "match (w, 0) { (0, _) => { } else => { } }; await is_open", "holds"),
+    ],
+)
+def test_only_a_test_that_is_not_constant_commits_to_a_branch(checked, header, branch, verdict):
+    text = with_process(header, f"either {{ {branch} }} or {{ x := 1 }}")
+    report = checked(text.removeprefix("spec evident_branch\n"))
+    assert report.result("no_deadlock").word == verdict
+    assert_agreement(text)
+
+
+@pytest.mark.parametrize(
+    ("body", "check"),
+    [
+        ("either { if x == x { inside: x := 2 } } or { }", "invariant p { not A.1.at(inside) }"),
+        ("loop { either { if x == x { x := 0 } } or { x := 1 } }", "eventually p { x == 1 }"),
+    ],
+)
+def test_an_evident_test_takes_a_step_that_a_property_notices(checked, body, check):
+    text = with_process("process", body) + check
+    assert checked(text.removeprefix("spec evident_branch\n")).result("p").word == "violated"
+    assert_agreement(text)
+
+
+@pytest.mark.parametrize(
+    "branch",
+    [
+        "x := 1; if TEST { await is_open }",
+        "if TEST { x := 2 }",
+        "if TEST { if TEST { if is_open { await false } } }",
+    ],
+)
+def test_any_other_evident_test_takes_no_step(branch):
+    def count_steps(condition):
+        text = with_process("process", f"either {{ {branch} }} or {{ }}")
+        with open_text(text.replace("TEST", condition)) as sample:
+            return len(compile_job(sample.load()).actions)
+
+    assert count_steps("x == x") == count_steps("LIMIT == 0")

@@ -429,7 +429,12 @@ def has_fixed_defaults(run, call, procedure):
 
 
 def is_constant(run, code, node):
-    """Does an expression read only constants, and locals that are bound to constants?"""
+    """Does evaluating an expression read only constants, and locals that are bound to constants?"""
+    if isinstance(node, ast.Binary) and node.op in ("and", "or", "implies"):
+        if not is_constant(run, code, node.left):
+            return False
+        is_decided = evaluate(node.left, run.make_context(code.scope)) == (node.op == "or")
+        return is_decided or is_constant(run, code, node.right)
     varying = {local.name for local in run.locals if not local.is_constant}
     if scopes.list_names(node) & varying:
         return False

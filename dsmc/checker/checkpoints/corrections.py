@@ -17,6 +17,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.checkpoints import (
+    first_tests,
     lost_paths,
     lost_self_loops,
     missed_steps,
@@ -1144,6 +1145,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "skipped-argument",
         "an undefined argument was no range error if a procedure of a component with `hide` did not use it",
         _has_hidden_code,
+    ),
+    Correction(
+        "first-test",
+        "at the start of a branch, an evident condition took no step, and a constant `match` took one",
+        first_tests.may_miscount_first_test,
     ),
     Correction(
         "timeout-without-circle",

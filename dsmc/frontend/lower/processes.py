@@ -158,15 +158,11 @@ class _Lowered:
         holder = x.Make(
             t.Tuple((t.NodeId(program.roles), t.Int(0, _threads(program) - 1))), (node, who)
         )
-        body = (
-            process.body
-            if process.count > 1
-            else s.substitute_in(process.body, {process.thread: self.thread})
-        )
+        body = process.body
         if process.is_task:  # returning, throwing or stopping ends only one run
             once = s.Scoped(THREAD, redirect_returns(body, THREAD, (s.Return, s.Stop)))
             body = (s.Loop((s.Try((once,), ()),)).at(process.span),)
-        self._graph: Graph = flow(body, holder, process.thread, program, is_task=process.is_task)
+        self._graph: Graph = flow(body, holder, process, program)
         self._idle = self._graph.entry if process.is_task else DONE
         self._pace = Pace.ORDINARY
         self._spinning: dict[tuple[int, Edge], Pace] = {}
