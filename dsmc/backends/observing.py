@@ -81,6 +81,7 @@ from dsmc.ir.history import (
     RECOVER,
     RECOVERED,
     SINGLE_STORE,
+    TOP_LEVEL,
     UNCHECKED,
     UNDECIDED,
     UNKNOWN,
@@ -339,7 +340,7 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             is_global = GLOBAL in observer.promise.words
             workers = observer.history.map_workers()
             pools: dict[Value, Value] = {Name(node): Name(pool) for node, pool in workers.items()}
-            whole = Broadcast(other, map(Name, observer.members), is_global=is_global, pools=pools)
+            whole = Broadcast(other, _list_members(observer), is_global=is_global, pools=pools)
             return PerKey(whole) if PER_KEY in observer.promise.words else whole
         case "commit", other:
             return AtomicCommit(map(Name, observer.members), observer.promise.words, other)
@@ -351,7 +352,7 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
             (of,) = next(m.asks for m in observer.history.methods if m.name == "show")
             default = plain(of, t.default(of), observer.history.options)
             covers_restarts = RECOVERED in observer.promise.words
-            return Converged(map(Name, observer.members), default, covers_restarts=covers_restarts)
+            return Converged(_list_members(observer), default, covers_restarts=covers_restarts)
         case "replicas", "strong_convergence":
             return StrongConvergence()
         case "saga" | "replicas", other:
@@ -373,6 +374,11 @@ def _remembers(observer: Observer, build_machine: MachineBuilder) -> Remembers:
                 survives_crashes=RECOVERED in observer.promise.words,
                 is_timed=REAL_TIME in observer.promise.words,
             )
+
+
+def _list_members(observer: Observer) -> list[Value]:
+    """Return the members of an observer as its events name them."""
+    return [0 if name == TOP_LEVEL else Name(name) for name in observer.members]
 
 
 def _observe_saga(history: History, promise: Promise) -> Remembers:

@@ -196,7 +196,8 @@ def report_overlap(recorder, record):
 def list_correct(recorder, state, variants):
     is_forgiven = "recovered" in variants or recorder.kind == "replicas"
     crashed = frozenset() if is_forgiven else recorder.get(state).crashed
-    return {node for node in recorder.spec.nodes if state.of(node).status == "up"} - crashed
+    is_up = {node for node in recorder.spec.nodes if state.of(node).status == "up"}
+    return (is_up - crashed) | {None}  # the code outside the roles never crashes
 
 
 def read_verdict(verdict):
@@ -366,11 +367,12 @@ def negate_own_delivery(recorder, variants):
 
     def is_waiting(state, node):
         undelivered = recorder.get(state).undelivered
-        return state.of(node).status == "up" and any(own is node for own, _ in undelivered)
+        is_up = node is None or state.of(node).status == "up"  # None is the code outside the roles
+        return is_up and any(own is node for own, _ in undelivered)
 
     return [
         eventually(always(make_test(lambda state, n=node: is_waiting(state, n), True)))
-        for node in recorder.spec.nodes
+        for node in (*recorder.spec.nodes, None)
     ]
 
 

@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from tests.reference import availability, databases, datatypes, guarantees, scopes
-from tests.reference.dispatch import Table, Unsupported
+from tests.reference.dispatch import Table, Unsupported, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import Event, put
 from tests.reference.values import Individual, Map, Some, as_node, as_nodes, rank
@@ -458,6 +458,14 @@ class Events(Recorder):
         ]
         #: (role, event, whether it has an index) for each event in the code of a role.
         self.written = {(role, name, index is not None) for role, index, name, _ in events}
+        #: The events in the actions outside the roles.
+        self.top_level = {
+            event[2]
+            for action in self.spec.actions
+            for part in walk(action.node)
+            if isinstance(part, ast.CallStatement) and (event := split_event(part.call))
+            if scopes.spell(event[0]) == code.node.name.text
+        }
         stated = (one.node for one in self.spec.properties if isinstance(one.node, ast.Guarantee))
         self.counts_deliveries = any(one.name == "uniform_total_order" for one in stated)
         self.has_indices = any(has_index for _, _, has_index in self.written)
@@ -470,9 +478,10 @@ class Events(Recorder):
         return node.group.values if node is not None and node.group in self.pools else [node]
 
     def list_nodes(self, event):
-        """Return the nodes of the roles whose code contains an event."""
+        """Return the nodes of the roles whose code contains an event. None is the top-level code."""
         roles = {role for role, name, _ in self.written if name == event}
-        return [node for node in self.spec.nodes if node.group in roles]
+        nodes = [node for node in self.spec.nodes if node.group in roles]
+        return [*nodes, None] if event in self.top_level & {"deliver", "show"} else nodes
 
     def end_step(self, record):
         return record._replace(requests=record.requests and record.requests.end_step())

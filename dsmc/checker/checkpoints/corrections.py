@@ -1014,6 +1014,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         unseen_events.tracks_overlaps,
     ),
     Correction(
+        "top-level-member",
+        "top-level code did not have to deliver a broadcast, or to show a replica's value",
+        unseen_events.has_top_level_member,
+    ),
+    Correction(
         "mirrored-rows",
         "a mirror could recover from some rows, and catch up in others",
         unseen_events.recovers_different_rows,

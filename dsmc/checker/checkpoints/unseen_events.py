@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import is_recovery, is_temporal, list_events
-from dsmc.frontend.lower.clients import NO_NODE, get_node_type
+from dsmc.frontend.lower.clients import get_node_type
+from dsmc.frontend.lower.recorders import NO_NODE
 from dsmc.frontend.lower.transactions.analysis import list_marks
 from dsmc.frontend.project import Job
 from dsmc.histories.observing.attribution import can_check
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of
+from dsmc.ir.history import TOP_LEVEL
 from dsmc.ir.system import Purpose, System
 
 
@@ -27,6 +29,16 @@ def has_top_level_events(job: Job, _: System) -> bool:
     histories = {promise.history for promise in program.promises if is_temporal(program, promise)}
     events = (event for history in histories for event in list_events(program, history))
     return bool(program.roles) and NO_NODE in map(get_node_type, events)
+
+
+def has_top_level_member(job: Job, system: System) -> bool:
+    """Return whether code outside the roles has to deliver messages, or to show a value."""
+    program = unchosen(job)
+    is_member = any(TOP_LEVEL in observer.members for observer in system.observers)
+    available = {promise.history for promise in program.promises if is_temporal(program, promise)}
+    events = (event for history in available for event in list_events(program, history))
+    sends = (event for event in events if (event.kind, event.method) == ("does", "send"))
+    return is_member or NO_NODE in map(get_node_type, sends)
 
 
 def tracks_overlaps(_: Job, system: System) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.source import Source, Span
 from dsmc.frontend.guarantees import is_recovery, is_update_request
 from dsmc.frontend.lower.build import node_type
-from dsmc.frontend.lower.recorders import list_recorders
+from dsmc.frontend.lower.recorders import NO_NODE, list_recorders
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -15,16 +15,15 @@ from dsmc.ir.history import REQUEST
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 
-#: The type of the client in an event of top-level code, such as an `action` outside the roles.
-NO_NODE = t.Int(0, 0)
-
 
 def group_clients(program: Program, history: str) -> list[Clients]:
     """Return the clients of a history. Top-level code that makes requests beside roles is a second group."""
     clients = Clients(program, history)
     top_level = [event for event in clients.events if get_node_type(event) == NO_NODE]
     of_requests = (is_invocation, is_completion, is_update_request)
-    if clients.roles and any(is_part(event) for event in top_level for is_part in of_requests):
+    has_requests = any(is_part(event) for event in top_level for is_part in of_requests)
+    has_broadcasts = any(event.method == "send" and event.kind == "does" for event in top_level)
+    if clients.roles and (has_requests or has_broadcasts):
         return [clients, Clients(program, history, is_top_level=True)]
     return [clients]
 
@@ -75,6 +74,9 @@ class Clients:
 
     def addresses_sender(self, send: s.Event, node: x.Expr) -> x.Expr:
         """Return the condition that a node is a destination of its own message to a broadcast history."""
+        group = {one.nodes for one in self._recorders if one.method == "deliver"}
+        if get_node_type(send) == NO_NODE:  # `to:` cannot name top-level code
+            return x.TRUE if NO_NODE in group and len(send.args) == 1 else x.FALSE
         if len(send.args) > 1:
             nodes = t.Set(self.node)
             named = send.args[1] if send.args[1].type == nodes else x.Convert(send.args[1], nodes)
@@ -82,7 +84,6 @@ class Clients:
                 workers = apply(Op.INTERSECT, named, lit(number_nodes([pool]), nodes), type=nodes)
                 return apply(Op.NE, workers, default(nodes))
             return apply(Op.IN, node, named)
-        group = {one.nodes for one in self._recorders if one.method == "deliver"}
         is_member = any(role in group and _is_by(send, role) for role in self.roles)
         return x.TRUE if is_member else x.FALSE
 

@@ -10,7 +10,8 @@ spec's code does not read the flags, so the runs stay the same.
 from __future__ import annotations
 
 from dsmc.frontend.guarantees import is_instance
-from dsmc.frontend.lower.clients import NO_NODE, Clients, get_node_type
+from dsmc.frontend.lower.clients import Clients, get_node_type
+from dsmc.frontend.lower.recorders import NO_NODE
 from dsmc.histories.declarations import Need
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -13,13 +13,17 @@ from collections.abc import Iterable, Iterator
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of, list_blocks
 from dsmc.ir.protocol import Program, Recorder
 from dsmc.ir.traversal import walk_with_calls
 
+#: The type of the client in an event of top-level code, such as an `action` outside the roles.
+NO_NODE = t.Int(0, 0)
+
 
 def note_recorders(program: Program) -> Program:
-    """Add a recorder for each event in the code of a role, or in a procedure that this code calls."""
+    """Add a recorder for each event in a role or a top-level action, or in a procedure that these call."""
     if not program.histories or program.keeps_earlier_states:
         return program
     procs = {proc.name: proc for proc in program.procs}
@@ -29,6 +33,9 @@ def note_recorders(program: Program) -> Program:
         for recorder in _find_recorders(walk_with_calls(statements, procs)):
             if recorder.nodes == code.role:
                 recorders.add(recorder)
+    for action in program.actions:
+        found = _find_recorders(walk_with_calls(action.body, procs))
+        recorders.update(recorder for recorder in found if recorder.nodes == NO_NODE)
     return replace(program, recorders=frozenset(recorders))
 
 
