@@ -172,6 +172,18 @@ CORRECTED = {
         f"{_UNSEEN}::test_other_code_of_the_node_answers_a_waiting_delivery",
         Skip("frontend.lower.transactions", "_Lowering._add_causes", "(statement,)"),
     ),
+    "0.13.0: a direct write shows a waiting delivery": Fault(
+        f"{_UNSEEN}::test_a_direct_write_of_the_rows_shows_a_waiting_delivery",
+        Skip("frontend.lower.transactions.analysis", "Transactions.is_direct_write", "False"),
+    ),
+    "0.13.0: a row lock shows a waiting delivery": Fault(
+        f"{_UNSEEN}::test_a_dependency_through_a_lock_is_an_excuse[skipped row]",
+        Skip("frontend.pitfalls.row_locks", "_mark_conflicts", "proc"),
+    ),
+    "0.13.0: top-level code need not deliver": Fault(
+        f"{_UNSEEN}::test_top_level_code_that_delivers_belongs_to_the_group",
+        Skip("frontend.lower.histories", "_binds_top_level", "False"),
+    ),
     "0.13.0: a component of the user shows a waiting delivery": Fault(
         f"{_UNSEEN}::test_a_component_of_the_user_may_show_a_waiting_delivery",
         Skip("frontend.lower.transactions.analysis", "_hides_writes", "True"),

@@ -204,7 +204,95 @@ def test_a_component_of_the_user_may_show_a_waiting_delivery(check, cell):
     assert check(text + _CELLS).result("causal_order").word == "violated"
 
 
+def test_a_direct_write_of_the_rows_shows_a_waiting_delivery(check):
+    report = check(write_sibling("db.rows[true] := true", "process { await true in db.rows"))
+    assert report.result("causal_order").word == "violated"
+    assert list_codes(report) == ["D857"]
+
+
+_ROW = "init { db.rows[true] := false }"
+_AFTER_A_MISS = "process { db.begin(); let job = db.claim(%s); await job == none"
+#: What the thread with the delivery does, the code before the answer, and whether that code notices it.
+NOTICES = {
+    "skipped row": ("db.write(true, true)", _AFTER_A_MISS % "false", True),
+    "row with another value": ("db.write(true, true)", _AFTER_A_MISS % "true", False),
+    "hidden variable": ("skip", "process { await db.open != {}", True),
+    "wait": (
+        "db.write(true, true)",
+        "process { is_ready := true; db.write(true, false); is_ready := false }\n"
+        "process { await is_ready",
+        True,
+    ),
+}
+
+
+@pytest.mark.parametrize(("signal", "sibling", "is_noticed"), NOTICES.values(), ids=NOTICES)
+def test_a_dependency_through_a_lock_is_an_excuse(check, signal, sibling, is_noticed):
+    report = check(write_sibling(signal, sibling) + _ROW)
+    result = report.result("causal_order")
+    assert result.word == "holds"
+    assert ("D884" in list_codes(report)) == is_noticed
+    assert ("D884" in [excuse.name for excuse in result.excuses]) == is_noticed
+
+
+def test_a_delivery_of_a_waiting_answer_gets_a_warning(check):
+    report = check("""
+        import "std/database.dsm"
+        use db: Database<bool, bool>
+        history b: broadcast<1..3>
+        var is_read: bool = false
+        role Peer { process {
+          b.send(1); b.send(2); db.begin(); b.deliver(1); b.send(3); await is_read; db.commit()
+        } }
+        role Reader { process { await db.open != {}; b.deliver(3); is_read := true } }
+        guarantee fifo_order(b)
+    """)
+    assert report.result("fifo_order").word == "holds"
+    assert list_codes(report) == ["D887"]
+
+
 # ---------------------------------------------------------------- top-level clients
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    "sender", ["role Peer { on start { %s } }", "fair action post when stage == 0 { %s }"]
+)
+@pytest.mark.parametrize(("rest", "verdict"), [("skip", "violated"), ("b.deliver(2)", "holds")])
+def test_top_level_code_that_delivers_belongs_to_the_group(check, way, sender, rest, verdict):
+    text = f"""
+        history b: broadcast<1..2>
+        var stage: 0..2 = 0
+        {sender % "b.send(1); b.send(2); stage := 1"}
+        fair action take when stage == 1 {{ b.deliver(1); {rest}; stage := 2 }}
+        guarantee reliable(b)
+    """
+    assert check(text, way).result("reliable").word == verdict
+
+
+@pytest.mark.parametrize(("message", "verdict"), [(1, "violated"), (2, "holds")])
+def test_top_level_code_must_deliver_its_own_message(check, message, verdict):
+    report = check(f"""
+        history b: broadcast<1..2>
+        var stage: 0..2 = 0
+        role Peer {{ on start {{ b.send(1); b.deliver(1) }} }}
+        action post when stage == 0 {{ b.send(2); stage := 1 }}
+        fair action take when stage == 1 {{ b.deliver({message}); stage := 2 }}
+        guarantee available(b)
+    """)
+    assert report.result("available").word == verdict
+
+
+@pytest.mark.parametrize(("shows", "verdict"), [("false", "violated"), ("true", "holds")])
+def test_top_level_code_that_shows_is_a_replica(check, shows, verdict):
+    report = check(f"""
+        history c: replicas<1..1, 0..1>
+        var is_done: bool = false
+        role Site {{ on start {{ c.apply(1); c.show(1) }} }}
+        fair action take when not is_done {{ is_done := true; if {shows} {{ c.apply(1); c.show(1) }} }}
+        guarantee convergent(c)
+    """)
+    assert report.result("convergent").word == verdict
 
 
 @pytest.mark.parametrize("kind", ["operation", "transaction", "update"])
@@ -438,6 +526,11 @@ def test_an_event_that_survives_a_rollback_gets_a_warning(check, code, faults, c
         ),
         ("fifo", "on start { send M(1) to R }; process { await arrived; b.send(1) }", ["D887"]),
         ("fifo", "on start { send M(1) to R; b.send(2) }", []),
+        (
+            "fifo",
+            "process { b.send(1); send M(2) to R; await arrived; b.send(2); send M(1) to R }",
+            ["D887"],
+        ),
     ],
 )
 def test_a_delivery_before_its_send_gets_a_warning(check, network, sender, codes):

@@ -97,11 +97,12 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from faults.check_start(program, code, written)
     yield from map(Suspect, faults.check_restarts(program))
     if program.histories:
-        from dsmc.frontend.pitfalls import broadcasts, late_sends, pools, votes
+        from dsmc.frontend.pitfalls import broadcasts, late_sends, pools, row_locks, votes
 
         yield from map(Suspect, broadcasts.check_broadcasts(program, written))
         yield from map(Suspect, pools.check_workers(program, written))
         yield from late_sends.check_sends(program)
+        yield from row_locks.check_row_locks(program)
         yield from votes.check_votes(program)
     yield from map(Suspect, liveness.check_first_state(program))
     yield from liveness.check_undefined(program)

@@ -125,7 +125,8 @@ class _TransactionReview(Flow[int]):
             is_write = call.operation in MAY_WRITE
             return is_write and call.database != self._analysis.instance
         if isinstance(statement, s.Assign):
-            return statement.place.base.name in self._outside_variables
+            is_outside = statement.place.base.name in self._outside_variables
+            return is_outside or self._analysis.is_direct_write(statement)
         return isinstance(statement, s.Send | s.Broadcast)
 
     def _locate(self, statement: s.Statement) -> Span:

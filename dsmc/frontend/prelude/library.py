@@ -19,6 +19,11 @@ def is_prelude(source: Source) -> bool:
     return source.name.startswith("prelude/")
 
 
+def is_written_by_user(source: Source) -> bool:
+    """Is it a file of the spec, as opposed to the prelude or to generated code?"""
+    return bool(source.name) and not is_prelude(source)
+
+
 def is_library(source: Source) -> bool:
     """Is it part of the prelude, or an unchanged copy of a shipped spec?"""
     return is_prelude(source) or source.text in _read_shipped(PurePath(source.name).name)

@@ -11,12 +11,12 @@ effects gets no variable.
 
 A `b.send` never overtakes a waiting `b.deliver`, which is its cause. It joins the log too, unless others can
 notice the transaction before its commit. Any code of the node may then answer the delivery, so each `b.send`
-of the node is preceded by an event `HANDLE` for it.
+of the node is preceded by an event `HANDLE` for it. A mark `NOTICE` has that effect at its own place.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import names_of, unique
@@ -90,23 +90,48 @@ class _Log:
 
     def handle_deliveries(self, send: s.Event, effects: Collection[int], fresh: Fresh) -> s.Block:
         """Return code that makes a node's waiting deliveries, among some effects, causes of its `send`."""
-        sender = _get_node(send)
+
+        def handle(event: s.Event) -> s.Block:
+            if not _may_cause(event, send):
+                return ()
+            is_own = x.equal(_get_node(event), _get_node(send))
+            return (s.If(is_own, (replace(event, method=HANDLE),)),)
+
+        return self._preview(x.whole(self.key), effects, handle, fresh)
+
+    def notice_deliveries(self, notice: s.Mark, fresh: Fresh) -> s.Block:
+        """Return code that makes the waiting deliveries of some transactions causes at their nodes."""
+
+        def handle(event: s.Event) -> s.Block:
+            return (replace(event, method=HANDLE),) if event.method == "deliver" else ()
+
+        keys = notice.args[0] if notice.args else x.whole(self.key)
+        return self._preview(keys, self._entries, handle, fresh)
+
+    def _preview(
+        self,
+        keys: x.Expr,
+        effects: Collection[int],
+        handle: Callable[[s.Event], s.Block],
+        fresh: Fresh,
+    ) -> s.Block:
+        """Return code that runs `handle` for each event that waits, and leaves the logs as they are."""
 
         def preview(statement: s.Statement) -> s.Block:
-            if isinstance(statement, s.Event) and _may_cause(statement, send):
-                is_own = x.equal(_get_node(statement), sender)
-                return (s.If(is_own, (replace(statement, method=HANDLE),)),)
-            return () if isinstance(statement, s.Event | s.Assign | s.Assert) else (statement,)
+            if isinstance(statement, s.Event):
+                return handle(statement)
+            return () if isinstance(statement, s.Assign | s.Assert) else (statement,)
 
         codes = {}
         for case, (effect, entry) in enumerate(self._entries.items()):
-            if effect in effects and any(_may_cause(st, send) for st in s.walk(entry.code)):
-                codes[case] = rewrite_block(entry.code, preview)
+            code = rewrite_block(entry.code, preview)
+            if effect in effects and any(isinstance(st, s.Event) for st in s.walk(code)):
+                codes[case] = code
         if not codes:
             return ()
         key = x.Local(own("transaction") + fresh.suffix(), self.key)
         loop = self._run_entries(key, own("effect") + fresh.suffix(), codes)
-        return (s.For(key.name, self.key, x.whole(self.key), (loop,)),)
+        return (s.For(key.name, self.key, keys, (loop,)),)
 
     def has_waiting_delivery(self, key: x.Expr, name: str, history: str) -> x.Expr:
         """Return the condition that a transaction's log has a delivery of a history."""
@@ -247,6 +272,9 @@ class _Lowering:
                 return (replace(st, undo=self._rewrite(undo, threads)) if undo else st,)
             case s.Mark(s.ON_COMMIT):
                 return ()
+            case s.Mark(s.NOTICE):
+                log = self._logs.get(st.text)
+                return log.notice_deliveries(st, self._fresh) if log else ()
             case s.Assign() | s.Event() | s.Atomic():
                 if involved := [thread for thread in threads.values() if id(st) in thread.effects]:
                     return (self._defer(st, involved),)
@@ -293,11 +321,10 @@ def _get_node(event: s.Event) -> x.Expr:
     return event.client.args[0]
 
 
-def _may_cause(statement: s.Statement, send: s.Event) -> bool:
-    """Return whether a statement is a delivery in the history of a `send`, and by the same role."""
-    if not isinstance(statement, s.Event) or not has_delivery((statement,), send.history):
-        return False
-    return _get_node(statement).type == _get_node(send).type
+def _may_cause(event: s.Event, send: s.Event) -> bool:
+    """Return whether an event is a delivery in the history of a `send`, and by the same role."""
+    is_same_role = _get_node(event).type == _get_node(send).type
+    return is_same_role and has_delivery((event,), send.history)
 
 
 def _describe(code: s.Block) -> str:
