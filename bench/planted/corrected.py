@@ -421,6 +421,10 @@ CORRECTED = {
         "frontend/test_kept_links.py::test_availability[bad_second_answers]",
         Edit("frontend.lower.contacts", "self.leaves_answer = True", "pass"),
     ),
+    "0.12.0: an operation waits for the answer that another client gets": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_through_other_client]",
+        Skip("frontend.lower.shared_answers", "SharedAnswers.come_from", "False"),
+    ),
     "0.12.0: a client that is answered later is a server": Fault(
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
         Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),

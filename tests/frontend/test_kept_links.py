@@ -30,6 +30,7 @@ HEDGED = (FOLDER / "ok_hedged_reads.dsm").read_text()
         "bad_relay_beside_long_poll",
         "bad_second_answers",
         "bad_shared_answer",
+        "bad_through_other_client",
         "bad_write_all_on_hello",
         "ok_own_entries",
         "ok_silent_actions",
@@ -129,7 +130,8 @@ def test_the_reference_interpreter_agrees_on_greetings(reaction, greeters):
 
 
 @pytest.mark.parametrize(
-    "name", ["ok_own_entries", "ok_rpc_threads", "ok_shared_version", "ok_threads_in_turn"]
+    "name",
+    ["ok_handover", "ok_own_entries", "ok_rpc_threads", "ok_shared_version", "ok_threads_in_turn"],
 )
 def test_threads_that_share_no_answers_reach_both_sides(name):
     (job,) = load(FOLDER / f"{name}.dsm")

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from dsmc.frontend.lower.clients import is_completion, is_invocation
-from dsmc.frontend.lower.routines import Routine, Routines, Sending, is_wait
+from dsmc.frontend.lower.routines import Routine, Routines, Sending, is_wait, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -42,7 +42,7 @@ class SharedAnswers:
         self._records_operations = bool(_list_sessions(self._routines))
 
     def pass_through_variables(self) -> bool:
-        """Return whether an operation may wait for a variable or a lock that another one controls."""
+        """Return whether an operation may wait for a variable, lock or message that another one controls."""
         if not self._may_overlap():
             return False
         for thread in self._threads:
@@ -76,6 +76,25 @@ class SharedAnswers:
                 return True
         return False
 
+    def come_from(self, other: t.Role) -> bool:
+        """Return whether an operation waits for a message from another client, whose role is given."""
+        if not self._records_operations:
+            return False
+        awaited = set[str]().union(*map(self._find_awaited_by_thread, self._threads))
+        for step in self._steps:
+            ends_operation = any(map(is_completion, step.events))
+            if step.trigger and (ends_operation or awaited & s.assigned(step.body)):
+                awaited.add(step.trigger.kind)
+
+        sends = [
+            send for routine in self._code.all if routine.role == other for send in routine.sends
+        ]
+        for send in sends:
+            is_received = any(routine.accepts(send) for routine in self._routines)
+            if is_received and send.to != send.sender and awaited & set(list_kinds(send.message)):
+                return True
+        return False
+
     def _may_overlap(self) -> bool:
         """Return whether two operations may be open at once. Without events, each process is one."""
         if self._records_operations:
@@ -93,7 +112,7 @@ class SharedAnswers:
         return False
 
     def _find_awaited_by_thread(self, thread: Routine) -> set[str]:
-        """Return the variables and locks for which a thread may wait on behalf of an operation."""
+        """Return the variables, locks and kinds of message for which a thread may wait in an operation."""
         waits = _Waits(self._code, opens_on_send=not self._records_operations)
         is_helper = self._records_operations and not any(map(is_invocation, thread.events))
         if is_helper and not (thread.sends or thread.events):
@@ -109,19 +128,28 @@ class SharedAnswers:
         for step in self._steps:
             if step.is_initiative and any(map(is_invocation, step.events)):
                 continue  # its guard only delays the beginning of an operation
-            awaited.update(self._code.list_reads(step.guards))
-            for statement in s.walk(step.body):
-                awaited.update(self._code.list_reads(_list_steering(statement)))
+            awaited |= self._find_steering(step)
+            if step.trigger:
+                awaited.add(step.trigger.kind)
         return awaited
 
+    def _find_steering(self, routine: Routine) -> set[str]:
+        """Return the variables whose values can affect what a routine does."""
+        parts = [part for statement in s.walk(routine.body) for part in _list_steering(statement)]
+        return set(self._code.list_reads((*routine.guards, *parts)))
+
+    def _find_sent_to_role(self, sender: Routine) -> set[str]:
+        """Return the kinds of message that a routine sends to code of its own role."""
+        sends = [send for send in sender.sends if any(own.accepts(send) for own in self._routines)]
+        return {kind for send in sends for kind in list_kinds(send.message)}
+
     def _find_controlled(self, routines: Sequence[Routine]) -> set[str]:
-        """Return the variables and locks that some routines may change in response to an answer."""
+        """Return what some routines may change, or send to their own role, in response to an answer."""
         controlled: set[str] = set()
         for routine in routines:
-            reads = self._code.list_reads((*routine.guards, *s.all_exprs(routine.body)))
-            assigned = s.assigned(routine.body)
-            if routine.patterns or routine.guards or not assigned.issuperset(reads):
-                controlled |= assigned
+            if routine.patterns or self._find_steering(routine):
+                controlled |= s.assigned(routine.body)
+                controlled |= self._find_sent_to_role(routine)
             for statement in s.walk(routine.body):
                 if isinstance(statement, s.Lock) and any(map(_blocks, s.walk(statement.body))):
                     controlled.add(statement.mutex.base.name)
@@ -143,7 +171,7 @@ class SharedAnswers:
 
 
 class _Waits(Flow[_Open]):
-    """Collects the variables and locks for which a thread may wait while it has an open operation."""
+    """Collects the variables, locks and kinds of message that a thread awaits during an operation."""
 
     def __init__(self, code: Routines, *, opens_on_send: bool) -> None:
         super().__init__()
@@ -162,6 +190,8 @@ class _Waits(Flow[_Open]):
     def visit(self, statement: s.Statement, facts: set[_Open]) -> set[_Open]:
         if any(facts) and self._is_waiting(statement):
             self.awaited.update(self._code.list_reads(_list_steering(statement)))
+            if isinstance(statement, s.Receive):
+                self.awaited.update(arm.pattern.kind for arm in statement.arms if arm.pattern)
 
         if isinstance(statement, s.Event) and is_invocation(statement):
             return {histories | {statement.history} for histories in facts}

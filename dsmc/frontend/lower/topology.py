@@ -117,13 +117,17 @@ def find_topology(
     servers = tuple(role for role in program.roles if role.name in server_names)
     clients = [role for role in involved if role not in servers]
 
+    cooperating = roles.find_cooperating(clients, servers)
     quorum_clients = []
     for client in clients:
         used = {role for role in servers if roles.addresses_all(client, role)}
         waits = roles.may_wait(client) and _needs_answers(program, client, histories, observed)
         requests: frozenset[str] = frozenset()
         if waits and not as_in_0_8:
-            used.update(roles.list_jointly_needed(client, servers, as_in_0_9=as_in_0_9))
+            if client in cooperating:
+                used.update(roles.list_asked(client, servers))
+            else:
+                used.update(roles.list_jointly_needed(client, servers, as_in_0_9=as_in_0_9))
             if not as_in_0_9:
                 requests = roles.list_tracked_kinds(client, servers, used)
         if used:
@@ -238,8 +242,29 @@ class _Roles:
             shares_answers = proof.leaves_answer or sharing.pass_through_variables()
             if not shares_answers or build_proof(joins_operations=True).uses_one_server():
                 return []
-        asked = {role for roles in requests.values() for role in roles}
+        return self.list_asked(client, servers)
+
+    def list_asked(self, client: t.Role, servers: Collection[t.Role]) -> list[t.Role]:
+        """Return the roles that receive a client's requests, or all servers if it makes none."""
+        asked = {role for roles in self._map_requests(client, servers).values() for role in roles}
         return [role for role in servers if role in asked] or list(servers)
+
+    def find_cooperating(self, clients: list[t.Role], servers: Collection[t.Role]) -> set[t.Role]:
+        """Return the clients that ask servers, and of which one also waits for another in an operation.
+
+        Together they may need both sides, although each uses one server.
+        """
+        from dsmc.frontend.lower.shared_answers import SharedAnswers
+
+        cooperating: set[t.Role] = set()
+        if not self._sees_sharing:
+            return cooperating
+        asking = [client for client in clients if self._map_requests(client, servers)]
+        for waiting in asking:
+            sharing = SharedAnswers(self._routines, waiting)
+            for other in filter(sharing.come_from, asking):
+                cooperating |= {waiting, other}
+        return cooperating
 
     def must_share_link(self, client: t.Role) -> bool:
         """Return whether an operation of a client could profit from a link that is kept for another."""
