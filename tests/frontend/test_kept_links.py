@@ -6,7 +6,8 @@ import pytest
 
 from dsmc import Options, check, load
 from dsmc.checker.api import check_variant
-from dsmc.frontend.compile import program_of
+from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.frontend.compile import compile_job, program_of
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.variants import derive
 from dsmc.traces.wording.words import marks
@@ -142,3 +143,10 @@ def test_a_count_of_release_0_9_is_still_accepted(spec):
     text = (FOLDER / "bad_write_all_on_hello.dsm").read_text()
     report = check(*load(spec(f"{text}model counted {{ expect states 58 }}")))
     assert any("as dsmc 0.9.0 counted" in note for note in report.notes)
+
+
+@pytest.mark.parametrize("name", ["bad_shared_answer", "ok_two_threads"])
+def test_saved_work_is_discarded_only_if_answers_may_be_shared(name):
+    (job,) = load(FOLDER / f"{name}.dsm")
+    names = [correction.name for correction in list_corrections(job, compile_job(job))]
+    assert ("shared-answer" in names) == name.startswith("bad")
