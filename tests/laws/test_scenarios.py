@@ -29,6 +29,7 @@ SETTINGS = {
     "copies": ("unordered", "duplicate; lose at most 1"),
     "queues": ("fifo", "duplicate at most 1; corrupt at most 1"),
     "parts of steps": ("synchronous", "crash Bank at most 1; crash Shop at most 1"),
+    "callbacks": ("synchronous", ""),
 }
 
 
@@ -37,7 +38,7 @@ def run_law(name, seed=0):
     return run_trial(Spec(name, SHOP.format(network=network, faults=faults)), [LAW], seed)
 
 
-@pytest.mark.not_in_ci("parts of steps", "queues")
+@pytest.mark.not_in_ci("parts of steps", "queues", "callbacks")
 @pytest.mark.parametrize("name", SETTINGS)
 def test_the_guide_agrees_with_the_player(name):
     tally, trial = Tally([LAW]), run_law(name)
@@ -50,7 +51,7 @@ def test_the_guide_agrees_with_the_player(name):
     ("name", "edit"),
     [
         ("copies", Edit("traces.scenarios.conditions", "ordinal - node.type.first", "ordinal")),
-        ("parts of steps", Edit("traces.scenarios.guide", "parts[:most]", "[]")),
+        ("callbacks", Edit("traces.scenarios.guide", "parts[:most]", "[]")),
     ],
     ids=["wrong node", "no later parts"],
 )

@@ -156,8 +156,16 @@ def _accepts(observer, events, *, at_rest):
     )
 
 
+def _drop_foreign_votes(exported, members):
+    """Leave out the votes of other nodes. A spec ignores them, but in a recording they make a voter."""
+    for event, row in exported:
+        if row["f"] != "vote" or row["session"] in members:
+            yield event, row
+
+
 def _compare(observer, guarantee, events):
-    exported = list(_cut_at_odd_send(_export(observer, events), guarantee))
+    exported = _drop_foreign_votes(_export(observer, events), observer.members)
+    exported = list(_cut_at_odd_send(exported, guarantee))
     events = [event for event, _ in exported]
     rows = [row for _, row in exported]
     if not any("object" in row for row in rows):
