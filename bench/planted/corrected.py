@@ -36,6 +36,7 @@ _NEXT_STEP = (
 _SCENARIO = "frontend/test_merged_copies.py::test_a_scenario_sees_every_copy"
 _RECORDED = "histories/test_recorded_events.py::test_"
 _CAPTURED = "frontend/test_captured_names.py::test_a_name_keeps_its_meaning"
+_IMPORTED = "frontend/test_imported_names.py::test_an_import_means_what_the_file_does"
 _DROPPED = "frontend/test_dropped_code.py::test_"
 _LATER_PASS = "frontend/test_later_passes.py::test_verdict"
 
@@ -139,6 +140,18 @@ CORRECTED = {
     "0.13.0: a role that is passed to an instance lacks its code": Fault(
         f"{_DROPPED}a_role_that_cannot_get_its_block_is_an_error[an imported role]",
         Edit("frontend.typecheck.expansion.instances", "if is_meant and", "if False and"),
+    ),
+    "0.13.0: the importer's overload replaces that of a clock": Fault(
+        f"{_IMPORTED}[a clock's function]",
+        Skip("frontend.typecheck.expansion.namespaces", "_set_apart", "entry"),
+    ),
+    "0.13.0: a top-level function of an import hides that of its role": Fault(
+        f"{_IMPORTED}[a method of a node]",
+        Edit("frontend.typecheck.expansion.namespaces", "namesake.name if namesake else ", ""),
+    ),
+    "0.13.0: an imported fault ignores the variables of its node": Fault(
+        f"{_IMPORTED}[a node's variable in a condition]",
+        Skip("frontend.typecheck.names", "_is_of_target", "False"),
     ),
     "0.13.0: an abstract call loses its delay bound": Fault(
         "frontend/test_refined_components.py::test_the_abstract_call_gets_the_concrete_delay",

@@ -62,6 +62,9 @@ CAPTURES = {
     "a call in a procedure": write_caller(
         "proc p() { y := k() }", "p()", member="fun k(): 0..1 = 0"
     ),
+    "a call in a procedure, beside the role's procedure": write_caller(
+        "proc p() { y := k() }", "p()", member="proc k(): 0..1 { return 0 }"
+    ),
     "a built-in method": QUEUE,
 }
 
@@ -84,6 +87,7 @@ def test_a_name_keeps_its_meaning(spec, name):
         ("fun f(a: 0..1 = own): 0..1 = a", "var own: 0..1 = 0"),
         ("proc f(): 0..1 { return self.K }", "var K: 0..1 = 0"),
         ("proc f(): 0..1 { return self.k() }", "var K: 0..1 = 0; fun k(): 0..1 = K"),
+        ("proc f(): 0..1 { return k(0) }", "proc k(n: 0..1): 0..1 { return n }"),
         ("proc f(): 0..1 { return p() }", "var K: 0..1 = 0; proc p(): 0..1 { return K }"),
     ],
 )

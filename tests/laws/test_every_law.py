@@ -39,6 +39,7 @@ DISAGREEMENTS = [
     ("unused-variable", "overloaded"),
     ("respelling", "overloaded"),
     ("named-import", "overloaded"),
+    ("named-import", "namesakes"),
     ("order", "mutate_pin"),
     ("match", "variant_false_alarm"),
     ("pattern", "quorum_name_in_inner_quorum"),

@@ -908,6 +908,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         spellings.may_capture_name,
     ),
     Correction(
+        "imported-name",
+        "a call or a fault in an imported file could mean another declaration of its name",
+        spellings.may_capture_imported_name,
+    ),
+    Correction(
         "hidden-built-in",
         "a standard component could call the user's function instead of a built-in one",
         spellings.hides_built_in,

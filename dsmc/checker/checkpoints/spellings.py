@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator
 
 from dsmc.base.frozen import Node
 from dsmc.checker.checkpoints.inputs import list_own_files
@@ -11,6 +12,7 @@ from dsmc.frontend.lower.faults.disk import has_log
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.recorders import note_recorders
 from dsmc.frontend.lower.requests.paths import list_reached
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
@@ -29,6 +31,7 @@ from dsmc.ir.system import NoDeadlock, Storage, System
 
 #: The events that make a role a member of a group, or a replica.
 _OF_MEMBERS = ("deliver", "show", "apply")
+_CALLABLE = ast.Function | ast.Procedure
 _CONSTANTS_AND_TYPES = ast.Const | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Role
 
 
@@ -171,6 +174,42 @@ def may_capture_name(job: Job, _: System) -> bool:
     in_defaults = (part for default in defaults for part in inside(default))
     used = {part.text for part in in_defaults if isinstance(part, ast.Ident)}
     return bool(parameters & (declared | used)) or _has(job, Corrected.CAPTURED_NAME)
+
+
+def may_capture_imported_name(job: Job, _: System) -> bool:
+    """Return whether a name in an imported file could mean something else than in the file alone.
+
+    That needs a named import or a component. It also needs a fault line in the import, or a top-level name
+    that the importer shares with the import's roles, or that several things to call have.
+    """
+    own_files = list(list_own_files(job))
+    nodes = [node for parsed in own_files for node in inside(parsed.file)]
+    has_named_import = any(isinstance(node, ast.ImportFile) and node.name for node in nodes)
+    has_component = any(isinstance(node, ast.Component) for node in nodes)
+    if not (has_named_import or (has_component and len(own_files) > 1)):
+        return False
+
+    imported = {name for parsed in own_files for name in parsed.imports.values()}
+    items = (item for file in own_files if file.source.name in imported for item in file.file.items)
+    if has_named_import and any(isinstance(item, ast.Faults) for item in items):
+        return True
+
+    top_level = [item for parsed in own_files for item in parsed.file.items]
+    members = (
+        member for item in top_level if isinstance(item, ast.Role) for member in item.members
+    )
+    if has_named_import and _list_values(top_level) & _list_values(members):
+        return True
+
+    names = Counter(node.name.text for node in nodes if isinstance(node, _CALLABLE))
+    library = (parsed for parsed in job.all_files if is_prelude(parsed.source))
+    supplied = (item for parsed in library for item in parsed.file.items)
+    names.update({"get", *(item.name.text for item in supplied if isinstance(item, _CALLABLE))})
+    return any(count > 1 for count in names.values())
+
+
+def _list_values(items: Iterable[Node]) -> set[str]:
+    return {item.name.text for item in items if isinstance(item, ast.Const | ast.Variable)}
 
 
 def hides_built_in(job: Job, _: System) -> bool:

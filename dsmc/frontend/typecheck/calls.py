@@ -24,6 +24,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_function, written
+from dsmc.frontend.typecheck.expansion.renaming import MethodName
 from dsmc.frontend.typecheck.scope import NO_FIELDS, Env, Fields, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -247,6 +248,7 @@ def match_arguments(
 def _method(scope: Scope, of: ast.Expr, ident: ast.Ident, e: ast.Call, env: Env) -> x.Expr:
     free = (one.node.name for one in functions.candidates(scope, ident.text, env))
     is_free = any(names.is_in_prelude(name) or not names.is_in_prelude(ident) for name in free)
+    is_free = is_free and not isinstance(ident, MethodName)
     if is_free and not functions.is_in_a_role(scope, ident.text):
         return functions.call(scope, ident.text, (of, *e.arguments), env, e.span)
     receiver = expressions.infer(scope, of, env)

@@ -66,8 +66,11 @@ def has(scope: Scope, role: Type, name: str, count: int) -> bool:
     members = scope.role_members.get(role.name, {}) if isinstance(role, t.Role) else {}
     declared = members.get(name)
     node = declared.node if declared is not None else None
-    if not isinstance(node, ast.Function):
-        return False
+    return isinstance(node, ast.Function) and takes(node, count)
+
+
+def takes(node: ast.Function, count: int) -> bool:
+    """Can a function be called with so many arguments?"""
     needed = sum(param.default is None for param in node.parameters)
     return needed <= count <= len(node.parameters)
 

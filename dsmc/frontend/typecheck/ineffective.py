@@ -154,7 +154,7 @@ def _check_role_blocks(files: tuple[Parsed, ...], instance: Instance) -> Iterato
     for use, argument, is_role in list_idle_blocks(files, instance):
         what = f"the code of `{use.name.span.text}` for `{argument}`"
         if is_role:
-            help = "add the same line to that role, or move it outside the roles"
+            help = "add the same line to each role that needs the code"
             yield report_ineffective(what, use.span, f"`{argument}` does not use it", help)
         else:
             yield report_ineffective(what, use.span, f"`{argument}` is not a role", "pass a role")

@@ -10,6 +10,7 @@ from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, vari
 from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
+from dsmc.frontend.typecheck.expansion.renaming import ConditionName
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -55,6 +56,8 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
     name = ident.text
     if name in env.names:
         return env.names[name]
+    if isinstance(ident, ConditionName) and _is_of_target(scope, ident.written, env):
+        return find(scope, ast.Ident(ident.written).at(ident.span), env, hint)
     if env.role is not None and env.me is not None and scope.sees_member(name, env):
         variable = variables.of_role(scope, env.role, name)
         if variable is not None:
@@ -63,6 +66,13 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
         given = scope.generics[name]
         return x.number(given) if isinstance(given, int) else x.whole(given)
     return _declared(scope, ident, env, hint)
+
+
+def _is_of_target(scope: Scope, name: str, env: Env) -> bool:
+    """In the condition of a fault, is it a name of the message or a variable of the node that is struck?"""
+    if name in env.names:
+        return True
+    return env.role is not None and variables.of_role(scope, env.role, name) is not None
 
 
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:

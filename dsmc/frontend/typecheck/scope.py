@@ -225,7 +225,7 @@ class Scope:
     # ------------------------------------------------------------ looking up
 
     def sees_member(self, name: str, env: Env) -> bool:
-        """Return whether a bare name may mean a variable or a function of the role in which code runs.
+        """Return whether a bare name may mean a member of the role in which code runs.
 
         Code that is declared outside the roles prefers a top-level name, unless the code and the member
         share a file that does not declare it.
@@ -233,10 +233,12 @@ class Scope:
         member = self.role_members.get(env.role.name, {}).get(name) if env.role else None
         if member is None or env.top_level_file is None:
             return member is not None
+        if env.role and "." in env.role.name and "." not in name:
+            return True  # in a named import, a top-level name without a prefix is the importer's
 
         rivals: list[Node] = []
         declared = self.declared.get(name)
-        if isinstance(member.node, ast.Function):
+        if isinstance(member.node, ast.Function | ast.Procedure):
             functions = self.functions_named.get(name, ())
             rivals += (function for function in functions if not is_prelude(function.span.source))
         elif declared is not None and isinstance(declared.node, ast.Const | ast.Variable):

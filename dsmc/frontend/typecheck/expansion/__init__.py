@@ -246,6 +246,8 @@ def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> li
                 pass
             case ast.SpecName() | ast.Network() if space.prefix:
                 pass
+            case ast.Function() if space is project.root and project.is_in_prelude(item):
+                expanded += _expand_prelude_function(project, item)
             case ast.Role():
                 expanded += roles.expand(item, renamer, tuple(uses_by_role[item.name.text]))
             case ast.Procedure():  # it sees the members of the role that calls it
@@ -258,6 +260,14 @@ def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> li
         expanded += _copy_overloaded(space)
     default_network = UNORDERED if is_import and has_code(items) else None
     return assign_network(expanded, find_network(project, space) or default_network)
+
+
+def _expand_prelude_function(project: Project, function: ast.Function) -> Iterator[ast.Function]:
+    """Yield a function of the prelude. If the user overloads it, add a copy for code that cannot see that."""
+    expanded = Renamer(project, project.root, project.prelude_scope).rewrite(function)
+    yield expanded
+    if expanded.name != function.name and id(function) not in project.root.overridden:
+        yield replace(expanded, name=function.name)
 
 
 def _is_entered(item: Node, name: str, space: Namespace) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
@@ -10,7 +11,14 @@ from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Namespace, Project, kinds
+from dsmc.frontend.typecheck.expansion.namespaces import (
+    PER_NODE,
+    SHARED,
+    Entry,
+    Namespace,
+    Project,
+    kinds,
+)
 from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
@@ -28,7 +36,7 @@ _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
 
 
 class IdleBlock(NamedTuple):
-    """A `role` block that no role runs. The `argument` of its instance is no role, or lacks the `use`."""
+    """A `role` block that its `argument` does not run, because that is no role or lacks the `use`."""
 
     use: ast.Use
     argument: str
@@ -75,8 +83,8 @@ class RoleExpander:
         self.uses: dict[Namespace, ast.Use] = {}
         #: The instances that are declared outside the roles.
         self._outside: set[Namespace] = set()
-        #: The expanded names of the type parameters whose `role` blocks some role has got.
-        self._placed: set[str] = set()
+        #: The roles that have got the `role` blocks of each type parameter, by its expanded name.
+        self._placed: defaultdict[str, set[str]] = defaultdict(set)
         #: The name of the role that is being expanded, and its own members.
         self._host = ""
         self._host_members = Namespace()
@@ -95,12 +103,14 @@ class RoleExpander:
         self._common = common
         entry = outer.scope.find(role.name.text, lambda node: node is role)
         self._host = entry.name if entry else role.name.text
-        self._host_members = Namespace().enclose(role.members)
+        renamer = outer.enter(role.members)
+        self._host_members = Namespace(entries=renamer.scope.entries)
         self._globals = []
 
         for hook in _list_starts(role.members)[1:]:
             self._problems.add("D202", hook.span, "a role can have only one `on start`")
-        members = list(self._expand_members((*common, *role.members), outer.enter(role.members)))
+        members = list(self._expand_members((*common, *role.members), renamer))
+        members += _copy_renamed_functions(role, renamer)
         return [*self._globals, outer.rewrite_fields(role, members=_merge_starts(members))]
 
     def _expand_members(self, members: tuple[Node, ...], user: Renamer) -> Iterator[Any]:
@@ -169,7 +179,7 @@ class RoleExpander:
             )
 
     def check_placement(self) -> Iterator[IdleBlock]:
-        """Yield the `role` blocks that no role has got. Report those that a role was meant to get."""
+        """Yield the `role` blocks that their argument has not got. Report those that it cannot get."""
         roles = set(self._list_roles())
         for inner, use in self.uses.items():
             assert inner.component is not None
@@ -177,9 +187,16 @@ class RoleExpander:
             pairs = zip(inner.component.type_parameters, use.arguments, strict=False)
             for parameter, argument in pairs:
                 name = inner.prefix + parameter.text
-                if parameter not in sides or name in self._placed:
+                if parameter not in sides:
                     continue
                 target = self._resolve_type(name)
+                if target == "Node" and not is_prelude(inner.component.span.source):
+                    # A standard component is meant for only those of the nodes that use it.
+                    left_out = sorted(roles - self._placed[name])
+                    yield from (IdleBlock(use, role, is_role=True) for role in left_out)
+                    continue
+                if self._placed[name]:
+                    continue
                 is_role = target in roles
                 is_meant = (is_role and inner in self._outside) or target in self._list_aliases()
                 if is_meant and not self._problems:
@@ -290,8 +307,16 @@ class RoleExpander:
                 continue
             own.append(replace(item, instance=inner.name) if isinstance(item, _OWNED) else item)
 
+        own += map(self._copy_function, inner.list_copied_functions())
         own = assign_network(own, find_network(self._project, inner))
         return mark_thread_counts(own, component, inner.name)
+
+    def _copy_function(self, entry: Entry) -> ast.Function:
+        """Return a top-level function under the name that an instance has for it."""
+        project = self._project
+        scope = project.prelude_scope if project.is_in_prelude(entry.node) else None
+        function: ast.Function = Renamer(project, entry.home, scope).rewrite(entry.node)
+        return replace(function, name=replace(function.name, text=entry.name))
 
     def _check_hidden(self, inner: Namespace, component: ast.Component) -> None:
         """Report the names in a `hide` line that are no variables of the component."""
@@ -316,7 +341,7 @@ class RoleExpander:
                 self._problems.add("D217", member.role.span, message)
             elif self._resolve_type(inner.prefix + member.role.text) in (self._host, "Node"):
                 members += member.members
-                self._placed.add(inner.prefix + member.role.text)
+                self._placed[inner.prefix + member.role.text].add(self._host)
 
         sides = [f"`{side.role.text}`" for side in component.members if isinstance(side, ast.Side)]
         if sides and not members and not self._problems and use not in self._common:
@@ -417,6 +442,15 @@ class RoleExpander:
             self._problems.add("D507", node.span, "the component has no buffered variable")
         syncs = tuple(ast.Sync(name).at(node.span) for name in buffered)
         return syncs[0] if len(syncs) == 1 else ast.Atomic(ast.Block(syncs)).at(node.span)
+
+
+def _copy_renamed_functions(role: ast.Role, renamer: Renamer) -> Iterator[ast.Function]:
+    """Yield the role's functions that `enclose` renames, under the names by which an importer calls them."""
+    for member in role.members:
+        if isinstance(member, ast.Function):
+            entries = renamer.scope.entries[member.name.text]
+            if entries[0].name != member.name.text:
+                yield replace(renamer.rewrite(member), name=member.name)
 
 
 def _read_parameters(handler: ast.Handler, count: int) -> tuple[Node, ...] | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from dsmc.base.diagnostics import Note, Problems, did_you_mean
@@ -28,6 +28,9 @@ def kinds(classes: Any) -> Filter:
 NAMESPACES = kinds(ast.Use | ast.ImportFile)
 _COMPONENTS = kinds(ast.Component)
 _STEPS = kinds(ast.Action | ast.Timeout)
+_CALLABLE = kinds(ast.Function | ast.Procedure)
+#: Qualifies the library's declarations where the user has the name. No instance can have this keyword.
+_LIBRARY_PREFIX = "import."
 #: What a component declares once for all roles that use an instance.
 SHARED = (
     ast.Const | ast.Assume | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Message
@@ -105,7 +108,7 @@ class Namespace:
         is_per_node = self.component is not None and isinstance(node, PER_NODE)
         prefix = self.member_prefix if is_per_node and node not in self.shared else self.prefix
         if id(node) in self.overridden:
-            prefix += "import."  # a reserved word, so no instance has this name
+            prefix += _LIBRARY_PREFIX
 
         entries = self.entries.setdefault(name, [])
         # Specs may refer to both a step and a later procedure of a standard component by one name.
@@ -124,11 +127,19 @@ class Namespace:
         return Namespace(outer=self, entries=entries)
 
     def enclose(self, members: Iterable[Node]) -> Namespace:
-        """Return the scope of a role or an object, whose members keep their names."""
+        """Return the scope of a role or an object, whose members keep their names.
+
+        The exception is a function or procedure that is named like a top-level one. It gets the same
+        expanded name, because only the type checker can tell which of them a call means.
+        """
         scope = Namespace(outer=self)
         for member in members:
-            if isinstance(member, PER_NODE) and member.name:
-                scope.add(member.name.text, member)
+            if not (isinstance(member, PER_NODE) and member.name):
+                continue
+            name = member.name.text
+            namesake = self.find(name, _CALLABLE) if _CALLABLE(member) else None
+            entry = Entry(namesake.name if namesake else name, member, scope)
+            scope.entries.setdefault(name, []).append(entry)
         return scope
 
     def find(self, path: str, accepts: Filter) -> Entry | None:
@@ -155,9 +166,29 @@ class Namespace:
         yield from self.entries.get(name, ())
         if self.outer is None:
             return
-        for entry in self.outer.list_visible(name):
-            if self.visible is None or entry.node.span.source in self.visible:
-                yield entry
+        if self.visible is None:
+            yield from self.outer.list_visible(name)
+            return
+
+        outer = list(self.outer.list_visible(name))
+        seen = [entry for entry in outer if entry.node.span.source in self.visible]
+        unseen = (entry for entry in outer if entry.node.span.source not in self.visible)
+        if _has_users_function(unseen) and any(map(_is_prelude_function, seen)):
+            # Under the plain name, the type checker would prefer the overload that this code cannot see.
+            prefix = self._copy_prefix if _has_users_function(seen) else _LIBRARY_PREFIX
+            seen = [_set_apart(entry, name, prefix) for entry in seen]
+        yield from seen
+
+    @property
+    def _copy_prefix(self) -> str:
+        return self.prefix + _LIBRARY_PREFIX
+
+    def list_copied_functions(self) -> Iterator[Entry]:
+        """Yield the outer functions of which this instance needs its own copies. See `list_visible`."""
+        for name in self.outer.list_names(kinds(ast.Function)) if self.outer else ():
+            for entry in self.list_visible(name):
+                if entry.name == self._copy_prefix + name:
+                    yield entry
 
     def list_rivals(self, name: str, accepts: Filter) -> list[Entry]:
         """Return the declarations of a name with which a further one would clash."""
@@ -175,6 +206,21 @@ class Namespace:
             for name, entries in self.entries.items()
             if any(accepts(entry.node) for entry in entries)
         ]
+
+
+def _has_users_function(entries: Iterable[Entry]) -> bool:
+    functions = (entry.node for entry in entries if isinstance(entry.node, ast.Function))
+    return any(not is_prelude(function.span.source) for function in functions)
+
+
+def _is_prelude_function(entry: Entry) -> bool:
+    return isinstance(entry.node, ast.Function) and is_prelude(entry.node.span.source)
+
+
+def _set_apart(entry: Entry, name: str, prefix: str) -> Entry:
+    """Give a function the name of its copy, which the importer's functions do not overload."""
+    is_plain_function = isinstance(entry.node, ast.Function) and entry.name == name
+    return replace(entry, name=prefix + name) if is_plain_function else entry
 
 
 def flatten_sides(members: Iterable[Node]) -> Iterator[Node]:
@@ -212,6 +258,8 @@ class Project:
         self._prelude = frozenset(
             parsed.source for parsed in outermost if is_prelude(parsed.source)
         )
+        #: The scope of the prelude's own code, which sees none of the user's names.
+        self.prelude_scope = Namespace(outer=self.root, visible=self._prelude)
         #: The declarations of the root and of each named import.
         self.items: dict[Namespace, list[ast.Declaration]] = {}
         #: The expanded names of what instances add to their nodes.
@@ -221,6 +269,10 @@ class Project:
 
         included = {source for parsed in outermost for source in self._list_sources(parsed)}
         self._declare_files(self.root, [parsed for parsed in files if parsed.source in included])
+
+    def is_in_prelude(self, node: Node) -> bool:
+        """Is it in a file that every spec sees without importing it?"""
+        return node.span.source in self._prelude
 
     def report_missing(self, member: str, span: Span, message: str, help: str) -> None:
         """Report a member that an instance or import lacks, unless a syntax error may have hidden it."""

@@ -27,7 +27,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     kinds,
 )
 from dsmc.histories.declarations import judges_recoveries
-from dsmc.ir.faults import FAULTS, SEPARATING, SERVERS, TOGETHER, TORN
+from dsmc.ir.faults import FAULTS, MUTATE, Takes
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 from dsmc.ir.ops import WRITTEN
 
@@ -50,15 +50,22 @@ _REFERRING = (ast.Pick | ast.ForStatement | ast.LocalVariable | ast.LocalValue |
 )
 _OPERATORS = frozenset((*(word for _, word in WRITTEN), "network", "signed", "suspects"))
 _RECORD = "transaction.record_"
-_FAULT_WORDS = frozenset(
-    word for name, form in FAULTS.items() for words in (name, *form.words) for word in words.split()
-) - {SERVERS, TOGETHER, *TORN.split()}  # elsewhere in a line, these may be the name of a target
 
 
 class FieldOrVariable(ast.Ident):
     """The `x` of `e.x` in a component: its `variable` if `e` is a node, and else a field."""
 
     variable: str
+
+
+class MethodName(ast.Ident):
+    """The `f` of `e.f(…)` in code that cannot see the importer's function `f`."""
+
+
+class ConditionName(ast.Ident):
+    """A name in the condition of a fault. If the node or message has it as `written`, that is meant."""
+
+    written: str
 
 
 class TransactionCall(ast.Call):
@@ -331,7 +338,7 @@ class Renamer:
         entry = self.scope.find(name, accepts)
         rival = self._host.find(name, accepts) if self._is_in_host(name) else None
         if entry:
-            if rival and entry.name == name:
+            if rival and rival.name == entry.name:
                 self._report_hidden(name, span, rival)
             return entry.name
         if "." not in name and is_prelude(span.source):
@@ -463,7 +470,7 @@ class Renamer:
         if accepts is _STEPS and self.space.component:
             return self._qualify(name, kinds(ast.Action | ast.Timeout))
         if accepts is not _VALUES:
-            return self._qualify(name, _FUNCTIONS)
+            return self._rename_method(name)
         if not self.space.component:
             return name  # only the variables of components get a prefix
 
@@ -474,6 +481,16 @@ class Renamer:
             text = variable.name if is_of_self else name.text
             return FieldOrVariable(text, variable.name).at(name.span)
         return name
+
+    def _rename_method(self, name: ast.Ident) -> ast.Ident:
+        """Expand the name of a method. Mark it if a function of the importer would capture it."""
+        expanded = self._qualify(name, _FUNCTIONS)
+        is_taken = self._project.root.find(name.text, _FUNCTIONS) is not None
+        if is_taken and not (
+            is_prelude(name.span.source) or self.scope.find(name.text, _FUNCTIONS)
+        ):
+            return MethodName(name.text).at(name.span)
+        return expanded
 
     def _rewrite_enabled(self, call: ast.Call) -> ast.Expr:
         """Rewrite `enabled(act)`. In an import `a`, it may become `enabled(a.P.act) or enabled(a.Q.act)`."""
@@ -546,37 +563,75 @@ class Renamer:
     def _rewrite_fault(self, clause: ast.FaultClause) -> dict[str, Any]:
         """Return the fields of a fault line with expanded targets.
 
-        Its condition sees the variables of a target role, or the fields and ends of a target message.
+        Its condition can call the functions of a target role.
         """
-        parts = list(self.rewrite(clause.parts))
+        name, targets = _read_fault(clause)
+        parts: list[Node] = []
         scope = Namespace(outer=self.scope)
-        for end in ("from", "to"):
-            scope.add(end, ast.Ident(end))
+        for position, part in enumerate(clause.parts):
+            if position not in targets:
+                parts.append(self.rewrite(part))
+                continue
+            assert isinstance(part, ast.Word)
+            parts += self._expand_mutated(part) if name == MUTATE else [self._expand_target(part)]
+            if role := self.scope.find(part.text, kinds(ast.Role)):
+                assert isinstance(role.node, ast.Role)
+                functions = filter(_FUNCTIONS, role.node.members)
+                scope.entries |= self.space.enclose(functions).entries
 
-        for position, word in _find_fault_targets(clause).items():
-            text = self._look_up(word.text, word.span, _FAULT_TARGETS)
-            parts[position] = replace(word, text=text)
-            target = self.scope.find(word.text, _FAULT_TARGETS)
-            if target and isinstance(target.node, ast.Role):
-                scope.entries |= self.space.enclose(target.node.members).entries
-            elif target and isinstance(target.node, ast.Message):
-                for field in target.node.fields:
-                    scope.add(field.name.text, field.name)
-
-        when = Renamer(self._project, self.space, scope).rewrite(clause.when)
+        when = _ConditionRenamer(self._project, self.space, scope).rewrite(clause.when)
         return {"parts": tuple(parts), "when": when}
 
+    def _expand_target(self, word: ast.Word) -> ast.Word:
+        return replace(word, text=self._look_up(word.text, word.span, _FAULT_TARGETS))
 
-def _find_fault_targets(clause: ast.FaultClause) -> dict[int, ast.Word]:
-    """Return the words of a fault line that name something in the spec, by their positions."""
-    if clause.parts[0] in [ast.Word(name) for name in SEPARATING]:
-        return {}
-    targets: dict[int, ast.Word] = {}
-    for position, part in enumerate(clause.parts):
-        if part == ast.Word("with"):
-            break  # only modifiers follow
-        if part == ast.Word(TOGETHER) and targets and clause.parts[position - 1] != ast.Word(","):
+    def _expand_mutated(self, word: ast.Word) -> list[ast.Word]:
+        """Return the words for a target of `mutate`. Only an action outside the roles gets a prefix."""
+        target = self._expand_target(word)
+        roles = (item for item in self._project.items[self.space] if isinstance(item, ast.Role))
+        members = (member for role in roles for member in role.members)
+        if target == word or not any(_is_guarded(member, word.text) for member in members):
+            return [target]
+        if self.scope.find(word.text, lambda declared: _is_guarded(declared, word.text)):
+            return [target, replace(word, text=","), word]
+        return [word]
+
+
+class _ConditionRenamer(Renamer):
+    """Renames the condition of a fault, in which only the type checker knows the names of each target.
+
+    These are the variables of a node, or the fields and ends of a message.
+    """
+
+    def _rename(self, name: ast.Ident, accepts: Filter) -> ast.Ident:
+        expanded = super()._rename(name, accepts)
+        if accepts is not _VALUES or expanded == name:
+            return expanded
+        return ConditionName(expanded.text, name.text).at(name.span)
+
+
+def _is_guarded(node: Node, name: str) -> bool:
+    """Is it an action or a timeout of this name, with a guard?"""
+    if not isinstance(node, ast.Action | ast.Timeout):
+        return False
+    return node.name.text == name and node.when is not None
+
+
+def _read_fault(clause: ast.FaultClause) -> tuple[str, list[int]]:
+    """Return the name of a fault, and the positions of its targets among the parts of its line.
+
+    They follow the name and are separated by commas, so a target may be spelt like a keyword of faults.
+    """
+    positions = [n for n, part in enumerate(clause.parts) if isinstance(part, ast.Word)]
+    words = [part.text for part in clause.parts if isinstance(part, ast.Word)]
+    names = (name for name in FAULTS if words[: len(name.split())] == name.split())
+    name = max(names, key=len, default="")
+    if not name or FAULTS[name].takes is Takes.NOTHING:
+        return name, []
+
+    targets = []
+    for index in range(len(name.split()), len(words), 2):
+        targets.append(positions[index])
+        if words[index + 1 : index + 2] != [","]:
             break
-        if position > 0 and isinstance(part, ast.Word) and part.text not in _FAULT_WORDS:
-            targets[position] = part
-    return targets
+    return name, targets

@@ -1,0 +1,137 @@
+"""The calls and faults of a named import mean what they do in its file, whatever the importer declares."""
+
+import pytest
+
+from dsmc import Options, check, load
+from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.frontend.compile import compile_job
+
+CLOCK = "var c: lamport<3>; action go when c == 0 { c.tick() }; invariant claim { c == 0 }"
+IDLE_TICK = "fun tick(n: 0..3): 0..3 = n"
+#: The importer's declarations, and a file in which `claim` is violated.
+CASES = {
+    "a clock's function": (IDLE_TICK, CLOCK),
+    "a clock's function beside the role's": (
+        IDLE_TICK,
+        f"role R {{ fun tick(): bool = true; {CLOCK} }}",
+    ),
+    "a built-in method": (
+        "fun get(m: partial_map<bool, bool>, k: bool): option<bool> = none",
+        """var m: partial_map<bool, bool> = [true: true]
+        invariant claim { m.get(true) == none }""",
+    ),
+    "a method of a node": (
+        "",
+        """fun f(r: R): bool = true
+        role R[2] { fun f(): bool = false }
+        invariant claim { forall r in R: r.f() }""",
+    ),
+    "a top-level overload": (
+        "fun f(n: 0..1): bool = false",
+        """fun f(n: 0..1): bool = true
+        role R { var x: bool; fun f(): bool = false; action go { x := f(1) } }
+        invariant claim { not R.x }""",
+    ),
+    "a replaced procedure": (
+        "",
+        """proc helper() { skip }
+        proc run() { helper() }
+        role R { var x: bool; proc helper() { x := true }; action go { run() } }
+        invariant claim { not R.x }""",
+    ),
+    "a member in a procedure of another file": (
+        "var x: bool",
+        """import "procedures.dsm"
+        role R { var x: bool; action go { set_x() } }
+        invariant claim { not R.x }""",
+    ),
+    "a label that is named like a fault": (
+        "role S { process { try { delay: skip } catch { skip } } }",
+        """role R { var x: bool; process { try { delay: skip } catch { x := true } } }
+        faults { fail delay at most 1 }
+        invariant claim { not R.x }""",
+    ),
+    "two actions of one name": (
+        "",
+        """var y: bool
+        action go when y { skip }
+        role R { var x: bool; action go when x { x := true } }
+        faults { mutate go at most 1 }
+        invariant claim { not R.x }""",
+    ),
+    "a node's variable in a condition": (
+        "",
+        """var x: bool
+        role R { var x: bool = true; var y: bool; action go when y { y := true } }
+        faults { mutate go at most 1 when x }
+        invariant claim { not R.y }""",
+    ),
+    "another target's field in a condition": (
+        "var v: bool",
+        """var v: bool = true
+        message A(v: bool)
+        message B
+        role R { var got: bool; on start { send B to self }; on B { got := true } }
+        faults { lose A, B at most 1 when v }
+        quiescent claim { R.got }""",
+    ),
+    "a field and an end in a condition": (
+        "var v: bool; var to: bool",
+        """message A(v: bool)
+        role R[1] { var got: bool; on start { send A(true) to self }; on A(_) { got := true } }
+        faults { lose A at most 1 when v and to == R.1 }
+        quiescent claim { R.1.got }""",
+    ),
+}
+
+
+def decide(path, name):
+    (job,) = load(path)
+    return check(job, Options(engine="python")).result(name).word
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_an_import_means_what_the_file_does(spec, name):
+    importer, imported = CASES[name]
+    spec("proc set_x() { x := true }", "procedures.dsm")
+    assert decide(spec(imported, "imported.dsm"), "claim") == "violated"
+
+    path = spec(f'import "imported.dsm" as a\n{importer}')
+    assert decide(path, "a.claim") == "violated"
+    (job,) = load(path)
+    assert "imported-name" in {found.name for found in list_corrections(job, compile_job(job))}
+
+
+@pytest.mark.parametrize("own_overload", ["", "fun tick(b: bool): bool = not b"])
+def test_a_component_does_not_see_the_importers_overload(spec, own_overload):
+    spec(f"{own_overload}\ncomponent C {{ {CLOCK} }}", "library.dsm")
+    path = spec(f'import "library.dsm"\n{IDLE_TICK}\nrole R {{ use k: C }}')
+    assert decide(path, "k.claim") == "violated"
+
+
+def test_the_importer_calls_both_functions_of_one_name(spec):
+    spec("fun f(r: R): bool = true\nrole R[1] { fun f(): bool = false }", "imported.dsm")
+    path = spec('import "imported.dsm" as a\ninvariant claim { a.f(a.R.1) and not a.R.1.f() }')
+    assert decide(path, "claim") == "holds"
+
+
+def test_the_importer_keeps_its_overload_and_those_of_clocks(spec):
+    spec(CLOCK, "imported.dsm")
+    text = f"""import "imported.dsm" as a
+    {IDLE_TICK}
+    var time: hlc<3, 3>
+    invariant claim {{ tick(1) == 1 and time.tick(2).time == 2 }}"""
+    assert decide(spec(text), "claim") == "holds"
+
+
+def test_a_role_without_the_block_for_every_node_gets_a_warning(spec):
+    text = """component C<T> {
+      message Ping
+      role T { proc ping(p: Node) { send Ping to p }; on Ping { skip } }
+    }
+    use c: C<Node>
+    role A { on start { c.ping(B) } }
+    role B { action idle { skip } }"""
+    (job,) = load(spec(text))
+    messages = [warning.message for warning in check(job).warnings if warning.code == "D840"]
+    assert messages == ["the code of `c` for `B` has no effect"]
