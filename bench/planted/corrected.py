@@ -375,6 +375,14 @@ CORRECTED = {
         "frontend/test_thread_steps.py::test_a_corrected_verdict[match_at_label]",
         Skip("frontend.lower.flow.build", "Builder._offer_arms", "first"),
     ),
+    "0.13.0: an unlimited duplicate is no fault until it arrives": Fault(
+        "frontend/test_first_faults.py::test_an_unlimited_duplicate_occurs_before_its_message_arrives",
+        Skip("frontend.lower.faults.occurred", "_copy_early", "None"),
+    ),
+    "0.13.0: a loss takes a whole backlog": Fault(
+        "frontend/test_first_faults.py::test_a_backlog_survives_the_loss_of_one_copy",
+        Skip("frontend.lower.faults.copies", "spare_copy", "None"),
+    ),
     "0.13.0: a literal set shows no call number": Fault(
         "checker/test_call_numbers.py::test_each_use_of_a_number_is_found[literal set]",
         Edit("frontend.call_numbers", "case x.Make(t.Set()):", "case x.Make(t.Bool()):"),

@@ -501,9 +501,14 @@ def lose(clause, state, position, letter):
 
 @strike_messages("duplicate")
 def duplicate(clause, state, position, letter):
-    """Without a budget, the copy is made when it is received: see `is_duplicated_freely`."""
+    """Without a budget, the copy is made when it is received: see `is_duplicated_freely`.
+
+    `SLOW_TIMEOUTS` notices that fault as soon as the message is in flight.
+    """
     if clause.limit is not None:
         yield state.splice(position, letter, letter)
+    elif clause.scope.spec.limits_timeouts and not state.has_had_fault:
+        yield state
 
 
 def is_duplicated_freely(spec, letter):
