@@ -617,6 +617,11 @@ CORRECTED = {
         "analyses/conformance/test_guarantees.py::test_a_run_that_keeps_copies_apart_is_judged_too",
         Edit("analyses.conformance.whole", ", self._promises, self._unchecked)", ")"),
     ),
+    "0.13.0: a common step skips the ids without further lines": Fault(
+        "analyses/conformance/test_ids.py"
+        "::test_a_common_step_must_be_possible_for_an_id_without_further_lines",
+        Skip("analyses.conformance.ids.merging", "Merger._spread_to_retired"),
+    ),
     "0.13.0: a restart for one id hides that the node is up": Fault(
         f"{_RECORDED}a_restart_for_one_id_does_not_excuse_the_node_in_others",
         Edit("histories.formats.events", "self._add_failure(None, event)", "pass"),

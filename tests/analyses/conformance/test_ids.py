@@ -582,6 +582,61 @@ def test_only_properties_of_each_id_are_checked(check):
     assert (violation.name, violation.place[-5:]) == ("never_shipped", "log:4")
 
 
+#: The night concerns every order, also those that have no further line.
+NIGHTS = """symbols Order[1]
+event opened(o: Order)
+event night
+role Shop {
+  stable open: set<Order>
+  volatile age: map<Order, 0..2>
+  stable is_late: bool
+  action accept(o in Order) when o not in open { open += o; age[o] := 1; emit opened(o) }
+  %s
+}
+%s
+"""
+
+
+@pytest.mark.parametrize(
+    ("handler", "rest", "name"),
+    [
+        (
+            "action sleep { is_late := true; emit night }",
+            "invariant p { forall o in Order: Shop.is_late implies o not in Shop.open }",
+            "p",
+        ),
+        (
+            "on restart { emit night }",
+            "faults { restart Shop }\n"
+            "transition p { forall o in Order: Shop.age[o] >= old(Shop.age[o]) }",
+            "p",
+        ),
+        ("action sleep { for o in open { assert age[o] == 0 }; emit night }", "", "assert_line_9"),
+    ],
+    ids=["shared variable", "crash", "assertion"],
+)
+def test_a_common_step_after_the_last_line_of_an_id_is_judged(check, handler, rest, name):
+    report = check(NIGHTS % (handler, rest), "Shop opened a, Shop opened b, Shop night")
+    (violation,) = report.violations
+    assert (violation.name, violation.ids) == (name, ("a", "b"))
+
+
+def test_a_common_step_must_be_possible_for_an_id_without_further_lines(check):
+    text = NIGHTS % ("action sleep { for o in open { age[o] += 1 }; emit night }", "")
+    assert check(text, "Shop opened a, Shop opened b, Shop night").conforms
+    assert check(text, "Shop opened a, Shop opened b, Shop night, Shop night").verdict == "diverges"
+
+
+def test_a_violation_that_needs_the_step_of_another_id_is_not_passed_over(check):
+    text = NIGHTS.replace("event night", "event hurried(o: Order)") % (
+        "action sleep { is_late := true }\n"
+        "action hurry(o in Order) when is_late { emit hurried(o) }",
+        "invariant p { forall o in Order: Shop.is_late implies o not in Shop.open }",
+    )
+    report = check(text, "Shop opened a, Shop hurried b")
+    assert [prop.name for prop in report.unchecked] == ["p"]
+
+
 def test_verdicts_by_id_agree_with_the_whole_system(tmp_path):
     counts = sum((run_trial(seed, tmp_path) for seed in range(12)), Counter())
     assert min(counts[verdict, verdict] for verdict in ("conforms", "diverges", "unknown")) > 0

@@ -42,7 +42,6 @@ from dsmc.analyses.conformance.whole import (
     blame_clocks,
     lower_for_logs,
 )
-from dsmc.backends.python.machine import RawStep
 from dsmc.base.caching import cached_property
 from dsmc.base.escaping import show_controls
 from dsmc.base.frozen import replace
@@ -66,7 +65,7 @@ _FEWEST_STATES = 1000
 _CLUSTER = 8
 
 _NEEDS_COPIES = "fits only if identical messages are kept apart; give `duplicate` a budget"
-_NOT_CONFIRMED = "the run of one id violates it, but no such run was found from the initial state"
+_NOT_CONFIRMED = "an id violates it in the run of all ids, but not in a run of its lines alone"
 
 
 class IdChecker:
@@ -474,7 +473,7 @@ class _Check:
         merger = Merger(self._scripter, self._scripts)
         stuck = merger.merge()
         if stuck is None:
-            return self._describe_merged(merger.steps)
+            return self._describe_merged(merger)
 
         # Try to show cheaply that the most suspicious few ids contradict each other.
         ids = [id for id in self._scripts if id != COMMON]
@@ -486,15 +485,16 @@ class _Check:
                 return self._report
         return self._check_together(ids, self._split.whole.lines[stuck.lane][stuck.position])
 
-    def _describe_merged(self, steps: Sequence[RawStep]) -> LogReport:
+    def _describe_merged(self, merger: Merger) -> LogReport:
         """Return the report on a run that emits the lines of all ids."""
         line_counts = list(self._split.whole.ends)
         if self._split.own_node >= 0:
             # This node's lines were moved to the ids. A count of 0 would report it as silent.
             line_counts[self._split.own_node] = 1
-        report = self._single.describe_steps(self._report, steps, tuple(line_counts))
+        report = self._single.describe_steps(self._report, merger.steps, tuple(line_counts))
         assumptions = (*self._list_assumptions(), *report.assumptions)
-        return self._judge_properties(replace(report, assumptions=assumptions))
+        report = replace(report, assumptions=assumptions)
+        return self._judge_properties(report, merger.judge.violating)
 
     def _check_together(self, ids: Sequence[int], stuck: Entry) -> LogReport:
         """Search the system with all ids, if they are few enough. Merging their scripts got `stuck`."""
@@ -575,13 +575,19 @@ class _Check:
     def _name_id(self, id: int) -> str:
         return show_controls(self._names.get(id) or show(self._spec.wide, id))
 
-    def _judge_properties(self, report: LogReport) -> LogReport:
-        """Add the violated properties with their ids. A run from the start is found to draw the first."""
+    def _judge_properties(self, report: LogReport, in_merge: Mapping[str, set[int]]) -> LogReport:
+        """Add the violated properties with their ids. A run from the start is found to draw the first.
+
+        `in_merge` has the ids that violate each property in steps that their scripts lack.
+        """
         judge = ScriptJudge(self._single, self._split)
         owners: dict[str, list[int]] = {}
         for id, script in self._scripts.items():
             for name in judge.list_violated(id, script.run):
                 owners.setdefault(name, []).append(id)
+        for name, violating in in_merge.items():
+            further = violating.difference(owners.setdefault(name, []))
+            owners[name] += (id for id in self._scripts if id in further)
 
         violations = []
         unchecked = dict(judge.unchecked)

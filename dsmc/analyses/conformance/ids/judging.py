@@ -1,14 +1,21 @@
-"""Finds the properties that the run of each id violates. Most ids repeat the run of an earlier one."""
+"""Finds the properties that the run of each id violates. Most ids repeat the run of an earlier one.
+
+An id's script is not all that happens to it. A crash after its last line may erase its entries, for example.
+So the steps that the merge adds to a script, or changes, are judged as well.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 
 from dsmc.analyses.conformance.guarantees import GuaranteeJudge
 from dsmc.analyses.conformance.ids.splitting import Split
+from dsmc.analyses.conformance.raw import get_target
 from dsmc.analyses.conformance.replay import Replay, find_violations
 from dsmc.analyses.conformance.report import UncheckedProperty
 from dsmc.analyses.conformance.whole import SystemChecker
+from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.engine.machine import State
 
 
 class ScriptJudge:
@@ -41,3 +48,18 @@ class ScriptJudge:
             self._by_history[history] = [prop.name for prop, _ in judgement.violations]
             self.unchecked |= {prop.name: prop for prop in judgement.unchecked}
         return self._by_history[history]
+
+
+class StepJudge:
+    """Judges single steps of the system with one id. Guarantees have no events in a common step."""
+
+    def __init__(self, machine: PythonMachine) -> None:
+        self._machine = machine
+        #: The ids that violate each property, by its name.
+        self.violating: dict[str, set[int]] = {}
+
+    def judge(self, ids: Sequence[int], source: State, step: RawStep) -> None:
+        """Record the properties that some ids violate by taking a step from the same state."""
+        run = Replay(states=[source, get_target(step)], positions=[], steps=[step])
+        for prop, _ in find_violations(self._machine, run):
+            self.violating.setdefault(prop.name, set()).update(ids)

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any, NamedTuple
 
+from dsmc.analyses.conformance.ids.judging import StepJudge
 from dsmc.analyses.conformance.ids.ownership import Slot
 from dsmc.analyses.conformance.ids.scripting import Script, Scripter
 from dsmc.analyses.conformance.ids.splitting import COMMON
@@ -32,7 +33,8 @@ from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.system import Origin
+from dsmc.ir.access import looked_at
+from dsmc.ir.system import Invariant, Origin, System, Transition
 
 #: The states after which the search for the end of a thread's run gives up.
 _MOST_EXIT_STATES = 200
@@ -97,7 +99,7 @@ class Merger:
         self._bags = find_plain_bags(self._machine)
         self._actions = system.actions
         self._actor_labels = list(map(locate_actor, system.actions))
-        self._writes_ids = [bool(s.assigned(action.body) & owned) for action in system.actions]
+        self._noticed_actions = _find_noticed_actions(system, owned)
         self._id_role = scripter.type.name if isinstance(scripter.type, t.Role) else ""
         self._has_common_choices = _has_common_choices(system.init, scripter.type)
         self._list_busy = functools.cache(functools.partial(self._ownership.list_busy, layout))
@@ -115,11 +117,15 @@ class Merger:
         ]
         self._deadlines.sort(reverse=True)
         self._active: dict[int, _Actor] = {}
+        #: The ids that have no line left, by their part of the state.
+        self._retired: dict[State, list[int]] = {}
         #: The id that last took a step on each thread.
         self._holders: dict[Slot, _Actor] = {}
         self.steps: list[RawStep] = []
         #: The ids that got stuck or that needed faults, the most suspicious last.
         self.suspects: list[int] = []
+        #: It sees each step that an id takes otherwise than in its script.
+        self.judge = StepJudge(self._machine)
 
     def merge(self) -> Line | None:
         """Return None if a run emits the lines of all scripts, or else the first line that is left."""
@@ -244,10 +250,19 @@ class Merger:
         return self._is_emitted(line)
 
     def _retire(self, actor: _Actor) -> None:
-        """Forget an id that has no line left, and no thread."""
+        """Keep only the state of an id that has no line left, and no thread."""
         has_lines = any(task.lines and not task.is_common for task in actor.tasks)
-        if not (actor.id == COMMON or has_lines or self._list_busy(actor.state)):
-            self._active.pop(actor.id, None)
+        if actor.id == COMMON or has_lines or self._list_busy(actor.state):
+            return
+        if self._active.pop(actor.id, None):
+            self._add_retired([actor.id], actor.state)
+
+    def _add_retired(self, ids: list[int], state: State) -> None:
+        own_part = self._combine(state, self._start)
+        if own_part in self._retired:
+            self._retired[own_part] += ids
+        else:
+            self._retired[own_part] = ids
 
     def _emit_with_new_script(self, lane: int) -> bool:
         """Emit a line with a new script. The old one may wait for a message although another would do."""
@@ -339,7 +354,9 @@ class Merger:
         if not steps or is_still_needed:
             return False
         self.steps += steps
-        holder.state = get_target(steps[-1])
+        for step in steps:
+            self.judge.judge([holder.id], self._combine(holder.state), step)
+            holder.state = get_target(step)
         return True
 
     def _concerns_all(self, task: _Task) -> bool:
@@ -385,11 +402,11 @@ class Merger:
 
     def _take(self, actor: _Actor, task: _Task) -> bool:
         """Add a task to the merged run, and return whether that is possible now."""
-        target = self._prepare(actor, task)
-        if target is None:
+        step = self._prepare(actor, task)
+        if step is None:
             return False
-        changes_shared = not self._agree_on_shared(target, self._shared)
-        has_effect = changes_shared or self._writes_ids[get_action_number(task.step)]
+        changes_shared = not self._agree_on_shared(get_target(step), self._shared)
+        has_effect = changes_shared or get_action_number(step) in self._noticed_actions
 
         if self._concerns_all(task) and has_effect:
             # The step may be a crash, so the other ids first do what they can without a line.
@@ -402,27 +419,28 @@ class Merger:
                     actor.tasks.remove(task)
                 return True
             # The other ids may have taken the thread or spent faults meanwhile.
-            target = self._prepare(actor, task)
-            if target is None or not self._spread(task, target, others):
+            step = self._prepare(actor, task)
+            if step is None or not self._spread(actor, task, get_target(step), others):
                 return False
 
         leads_to_common_line = task.is_common and task.until is not None
         if changes_shared and not leads_to_common_line:
             self.suspects.append(actor.id)
-        self._commit(actor, task, target)
+        self._commit(actor, task, step)
         return True
 
-    def _prepare(self, actor: _Actor, task: _Task) -> State | None:
-        """Free the thread of a task, and return the state after the task if it is enabled."""
+    def _prepare(self, actor: _Actor, task: _Task) -> RawStep | None:
+        """Free the thread of a task, and return its step if that is enabled."""
         if task.slot and not self._release(task.slot, actor):
             return None
         return self._repeat(actor, task, self._combine(actor.state))
 
-    def _commit(self, actor: _Actor, task: _Task, target: State) -> None:
-        """Record that a task was taken and led to a state."""
-        number, labels, marks, _ = task.step
-        self.steps.append((number, labels, marks, target))
-        self._shared = actor.state = target
+    def _commit(self, actor: _Actor, task: _Task, step: RawStep) -> None:
+        """Record that a task was done by a step."""
+        if step is not task.step:
+            self.judge.judge([actor.id], self._combine(actor.state), step)
+        self.steps.append(step)
+        self._shared = actor.state = get_target(step)
         if task.slot:
             self._holders[task.slot] = actor
         actor.tasks.remove(task)
@@ -446,23 +464,25 @@ class Merger:
                 return True
         return False
 
-    def _spread(self, task: _Task, target: State, others: Sequence[_Actor]) -> bool:
+    def _spread(self, actor: _Actor, task: _Task, target: State, others: Sequence[_Actor]) -> bool:
         """Apply a common step, or the crash that interrupts a step for one id, to the other ids.
 
-        Returns False, and changes nothing, unless it has exactly one outcome for each of them.
+        Returns False, and changes nothing, unless it has exactly one outcome for each of them. For a
+        retired id, any outcome will do.
         """
         steps_by_source: dict[State, RawStep] = {}
         for source in {self._combine(other.state) for other in others}:
-            counterparts = self._list_counterparts(task, source)
-            steps = [
-                step for step in counterparts if self._agree_on_shared(get_target(step), target)
-            ]
+            steps = self._list_counterparts(task, source, target)
             if len(set(map(get_target, steps))) != 1:  # else the ids might make different choices
                 return False
             steps_by_source[source] = steps[0]
+        if not self._spread_to_retired(actor, task, target):
+            return False
 
         for other in others:
-            number, labels, _, other.state = steps_by_source[self._combine(other.state)]
+            source = self._combine(other.state)
+            self.judge.judge([other.id], source, steps_by_source[source])
+            number, labels, _, other.state = steps_by_source[source]
             # If the id's own script has this step next, that is now done.
             planned = other.find_next_task(task.node)
             if planned is None or planned.lines:
@@ -471,10 +491,39 @@ class Merger:
                 other.tasks.remove(planned)
         return True
 
-    def _list_counterparts(self, task: _Task, source: State) -> list[RawStep]:
-        """Return what a task may be for another id: the same common step, or only its crash."""
+    def _spread_to_retired(self, actor: _Actor, task: _Task, target: State) -> bool:
+        """Apply a task to the retired ids. Returns False, and changes nothing, if one has a range error."""
+        if get_action_number(task.step) not in self._noticed_actions:
+            return True
+        self._offer_values(actor)
+        moves = []
+        for own_part, ids in self._retired.items():
+            poll()
+            source = self._combine(own_part)
+            steps = self._list_counterparts(task, source, target)
+            if not steps:
+                return False
+            moves.append((ids, source, steps[0]))
+
+        self._retired = {}
+        for ids, source, step in moves:
+            self.judge.judge(ids, source, step)
+            self._add_retired(ids, get_target(step))
+        return True
+
+    def _list_counterparts(self, task: _Task, source: State, target: State) -> list[RawStep]:
+        """Return what a task may be for another id: the same common step, or only its crash.
+
+        Each step leads to the shared part of `target`.
+        """
         if task.is_common:
-            return self._list_same_steps(task, source)
+            steps = self._list_same_steps(task, source)
+        else:
+            steps = self._list_same_crashes(task, source)
+        return [step for step in steps if self._agree_on_shared(get_target(step), target)]
+
+    def _list_same_crashes(self, task: _Task, source: State) -> list[RawStep]:
+        """Return the crashes of the kind that interrupts a task."""
         steps = []
         for number, action in enumerate(self._actions):
             origin = action.origin
@@ -497,21 +546,24 @@ class Merger:
             if get_labels(step) == labels and select_marks(get_marks(step)) == wanted_marks
         ]
 
-    def _repeat(self, actor: _Actor, task: _Task, source: State) -> State | None:
-        """Return the state after taking a task from `source`, or None if it is not enabled there."""
-        scripted_target = get_target(task.step)
+    def _repeat(self, actor: _Actor, task: _Task, source: State) -> RawStep | None:
+        """Return the step that does a task from `source`, or None if it is not enabled there."""
         if source == task.before:
-            return scripted_target
-        parts = self._scripts[actor.id].parts
-        self._scripter.checker.choices.offer(line.values for part in parts for line in part.lines)
-        targets = [get_target(step) for step in self._list_same_steps(task, source)]
+            return task.step
+        self._offer_values(actor)
+        steps = self._list_same_steps(task, source)
 
         # Prefer the outcome that leaves the id's variables as the script has them.
-        wanted = without_bags(self._combine(scripted_target), self._bags)
-        for target in targets:
-            if without_bags(self._combine(target), self._bags) == wanted:
-                return target
-        return targets[0] if targets else None
+        wanted = without_bags(self._combine(get_target(task.step)), self._bags)
+        for step in steps:
+            if without_bags(self._combine(get_target(step)), self._bags) == wanted:
+                return step
+        return steps[0] if steps else None
+
+    def _offer_values(self, actor: _Actor) -> None:
+        """Let the wide choices take the values in an id's lines."""
+        parts = self._scripts[actor.id].parts
+        self._scripter.checker.choices.offer(line.values for part in parts for line in part.lines)
 
     def _agree_on_shared(self, state: State, other: State) -> bool:
         return self._combine(state, other) == state
@@ -539,6 +591,20 @@ def _list_lines(script: Script, index: int) -> list[Line]:
         for part, start, end in zip(script.parts, before, after, strict=True)
         for position in part.positions[start:end]
     ]
+
+
+def _find_noticed_actions(system: System, owned: set[str]) -> set[int]:
+    """Return the actions that use the `owned` variables of an id, or that write what a property reads."""
+    functions = {function.name: function for function in system.functions}
+    judged = [prop.expr for prop in system.properties if isinstance(prop, Invariant | Transition)]
+    watched = {*owned, *looked_at(judged, functions)}
+
+    noticed = set()
+    for number, action in enumerate(system.actions):
+        read = looked_at(s.all_exprs(action.body), functions)
+        if s.assigned(action.body) & watched or not owned.isdisjoint(read):
+            noticed.add(number)
+    return noticed
 
 
 def _has_common_choices(init: s.Block, id_type: t.Type) -> bool:
