@@ -103,15 +103,12 @@ EDITS = [
     Edit(
         Remedy.PLAIN_TALLY,
         VOTERS
-        + """component Box { var votes: set<S> = {}; hide votes
-          fun is_full(): bool = votes.len >= 2
-          on Vote(false) from s { votes += s }
-          proc take() { receive { Vote(true) from s { atomic { votes += s } } } } }
-        role C { var won: bool = false; use box: Box
-          process { box.take() }
-          action decide when box.is_full() { won := true } }""",
-        "receive { Vote(true) from s { atomic { votes += s } } } }",
-        "skip }; on Vote(true) from s { votes += s }",
+        + """role C { var won: bool = false; var votes: set<S> = {}
+          process { skip; open: await won }
+          on Vote(true) from s when self.at(open) { votes += s }
+          action decide when votes.len >= 2 { won := true } }""",
+        " when self.at(open)",
+        "",
     ),
 ]
 #: These ask for another check instead of an edit.

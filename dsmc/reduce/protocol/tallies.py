@@ -273,7 +273,8 @@ class Tally:
 
         program_counters = set(y.Purpose.COUNTER.select(network.system.variables))
         is_handler = program_counters.isdisjoint(network.reads(step.guard) | step.writes)
-        _require(is_handler, step, "the message is received by a process", Remedy.PLAIN_TALLY)
+        reason = "the receipt depends on where a process is"
+        _require(is_handler, step, reason, Remedy.PLAIN_TALLY)
 
     def _check_channel(self, recorder: Step) -> None:
         """Give up on the tally unless the message that a handler records can wait in flight unnoticed.
