@@ -130,3 +130,8 @@ def test_any_other_evident_test_takes_no_step(branch):
             return len(compile_job(sample.load()).actions)
 
     assert count_steps("x == x") == count_steps("LIMIT == 0")
+
+
+def test_a_thread_with_part_of_a_quorum_is_at_its_label():
+    text = read("timeout_in_quorum").replace("receive 2", "counting: receive 2")
+    assert_agreement(text + "reachable counts { Leader.at(counting) }\n")

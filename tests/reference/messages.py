@@ -447,15 +447,10 @@ def run_receive(run, node, context, collected):
 
 
 def wait_for_more(run, code, held):
-    """Stay at a `receive`, and at its labels, unless it begins a branch of `either`."""
+    """Stay at a `receive`, and at its labels."""
     if not run.can_pause:
         raise Unsupported("a quorum inside `atomic`")
-    if None in processes.list_labels(run.stack):
-        run.act()
-    run.has_acted = True
-    for label in processes.list_labels(run.stack):
-        run.note(Event("label", run.node, label))
-    return run.push("statement", code, (held,))
+    return run.begin_wait().push("statement", code, (held,))
 
 
 # ---------------------------------------------------------------- who sends what

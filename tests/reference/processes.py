@@ -145,6 +145,16 @@ class Run:
                 self.set_mark(position, is_fresh=False)
         return self
 
+    def begin_wait(self):
+        """Step on within a wait. Control stays at the labels inside the innermost `either`."""
+        is_inside, self.has_acted = True, True
+        for position, frame in reversed(list(enumerate(self.stack))):
+            if frame.kind == "label" and frame.data.is_fresh:
+                self.note(Event("label", self.node, frame.data.name))
+                is_inside &= frame.data.name is not None
+                self.set_mark(position, is_fresh=is_inside)
+        return self
+
     def begin_loop(self, code):
         for position, frame in enumerate(self.stack):
             if frame.kind == "label" and frame.data.is_fresh and frame.data.name:

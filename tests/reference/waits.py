@@ -8,7 +8,6 @@ from dsmc.ir.ops import RangeError
 from tests.reference import scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported, walk
 from tests.reference.expressions import Context, evaluate, list_parameters
-from tests.reference.state import Event
 
 # ---------------------------------------------------------------- what the text says
 
@@ -122,18 +121,13 @@ def get_countdown(run, code):
 
 
 def start_countdown(run, code, durations, context, results=()):
-    """Take the step that starts the timers. Control stays at the labels inside the innermost `either`."""
+    """Take the step that starts the timers."""
     if run.offer:
         return []
     ticks = tuple((number, evaluate(node, context)) for number, node in durations.items())
     if any(left < 0 for _, left in ticks):
         raise RangeError("a negative duration")
-    is_inside, run.has_acted = True, True
-    for position, frame in reversed(list(enumerate(run.stack))):
-        if frame.kind == "label" and frame.data.is_fresh:
-            run.note(Event("label", run.node, frame.data.name))
-            is_inside &= frame.data.name is not None
-            run.set_mark(position, is_fresh=is_inside)
+    run.begin_wait()
     return [run.push("countdown", code, ticks).push("statement", code, results)]
 
 
