@@ -19,6 +19,7 @@ CORRECTED_CONDITIONS = (
     "checkpoints: no level is completed after an observer has failed",
     "lowering: requests: no partition forces an abort",
     "observer cache: a length has more than 16 bits",
+    "symbolic: a guarantee is refused with its probe",
     "widening: every history is judged",
     "widening: no alarm stays open",
 )

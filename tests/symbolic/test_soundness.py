@@ -12,13 +12,13 @@ from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.handles.interface import Question
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.machine import SymbolicMachine
-from dsmc.backends.symbolic.paths import Condition, Path, UnsupportedError
+from dsmc.backends.symbolic.paths import OPEN_QUERY, Condition, Path, UnsupportedError
 from dsmc.base.work import add_work
 from dsmc.checker.api import compile_job
 from dsmc.checker.ledger import record_search
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause
-from dsmc.reduce.plan import Reductions
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.search.goal import Goal
 from dsmc.search.handles import turns
 from dsmc.search.handles.oracle import Oracle
@@ -26,6 +26,7 @@ from dsmc.search.handles.zones import read_zone, write_zone
 from dsmc.search.loop import explore
 from dsmc.search.symbolic import loops
 from dsmc.search.symbolic.audit import LookupBudget
+from dsmc.search.symbolic.properties import Judge
 from dsmc.search.symbolic.regions import Regions
 from dsmc.search.symbolic.space import SymbolicSpace
 from dsmc.smt.linear.constraints import AT_LEAST, AT_MOST, DIFFERENT, Constraint, name_unknown
@@ -229,6 +230,30 @@ def test_widening_proves_no_guarantee_with_an_inconclusive_history(check_far):
     events = "begin h.cas(0, 1); end h.cas -> true; begin h.read; end h.read -> 2"
     text = FAR_HISTORY.format(history="cas_register<0..2> = 0", events=events, rest="")
     assert check_far(text + "guarantee causal(h)\n") == {"positive": "holds", "causal": "unknown"}
+
+
+@pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
+def test_a_guarantee_is_unknown_if_z3_leaves_its_probe_open(monkeypatch, reductions):
+    find_violation = Judge._find_violation_at_rest
+
+    def leave_hits_open(*args):
+        if find_violation(*args):
+            raise OpenQueryError
+
+    # Only the probe has a hit, since the observer cannot judge the rows.
+    monkeypatch.setattr("dsmc.histories.observing.recovery.MOST_CANDIDATES", 1)
+    monkeypatch.setattr(Judge, "_find_violation_at_rest", leave_hits_open)
+    job = load_text("""history open_rows: transactions<1..1, 0..1> = 0
+        role Store {
+          var x: 0..10**9 = 0
+          on start { pick v in 0..10**9; x := v; open_rows.begin; open_rows.write(1, 1) }
+        }
+        quiescent positive { Store.x >= 0 }
+        guarantee atomicity(open_rows, [1: 1])""")
+    report = check(job, Options(engine="symbolic", reductions=reductions))
+    assert report.result("positive").word == "holds"
+    assert report.result("atomicity").word == "unknown"
+    assert OPEN_QUERY in report.result("atomicity").note
 
 
 def test_an_alarm_that_widening_leaves_open_voids_proofs_at_rest(check_far):

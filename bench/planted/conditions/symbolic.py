@@ -121,7 +121,11 @@ FAULTS = {
     ),
     "widening: every history is judged": Fault(
         f"{_TEST}widening_proves_no_guarantee_with_an_inconclusive_history",
-        Skip(_SPACE, "SymbolicSpace._list_inconclusive", "frozenset()"),
+        Edit(_SPACE, "for prop in self._judge.hits:", "for prop in ():"),
+    ),
+    "symbolic: a guarantee is refused with its probe": Fault(
+        f"{_TEST}a_guarantee_is_unknown_if_z3_leaves_its_probe_open",
+        Skip("search.symbolic.properties", "Judge.list_refused", "self.refused"),
     ),
     "widening: no alarm stays open": Fault(
         f"{_TEST}an_alarm_that_widening_leaves_open_voids_proofs_at_rest",

@@ -26,7 +26,7 @@ from dsmc.backends.symbolic.operations import (
 from dsmc.backends.symbolic.paths import Number, UnsupportedError
 from dsmc.base.source import Span
 from dsmc.ir import types as t
-from dsmc.ir.history import RECOVER, UNDECIDED
+from dsmc.ir.history import RECOVER
 from dsmc.ir.system import Observer, System
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import is_wide_integer
@@ -63,8 +63,6 @@ class Reported:
                     self.tables[observer.variable, of] = table
         self.type = t.Tuple(tuple(t.Seq(of) for _, of in self.tables))
         self.values: Value = t.default(self.type)
-        #: The properties whose observers could not judge some history that was passed to them.
-        self.inconclusive: set[str] = set()
 
     def _list_wide_types(self, observer: Observer) -> list[t.Int]:
         """Return the integer types in an observer's events that get tokens. Those of the client get none."""
@@ -100,10 +98,7 @@ class Reported:
             args = (*args[:2], *(self._tokenise(name, of, value, span) for of, value in values))
         known = settle(args, "a value for a counter, a declared object or a refinement", span)
         registers = tuple(map(encode, types, map(sort_bags, types, known)))
-        answer = numbered(observer).after(event, state, registers)
-        if answer == UNDECIDED:
-            self.inconclusive.update(observer.properties)
-        return answer
+        return numbered(observer).after(event, state, registers)
 
     def _tokenise(self, name: str, of: Type, value: Value, span: Span) -> Value:
         """Replace each wide integer in a value by its token for the named observer."""

@@ -368,7 +368,7 @@ class TurnSpace(StateSpace):
     def measure(self, *, is_exhausted: bool) -> Statistics:
         """Return the final counts of the leading engine."""
         statistics = self._leading.measure(is_exhausted=is_exhausted)
-        # A probe only tests for vacuity, so the search is complete without it.
+        # The search is complete without a probe. A guarantee that needs one is refused itself.
         undecided = self.list_refused().keys() - self._goal.probes
         if undecided:
             return statistics

@@ -8,7 +8,9 @@ A property without a hit holds for all values of the evaluated states, provided 
 1. every path through it is examined, and an undefined condition counts as false (`Judge._list_deciding`);
 2. it is *refused*, and so stays unknown, if some path cannot be evaluated (`Judge._refuse`);
 3. only steps of the right kind prevent quiescence or a deadlock (`Judge._counts_as_move`), and only for
-   the values that they change (see `rest`).
+   the values that they change (see `rest`);
+4. if it is a guarantee, its observer has judged every history. A *probe* is hit where it has not, so the
+   guarantee is refused along with that probe (`Judge.list_refused`).
 
 Throughout this module, a property is given by its `number` in the system.
 """
@@ -20,6 +22,7 @@ from collections.abc import Iterator, Sequence
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values, describe_unsupported
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Path, UnsupportedError
 from dsmc.ir import system as y
+from dsmc.ir.access import of_property, variables_in
 from dsmc.ir.ops import RangeError
 from dsmc.search.goal import Goal
 from dsmc.search.symbolic.rest import exclude_moves, has_rest
@@ -66,6 +69,29 @@ class Judge:
     def list_open(self) -> frozenset[int]:
         """Return the properties that were evaluated everywhere so far, without a hit."""
         return self._goal.properties.difference(self.hits, self.refused)
+
+    def list_refused(self) -> dict[int, str]:
+        """Return the properties that have no hit but cannot be proved, each with the reason."""
+        reasons = dict(self.refused)
+        for number, reason in self.refused.items():
+            reasons |= dict.fromkeys(self.list_dependent(number), reason)
+        return reasons
+
+    def list_dependent(self, number: int) -> list[int]:
+        """Return the open guarantees and refinements that hold only if a probe is never hit.
+
+        Such a probe is the only other property that reads their observer. Quiescent states have their own.
+        """
+        probe = self._properties[number]
+        variables = variables_in(of_property(probe))
+        names: list[str] = []
+        for observer in self._machine.system.observers:
+            if observer.variable in variables and probe.name not in observer.properties:
+                names += observer.properties
+
+        kind = y.Quiescent if isinstance(probe, y.Quiescent) else y.Invariant
+        candidates = sorted(self.list_open().intersection(self._select(kind)))
+        return [other for other in candidates if self._properties[other].name in names]
 
     def record(self, number: int, hit: Hit) -> None:
         """Add a hit of a property, unless it has enough of them or shorter ones."""

@@ -363,8 +363,8 @@ class SymbolicSpace(StateSpace):
         """Return what keeps the search from deciding a needed property, or an empty string."""
         if self._unsupported and not self._is_settled_by_widening():
             return self._unsupported
-        for prop, reason in self._judge.refused.items():
-            # A probe only tests for vacuity, so the search can do without it.
+        for prop, reason in self._judge.list_refused().items():
+            # The search can do without a probe. A guarantee that needs one is listed itself.
             if prop not in self._goal.probes:
                 return reason
         return ""
@@ -459,16 +459,12 @@ class SymbolicSpace(StateSpace):
             return frozenset()
         if self.error in self._judge.hits:
             return frozenset()  # the error may be real, and would hide the states behind it
-        return (self._judge.list_open() - self._list_inconclusive()) | {self.error}
 
-    def _list_inconclusive(self) -> frozenset[int]:
-        """Return the guarantees and refinements whose observers could not judge a history of this search.
-
-        An exact search reports such a history as the hit of a probe, but the hits of widening are ignored.
-        """
-        names = self.machine.reported.inconclusive
-        numbered = enumerate(self._system.properties)
-        return frozenset(number for number, prop in numbered if prop.name in names)
+        proved = self._judge.list_open().difference(self._judge.list_refused())
+        for prop in self._judge.hits:
+            # The hit is ignored, so nothing else would show that an observer may have given up.
+            proved = proved.difference(self._judge.list_dependent(prop))
+        return proved | {self.error}
 
     def _is_settled_by_widening(self) -> bool:
         """Return whether the search with widening has proved every needed property."""
@@ -553,7 +549,7 @@ class SymbolicSpace(StateSpace):
 
     def list_refused(self) -> Mapping[int, str]:
         """Return the properties that could not be evaluated in some state, each with the reason."""
-        reasons = self._judge.refused
+        reasons = self._judge.list_refused()
         return {prop: Stop(Cause.UNSUPPORTED, detail=reason) for prop, reason in reasons.items()}
 
     def list_notes(self) -> tuple[str, ...]:
