@@ -236,3 +236,20 @@ def test_a_mutant_of_another_class_is_killed(spec):
     killed = [mutant for mutant in found.mutants if mutant.fate is Fate.KILLED]
     assert any(mutant.note.startswith("expected: cap CP") for mutant in killed)
     assert not found.scopes["m"].unused
+
+
+def test_the_report_says_what_the_class_leaves_out(spec):
+    text = """
+    history b: broadcast<1..1>
+    network unordered delay at most 1
+    message M
+    role A { start { b.send(1); send M to B } }
+    role B { punctual process { receive { M { b.deliver(1) } timeout after 3 { assert false } } } }
+    guarantee exactly_once(b)
+    model m { expect cap CP }
+    """
+    report = check(*load(spec(text)))
+    assert not report.surprises
+    notes = "\n".join(map(str, report.notes))
+    assert "senders do not deliver their own messages in b" in notes
+    assert 'assert_line_6 is violated with --faults "partition at most 1' in notes

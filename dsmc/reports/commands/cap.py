@@ -88,10 +88,7 @@ def _list_notes(table: cap.Table) -> list[str]:
         notes += _explain_waiting(table.waiting)
     for remainder in table.remainders:
         notes += _explain_remainder(remainder, table.cap_class)
-    for name in table.one_way:
-        notes.append(
-            f"senders do not deliver their own messages in {name}, so only its declared guarantees count"
-        )
+    notes += table.classification.describe_one_way()
     for name in table.perhaps_one_way:
         notes.append(f"it is unknown whether senders deliver their own messages in {name}")
     if table.shared and table.cap_class in (Class.AP, Class.BOTH):

@@ -125,6 +125,13 @@ class Classification(Frozen):
         rows = [row for row in self.rows if row.during.verdict is _HOLDS]
         return [row.requirement.promise for row in rows if row.requirement.promise]
 
+    def describe_one_way(self) -> list[str]:
+        """Return a note for each broadcast whose defining guarantees were left out."""
+        return [
+            f"senders do not deliver their own messages in {name}, so only its declared guarantees count"
+            for name in self.one_way
+        ]
+
     def list_doubts(self) -> list[str]:
         """Return each question that a check left open, with the reason if it is known."""
         doubts = []

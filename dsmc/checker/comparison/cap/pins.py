@@ -23,6 +23,7 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.pitfalls import warn_of_guarantees
 from dsmc.frontend.pitfalls.clients import check_partitioned_clients
 from dsmc.frontend.typecheck.models import ExpectClass
+from dsmc.ir.system import Assertion
 
 _LOG_LABEL = "cap"
 
@@ -61,11 +62,24 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
         report,
         attempts=(*report.attempts, entry),
         warnings=(*report.warnings, *warnings),
+        notes=(*report.notes, *found.describe_one_way(), *_describe_assertions(report, search)),
         interrupted=search.is_interrupted,
     )
     if unmet := compare_class(expected, found):
         return replace(report, surprises=(*report.surprises, unmet))
     return replace(report, notes=(*report.notes, f"the CAP class is {expected.name}, as expected"))
+
+
+def _describe_assertions(own_check: Report, search: ClassSearch) -> list[str]:
+    """Return a note for each assertion that fails only in the checks for the class."""
+    known = {result.name for result in own_check.results if result.verdict is Verdict.VIOLATED}
+    notes: dict[str, str] = {}
+    for (_, faults), nested in search.reports.items():
+        for result in nested.results:
+            has_failed = isinstance(result.prop, Assertion) and result.verdict is Verdict.VIOLATED
+            if has_failed and result.name not in known:
+                notes.setdefault(result.name, f'{result.name} is violated with --faults "{faults}"')
+    return list(notes.values())
 
 
 def is_class_decided(report: Report, expected: ExpectClass) -> bool:
