@@ -64,8 +64,7 @@ class Groups:
             if event.destinations:
                 nodes.update(dict.fromkeys(event.destinations))
         failures = [event for event in events if event.method in FAILURES and event.node in nodes]
-        # A restart may be in both lists.
-        failures = sorted({*failures, *self._recording.collect_failures(nodes)})
+        failures = self._recording.add_failures(failures, nodes)
 
         by_message: dict[Value, list[Event]] = {}
         for event in polled(order):

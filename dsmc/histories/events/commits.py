@@ -86,9 +86,7 @@ class CommitJudge:
         # Any other node's failure only excuses an abort, for which one is enough.
         others = (node for node in self._failed_nodes if node not in nodes)
         nodes.update(islice(others, 1))
-        return sorted(
-            {*events, *self._recording.collect_failures(nodes)}
-        )  # a restart may be in both
+        return self._recording.add_failures(events, nodes)
 
     def _judge_among(self, voters: Sequence[Value], events: Sequence[Event]) -> Outcome:
         """Return the outcome in the best order. It has an omission if a voter has not decided."""

@@ -58,9 +58,12 @@ class Events(Frozen):
         for events in polled(self.by_id.values()):
             yield from events
 
-    def collect_failures(self, nodes: Iterable[Value]) -> list[Event]:
-        """Return the failures of some nodes that concern all ids."""
-        return [event for node in nodes for event in self.failures.get(node, ())]
+    def add_failures(self, events: Iterable[Event], nodes: Iterable[Value]) -> list[Event]:
+        """Return the events of one id in order, with the failures of some nodes that concern all ids."""
+        merged = set(events)  # a restart that names the id is among both
+        for node in nodes:
+            merged.update(self.failures.get(node, ()))
+        return sorted(merged)
 
 
 class Assumptions(Frozen):

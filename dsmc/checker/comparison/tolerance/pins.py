@@ -59,19 +59,17 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
         if options.fail_on_caveats or report.job.acceptances:
             from dsmc.checker.comparison.strict.tolerated import ToleratedReview
 
-            left = replace(options, limits=options.limits.with_left(seconds_left()))
-            review = ToleratedReview(
-                tolerance.lattice, _map_met_pins(tolerance, unmet), left, check, watch
-            )
+            pinned = _map_met_pins(tolerance, unmet)
+            options_left = replace(options, limits=options.limits.with_left(seconds_left()))
+            review = ToleratedReview(tolerance.lattice, pinned, options_left, check, watch)
             report = review.add_to(report)
-        interrupted = report.interrupted
     if caught.reason:
         unmet = tuple(
             Surprise(f"the tolerance of {name} is decided", caught.reason, name, unknown=True)
             for name in names
         )
-        interrupted = caught.is_interrupt
-    return replace(report, surprises=(*report.surprises, *unmet), interrupted=interrupted)
+        report = replace(report, interrupted=caught.is_interrupt)
+    return replace(report, surprises=(*report.surprises, *unmet))
 
 
 def _map_met_pins(found: Tolerance, unmet: Iterable[Surprise]) -> dict[str, list[Point]]:
