@@ -90,6 +90,18 @@ CORRECTED = {
         "frontend/test_time.py::test_drift_removes_no_run",
         Skip("frontend.lower.common_tick", "needs_common_tick", "False"),
     ),
+    "0.13.0: single ticks despite the synchronous send of a deadline": Fault(
+        "frontend/test_time.py::test_drift_keeps_the_run_of_a_deadline_with_a_synchronous_send",
+        Edit(
+            "frontend.lower.common_tick",
+            'return "synchronous" in',
+            'return not program.deadlines and "synchronous" in',
+        ),
+    ),
+    "0.13.0: `drift` forces ticks beyond a declared drift": Fault(
+        "frontend/test_time.py::test_drift_forces_no_tick_beyond_the_declared_limit",
+        Skip("frontend.lower.clocks", "_excuse_added_ticks", "ticks"),
+    ),
     "0.13.0: two responses in one step cancel out": Fault(
         f"{_LATER_PASS}[pumped reads]",
         Edit("frontend.lower.flips", "limit=2) < 2", "limit=2) < 2 or bits.name.endswith('turn')"),

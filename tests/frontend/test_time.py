@@ -111,6 +111,39 @@ def test_drift_removes_no_run(checked: Checked, name: str) -> None:
     assert words(checked(WITHOUT_DRIFT[name], "drift at most 1"))["p"] == "violated"
 
 
+def test_drift_keeps_the_run_of_a_deadline_with_a_synchronous_send(checked: Checked) -> None:
+    """Time waits for a node's deadline only once the other's clock lets it run without a fault."""
+    text = """message Ping synchronous
+        role A[2] { clock now: 0..1; var sent: bool = false
+          on Ping { try { check: atomic { require now == 1 } } catch { } }
+          deadline act(peer in others) when not sent { sent := true; send Ping to peer } }
+        invariant p { A.1.now + A.2.now == 2 implies A.1.sent or A.2.sent }"""
+    assert words(checked(text, "fail check; drift at most 1"))["p"] == "violated"
+
+
+@pytest.mark.parametrize("drift", ["", "drift at most 1"])
+def test_drift_forces_no_tick_beyond_the_declared_limit(checked: Checked, drift: str) -> None:
+    """The deadlines can hold the clock of A at 0 forever. Only the fault then lets B reach 2."""
+    text = """role A { clock now: 0..3 drift at most 1; var due: set<1..2> = {1}
+          action ask(task in 1..2) when task not in due { due := due union {task} }
+          deadline act(task in 1..2) when task in due { due := due minus {task} } }
+        eventually forced { B.1.now == 2 }
+        eventually owed { B.1.now == 1 }
+        reachable allowed { B.1.now == 2 and A.1.now == 0 }
+        """
+    found = words(checked(text + f"role B {{ clock now: 0..3 {drift} }}", "drift at most 2"))
+    assert (found["forced"], found["owed"], found["allowed"]) == ("violated", "holds", "reachable")
+
+
+def test_time_passes_where_the_declared_drifts_allow_no_tick(checked: Checked) -> None:
+    """That is so if the clocks of A show 0 and 2, and that of B shows 1."""
+    text = """role A[2] { clock now: 0..3 }
+        role B { clock now: 0..3 drift at most 1; var done: bool = false
+          deadline act when now == 3 and not done { done := true } }
+        eventually ends { B.1.done }"""
+    assert words(checked(text, "drift at most 2"))["ends"] == "holds"
+
+
 def test_time_does_not_stand_still_once_drifting_clocks_have_ended(checked: Checked) -> None:
     report = checked(WITHOUT_DRIFT["liveness"], "drift at most 1")
     assert "D815" not in [warning.code for warning in report.warnings]

@@ -25,6 +25,7 @@ def prepare(spec):
     if allowed and len(declared) > 1:
         raise Unsupported("the fault `drift` beside clocks that are declared with different drifts")
     spec.drift = max(*declared, *allowed, 0) if spec.clocks else 0
+    spec.declared_drift = max(declared, default=0)
     #: Whether only the fault makes clocks drift. They may then still tick together.
     spec.keeps_common_tick = not any(declared)
     spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
@@ -267,20 +268,26 @@ def list_drifting_ticks(spec, state, waiting):
     """Yield the tick of each clock that stays close enough to the others, and perhaps that of all."""
     if spec.keeps_common_tick:
         yield from list_ticks(spec, state, waiting)
-    times = {(clock, node): state.values[clock.slots[node]] for clock, node in spec.clocks}
-    moving = {place: time for place, time in times.items() if time < place[0].type.high}
-    starts = {clock: min(max(0, clock.type.low), clock.type.high) for clock, _ in spec.clocks}
-    if max(starts.values()) - min(starts.values()) > spec.drift:  # only their ticks are compared
-        moving = {(clock, node): time - starts[clock] for (clock, node), time in moving.items()}
-    for (clock, node), time in moving.items():
-        if node not in waiting and time + 1 - min(moving.values()) <= spec.drift:
+    declared = list_near_clocks(spec, state, spec.declared_drift)
+    for clock, node in dict.fromkeys(list_near_clocks(spec, state, spec.drift) + declared):
+        if node not in waiting:
             after = advance_clock(state, clock, node)
             step = make_fair_step(
                 after, Event("tick", node), Fairness(None, (clock, node), spec.time_waits)
             )
-            if spec.keeps_common_tick:  # no run needs to drift
+            if (clock, node) not in declared:  # no run needs the fault
                 step = step._replace(enables=frozenset(), satisfies=frozenset())
             yield step._replace(parts=((Event("tick", node), Event("drift", node)),))
+
+
+def list_near_clocks(spec, state, drift):
+    """Return the clocks that can tick alone under a limit on the drift, each with its node."""
+    times = {(clock, node): state.values[clock.slots[node]] for clock, node in spec.clocks}
+    moving = {place: time for place, time in times.items() if time < place[0].type.high}
+    starts = {clock: min(max(0, clock.type.low), clock.type.high) for clock, _ in spec.clocks}
+    if max(starts.values()) - min(starts.values()) > drift:  # only their ticks are compared
+        moving = {(clock, node): time - starts[clock] for (clock, node), time in moving.items()}
+    return [place for place, time in moving.items() if time + 1 - min(moving.values()) <= drift]
 
 
 # ---------------------------------------------------------------- failure detectors

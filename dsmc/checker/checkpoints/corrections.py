@@ -1092,8 +1092,8 @@ CORRECTIONS: tuple[Correction, ...] = (
     ),
     Correction(
         "common-tick",
-        "the fault `drift` removed the runs in which all clocks tick at once",
-        missed_steps.may_lack_common_tick,
+        "the fault `drift` removed runs, such as those in which all clocks tick at once",
+        missed_steps.may_lack_declared_ticks,
     ),
     Correction(
         "server-by-timer",

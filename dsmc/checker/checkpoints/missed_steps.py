@@ -12,7 +12,7 @@ from dsmc.ir.faults import CORRUPT, DRIFT
 from dsmc.ir.features import list_features
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.shortcuts import CORRUPTION_AT_HEAD
-from dsmc.ir.system import QUORUM_STANDSTILL, Construct, Purpose, System, is_time_passes
+from dsmc.ir.system import QUORUM_STANDSTILL, Construct, Fairness, Purpose, System, is_time_passes
 
 
 def may_cancel_flips(_: Job, system: System) -> bool:
@@ -33,15 +33,13 @@ def has_clocks_apart(job: Job, _: System) -> bool:
     return len({t.default(clock.type) for clock in clocks}) > 1
 
 
-def may_lack_common_tick(job: Job, system: System) -> bool:
-    """Return whether the clocks of a spec tick both alone and together under the fault `drift`."""
+def may_lack_declared_ticks(job: Job, system: System) -> bool:
+    """Return whether the fault `drift` keeps the declared ticks beside those that it adds."""
     if not any(fault.name == DRIFT for fault in unchosen(job).faults):
         return False
     ticks = [action for action in system.actions if action.origin.construct is Construct.TICK]
-    has_single_ticks = any(tick.params for tick in ticks)
-    return has_single_ticks and (
-        any(not tick.params for tick in ticks) or has_clocks_apart(job, system)
-    )
+    has_unfair_ticks = any(tick.fairness is Fairness.NONE for tick in ticks)
+    return has_unfair_ticks or has_clocks_apart(job, system)
 
 
 def may_postpone_corruption(job: Job, _: System) -> bool:

@@ -9,7 +9,7 @@ Single ticks, the slowest clock first, can replace the common one, provided that
 2. time waits for no step in those states. A node's urgent steps must therefore depend on one clock only,
    its own (`_may_wait_between_ticks`);
 3. no temporal property meets a run in which the nodes take turns to hold time back. That run is fair to
-   the common tick, which is never enabled, but not to the tick of each node.
+   the common tick, which is never enabled, but not to the tick of each node (`sees_fairness_of_ticks`).
 """
 
 from __future__ import annotations
@@ -32,14 +32,10 @@ def needs_common_tick(program: Program) -> bool:
         return True
 
     clocks = [clock for code in program.codes for clock in code.clocks if clock.drift == 0]
-    properties = (*program.properties, *program.unselected.properties)
-    has_punctual = any(step.origin.holds_time for step in program.steps)
-    if program.deadlines or program.timely_quorums or has_punctual:
-        if any(isinstance(prop, y.Temporal) for prop in properties):
-            return True
-        if _may_wait_between_ticks(program, clocks, has_punctual=has_punctual):
-            return True
+    if sees_fairness_of_ticks(program) or _may_wait_between_ticks(program, clocks):
+        return True
 
+    properties = _list_properties(program)
     if any(map(_names_tick, properties)):
         return True
     if sum(clock.role.size for clock in clocks) < 2:
@@ -49,15 +45,34 @@ def needs_common_tick(program: Program) -> bool:
     return any(_sees_single_ticks(program, prop, clocks) for prop in properties)
 
 
-def _may_wait_between_ticks(
-    program: Program, clocks: Sequence[Clock], *, has_punctual: bool
-) -> bool:
+def sees_fairness_of_ticks(program: Program) -> bool:
+    """Return whether a verdict may depend on which ticks are fair.
+
+    Every clock reaches the end of its range in a fair run, unless urgent steps hold time back forever.
+    """
+    has_temporal = any(isinstance(prop, y.Temporal) for prop in _list_properties(program))
+    return has_temporal and _has_urgent_steps(program)
+
+
+def _list_properties(program: Program) -> list[y.Property]:
+    """Return the unselected properties too, so that a selection does not change the ticks."""
+    return [*program.properties, *program.unselected.properties]
+
+
+def _has_urgent_steps(program: Program) -> bool:
+    has_punctual = any(step.origin.holds_time for step in program.steps)
+    return bool(program.deadlines or program.timely_quorums or has_punctual)
+
+
+def _may_wait_between_ticks(program: Program, clocks: Sequence[Clock]) -> bool:
     """Return whether the tick of one clock can enable a step that holds back another clock."""
+    if not _has_urgent_steps(program):
+        return False
     roles = [clock.role for clock in clocks]
     if len(set(roles)) < len(roles):
         return True  # a node has several clocks
-    # Whether a punctual thread can send a synchronous message may depend on the receiver's clock.
-    return has_punctual and "synchronous" in list_features(program)
+    # Whether an urgent step can send a synchronous message may depend on the receiver's clock.
+    return "synchronous" in list_features(program)
 
 
 def _names_tick(prop: y.Property) -> bool:
