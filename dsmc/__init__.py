@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.base.aliases import MOVED, AliasImporter
 
-__version__ = "0.12.0"
+__version__ = "0.13.0"
 
 sys.meta_path.insert(0, AliasImporter())
 
