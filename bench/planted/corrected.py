@@ -45,6 +45,14 @@ CORRECTED = {
     "0.13.0: a scenario is impossible for lack of a merged copy": Fault(
         f"{_SCENARIO}[one of two is lost]", Skip("traces.scenarios.merged", "_is_impossible")
     ),
+    "0.13.0: rows that cannot be judged are a way out": Fault(
+        "checker/test_acid_outcomes.py::test_rows_that_the_observer_cannot_judge_are_no_way_out",
+        Edit(
+            "checker.coverage.vacuity",
+            "y.Reachable(name, is_undecided)",
+            "_probe(prop, name, is_undecided)",
+        ),
+    ),
     "0.13.0: the fault of a component is a way out": Fault(
         "checker/test_never_stuck.py::test_the_definition[fault of a component]",
         Edit("frontend.lower.work_steps", " or can_reach_emit(action.body)", ""),

@@ -314,6 +314,26 @@ guarantee {guarantee}(undecided, [1: 1])"""
     assert "use fewer transactions" in result.note
 
 
+@pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
+@pytest.mark.parametrize("guarantee", ["atomicity", "serializable_effects"])
+def test_rows_that_the_observer_cannot_judge_are_no_way_out(
+    spec, monkeypatch, guarantee, reductions
+):
+    monkeypatch.setattr("dsmc.histories.observing.recovery.MOST_CANDIDATES", 1)
+    monkeypatch.setattr(attribution, "_check", lambda *_: Undecided("use fewer transactions"))
+    text = f"""history restless: transactions<1..1, 0..1> = 0
+role Store {{
+  var is_odd: bool = false
+  on start {{ restless.begin; restless.write(1, 1) }}
+  timeout flip {{ is_odd := not is_odd }}
+}}
+guarantee {guarantee}(restless, [1: 1]) never stuck"""
+    (job,) = load(spec(text))
+    result = check(job, Options(reductions=reductions)).result(guarantee)
+    assert result.word == "unknown"
+    assert "use fewer transactions" in result.note
+
+
 @pytest.mark.slow
 def test_an_undecided_recovery_has_its_reason(spec, monkeypatch):
     monkeypatch.setattr("dsmc.histories.observing.recovery.MOST_CANDIDATES", 1)

@@ -56,6 +56,7 @@ from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import FALSE, TRUE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, LOSE_REPLY, MUTATE, THROWING
 from dsmc.ir.features import list_features
+from dsmc.ir.history import RECOVER
 from dsmc.ir.names import FIRST_ASKED, HEALS, HOST, KEEPS_LINKS
 from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
@@ -68,6 +69,8 @@ from dsmc.ir.system import (
     System,
     Temporal,
     Transition,
+    awaits_mirrors,
+    is_never_stuck,
     is_time_passes,
 )
 from dsmc.ir.total import has_undefined_fault
@@ -562,6 +565,16 @@ def _shares_counted_name(job: Job, _: System) -> bool:
 def _may_widen_history(_: Job, system: System) -> bool:
     """Return whether the symbolic engine may widen a loop in a spec with a guarantee or a refinement."""
     return bool(system.observers) and bool(list_wide_choices(system) or add_long_delays(system))
+
+
+def _judges_rows_before_rest(_: Job, system: System) -> bool:
+    """Return whether a search for stuck states has rows as its goal: those of a guarantee or a mirror."""
+    names: list[str] = []
+    for observer in system.observers:
+        if any(occasion.method == RECOVER for occasion in observer.occasions):
+            names += observer.properties
+    guarantees = (prop for prop in system.properties if prop.name in names)
+    return any(is_never_stuck(prop) or awaits_mirrors(system, prop) for prop in guarantees)
 
 
 def _may_order_symbolically(job: Job, system: System) -> bool:
@@ -1213,6 +1226,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "widened-history",
         "a proof by widening ignored an inconclusive history, or the alarm of a monitor",
         _may_widen_history,
+        is_in_system=False,
+    ),
+    Correction(
+        "unjudged-way-out",
+        "`never stuck` counted rows that an observer could not judge as a way out",
+        _judges_rows_before_rest,
         is_in_system=False,
     ),
 )

@@ -170,10 +170,17 @@ class _Prober:
         return self._first + len(self._probes) - 1
 
     def _probe_undecided_rows(self, prop: y.Quiescent) -> int:
-        """Add a probe for a quiescent state whose rows the observer cannot judge, and return its number."""
+        """Add a probe for a quiescent state whose rows the observer cannot judge, and return its number.
+
+        With `never stuck` it looks at every state, since any such rows would count as a way out.
+        """
         answer = next(part for part in x.walk(prop.expr) if isinstance(part, x.Observe))
         is_undecided = x.equal(answer, x.Lit(UNDECIDED, answer.type))
-        self._probes.append(_probe(prop, f"{answer.observer} at rest?", is_undecided))
+        name = f"{answer.observer} at rest?"
+        if y.is_never_stuck(prop):
+            self._probes.append(y.Reachable(name, is_undecided))
+        else:
+            self._probes.append(_probe(prop, name, is_undecided))
         return self._first + len(self._probes) - 1
 
     def _claims(

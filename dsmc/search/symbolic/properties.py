@@ -80,7 +80,7 @@ class Judge:
     def list_dependent(self, number: int) -> list[int]:
         """Return the open guarantees and refinements that hold only if a probe is never hit.
 
-        Such a probe is the only other property that reads their observer. Quiescent states have their own.
+        Such a probe is the only other property that reads their observer.
         """
         probe = self._properties[number]
         variables = variables_in(of_property(probe))
@@ -89,9 +89,10 @@ class Judge:
             if observer.variable in variables and probe.name not in observer.properties:
                 names += observer.properties
 
-        kind = y.Quiescent if isinstance(probe, y.Quiescent) else y.Invariant
-        candidates = sorted(self.list_open().intersection(self._select(kind)))
-        return [other for other in candidates if self._properties[other].name in names]
+        candidates = self.list_open()
+        if isinstance(probe, y.Quiescent):  # the invariant of a guarantee needs no rows at rest
+            candidates = candidates.intersection(self._rest_properties)
+        return [other for other in sorted(candidates) if self._properties[other].name in names]
 
     def record(self, number: int, hit: Hit) -> None:
         """Add a hit of a property, unless it has enough of them or shorter ones."""
