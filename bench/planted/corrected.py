@@ -316,9 +316,9 @@ CORRECTED = {
         f"{_PLAIN}[outage_sync]",
         Skip("frontend.lower.faults.outage", "_HandlerOutages.rewrite", "action"),
     ),
-    "0.13.0: the report omits what an outage assumes": Fault(
-        "frontend/test_outage_assumption.py::test_the_assumption_changes_no_exit_code",
-        Skip("frontend.pitfalls.outage_gaps", "describe_outage_assumption", '""'),
+    "0.13.0: no whole step follows one that an outage interrupts": Fault(
+        "frontend/test_staggered_outages.py::test_whole_steps_can_follow_an_interrupted_one",
+        Skip("frontend.lower.faults.crash", "_find_staggered_outages", "{}"),
     ),
     "0.13.0: a merged call hides the read in a `return`": Fault(
         f"{_PLAIN}[getter]", Edit(_FAIL, "if uses_result or not _is_result", "if not _is_result")

@@ -9,7 +9,7 @@ is well typed.
 | Types, expressions | `values`, `datatypes`, `scopes`, `expressions` |
 | Imports, components, models | `declarations` |
 | Actions, roles, processes | `state`, `statements`, `processes`, `roles`, `messages`, `calls`, `slow_calls` |
-| Faults and time | `faults`, `servers`, `timing`, `waits` |
+| Faults and time | `faults`, `exposure`, `servers`, `timing`, `waits` |
 | Properties | `graph`, `properties`, `liveness`, `scenarios`, `refinement` |
 | Guarantees | `histories`, `databases`, `guarantees`, `availability`, `aborts`, `updates`, `paths` |
 
@@ -24,8 +24,6 @@ It raises `Unsupported` for:
 
 It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that retransmissions fill, and
 the logs of clients or transactions that never end. It ignores `expect` lines and search settings.
-
-It leaves out one kind of run: between the steps that one outage interrupts, no node takes a whole step.
 
 It differs from dsmc in six known ways: a run of `serve` that is certain to throw still handles its call;
 `m.get(k)` does not narrow its key; an operation that ends at the very start of a process is a range error
@@ -45,7 +43,10 @@ from tests.reference.declarations import Spec
 from tests.reference.dispatch import TooLarge, Unsupported
 from tests.reference.values import export
 
-__all__ = ["Behaviour", "TooLarge", "Unsupported", "explore"]
+__all__ = ["STAGGERED", "Behaviour", "TooLarge", "Unsupported", "explore"]
+
+#: A valuation has this name during a staggered outage.
+STAGGERED = "staggered outage"
 
 
 class Behaviour(NamedTuple):
@@ -92,4 +93,6 @@ def observe(spec, state):
             own["suspects"] = state.of(node).suspects
         found |= {f"{node}.{name}": export(value) for name, value in own.items()}
     found["network"] = frozenset(Counter(export(letter[:3]) for letter in state.network).items())
+    if state.early:
+        found[STAGGERED] = True
     return frozenset(found.items())

@@ -18,6 +18,7 @@ from tests.reference.dispatch import FAULTS, STATEMENTS, Unsupported, list_child
 from tests.reference.expressions import UNSET, Context, evaluate
 from tests.reference.state import (
     FAULT,
+    WORK,
     Event,
     Fairness,
     Letter,
@@ -180,7 +181,7 @@ def list_steps(spec, state):
         if "lossy" in letter.message.form.options:
             yield make_fault_step(state.splice(position), *describe("lose", letter))
     for node in spec.nodes:
-        if state.of(node).status == "down":
+        if state.of(node).status == "down" and not state.has_stopped_early(node):
             yield from roles.list_outcomes(recover(spec, state, node))
         if state.of(node).is_paused:
             resumed = state.change(node, is_paused=False)
@@ -295,7 +296,7 @@ def crash(clause, run, node):
         yield from make_steps(stop(run.fork(state=state), node, clause.kind, tears=clause.tears))
 
 
-def interrupt(cut):
+def interrupt(cut, is_exposed):
     """Yield the steps in which a crash ends a run at this point. No fairness counts them."""
     cut = cut.fork(satisfies=frozenset())
     for clause in list_clauses(cut.spec, "crash", "restart", "outage"):
@@ -306,8 +307,34 @@ def interrupt(cut):
                 yield from crash(clause, cut, cut.node)
             elif all(caller.group is not cut.node.group for caller in cut.callers):
                 yield from interrupt_others(clause, cut, {cut.node})
+                yield from stop_early(clause, cut, is_exposed)
         except RangeError:
             yield Step(None, FAULT)
+
+
+def list_early(clause, state, role):
+    """Return the entries of `State.early` for the outage that strikes a role."""
+    return state.early & {(clause, node) for node in clause.list_struck(role)}
+
+
+def stop_early(clause, cut, is_exposed):
+    """An outage may stop an interrupted node before the others."""
+    state, node = cut.state, cut.node
+    if not list_early(clause, state, node.group):
+        can_begin = is_exposed and len(clause.list_struck(node.group)) > 1
+        state = clause.strike(state, node) if can_begin else None
+    if state:
+        run = cut.fork(state=state._replace(early=state.early | {(clause, node)}))
+        yield from make_steps(stop(run, node, "outage", tears=clause.tears))
+
+
+def end_outage(clause, spec, state, role):
+    """Yield the steps that stop the nodes which have not stopped early. One of them must occur."""
+    if early := list_early(clause, state, role):
+        run = processes.Run(spec, state._replace(early=state.early - early))
+        fairness = frozenset([Fairness(None, (clause, clause.list_struck(role)[0]))])
+        for step in stop_all(clause, run, role):
+            yield step._replace(kind=WORK, enables=fairness, satisfies=fairness)
 
 
 def interrupt_others(clause, cut, interrupted):
@@ -327,20 +354,26 @@ def interrupt_others(clause, cut, interrupted):
 def list_outages(clause, spec, state):
     for role in dict.fromkeys(node.group for node in clause.nodes):
         yield from cut_power(clause, processes.Run(spec, state), role)
+        yield from end_outage(clause, spec, state, role)
 
 
 def cut_power(clause, run, role):
     nodes = [n for n in clause.list_struck(role) if run.state.of(n).status == "up"]
     state = clause.spend(run.state)
     if state and any(clause.holds(run.state, node) for node in nodes):
-        runs, known = [run.fork(state=state)], len(run.later)
-        for node in nodes:
+        yield from stop_all(clause, run.fork(state=state), role)
+
+
+def stop_all(clause, run, role):
+    runs, known = [run], len(run.later)
+    for node in clause.list_struck(role):
+        if run.state.of(node).status == "up":
             runs = roles.extend(
                 runs, lambda one, node=node: stop(one, node, "outage", tears=clause.tears)
             )
-        for one in runs:
-            one.later = (*one.later[:known], sum(one.later[known:], ()))
-        yield from make_steps(runs)
+    for one in runs:
+        one.later = (*one.later[:known], sum(one.later[known:], ()))
+    yield from make_steps(runs)
 
 
 def recover(spec, state, node):

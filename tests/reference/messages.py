@@ -49,7 +49,7 @@ def run_broadcast(run, node, context):
     message, receivers = evaluate(node.message, context), as_nodes(evaluate(node.to, context))
 
     def send_to_all(nodes):
-        runs = [run.fork()]
+        runs = [run.fork(has_contact=True)]
         for receiver in sort(nodes):
             runs = [after for before in runs for after in send(before, message, receiver)]
         return runs
@@ -79,6 +79,8 @@ def send(run, message, receiver):
 def meet(run, letter):
     """Run the receiver's code within the step that sends a synchronous message."""
     receiver = run.state.of(letter.receiver)
+    if run.state.has_stopped_early(letter.receiver):
+        return []
     if receiver.status != "up" or servers.is_cut(run, *letter[:2]):
         return [run]
     if receiver.is_paused:
@@ -87,6 +89,7 @@ def meet(run, letter):
         raise Unsupported("synchronous handlers call each other without end")
     inner = Run(run.spec, run.state, letter.receiver)
     inner.callers, inner.is_initial = (*run.callers, run.node), run.is_initial
+    inner.has_contact = run.has_contact
     handled = list(handle(inner.fork(), letter))
     for thread, continuation in enumerate(receiver.threads):
         if continuation and not isinstance(continuation, processes.Running):

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import datatypes, declarations, faults, scopes, transactions
+from tests.reference import datatypes, declarations, exposure, faults, scopes, transactions
 from tests.reference.calls import is_timeout
 from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
@@ -69,6 +69,8 @@ class Run:
         self.events = self.later = ()
         #: Copies of this run at the points where a crash may interrupt it.
         self.cuts = ()
+        #: Whether it has had contact with other nodes, and how many effects it has had.
+        self.has_contact, self.effects = False, 0
         #: The nodes whose synchronous sends this run serves, and the message that it must take.
         self.callers, self.offer = (), None
         #: The message in flight that the run has taken.
@@ -578,6 +580,7 @@ def run_statement(run, frame):
         has_effect = False
     if run.has_begun and has_effect and run.thread is None and run.can_be_cut:
         run.add_cut(run)
+    exposure.note_reads(run, code.node)
     calls = list_calls(code, run.node)
     if len(results) < len(calls):
         return start_call(run, frame, *calls[len(results)])
@@ -592,6 +595,7 @@ def run_statement(run, frame):
     runs = STATEMENTS[type(code.node)](run, code.node, context)
     for one in runs:
         is_complete = len(one.stack) <= depth or one.stack[-1].kind == "jump"
+        exposure.note_statement(one, code.node)
         one.has_begun |= is_complete and not isinstance(code.node, _UNCOUNTED)
     return runs
 

@@ -130,9 +130,14 @@ def check_formula(graph, code):
     return FORMULAS[code.node.kind](graph, code)
 
 
+def list_judged(graph):
+    """Invariants and goals ignore the states of a staggered outage."""
+    return [(state, None) for state in graph.states if not state.early]
+
+
 @FORMULAS("invariant")
 def check_invariant(graph, code):
-    return check_all(graph, code, [(state, None) for state in graph.states])
+    return check_all(graph, code, list_judged(graph))
 
 
 @FORMULAS("quiescent", "never stuck")
@@ -174,7 +179,7 @@ def check_leads_to(graph, code):
 
 @PROPERTIES(ast.Witness)
 def check_reachable(graph, code):
-    values = list_values(graph, code, code.node.value, [(state, None) for state in graph.states])
+    values = list_values(graph, code, code.node.value, list_judged(graph))
     return REACHABLE if True in values else UNREACHABLE
 
 

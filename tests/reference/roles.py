@@ -12,6 +12,7 @@ from tests.reference import (
     calls,
     declarations,
     disks,
+    exposure,
     expressions,
     faults,
     histories,
@@ -47,6 +48,7 @@ def prepare(spec):
     spec.slot_count = next(slots)
     histories.prepare(spec)
     faults.prepare(spec)
+    exposure.prepare(spec)
     timing.prepare(spec)
     return spec
 
@@ -168,6 +170,7 @@ def begin(run, routine, thread, bound, has_acted=True):
     """Run the body of a routine, on the given thread or as one step."""
     run.thread, run.has_acted, run.stack, run.locals = thread, has_acted, (), ()
     run.push("routine", routine.scope.locate(routine.node))
+    exposure.note_reads(run, routine.node)
     if thread is not None:
         run.state = run.state.set_thread(run.node, thread, Running())
         run.push("label", None, Mark(None, not has_acted))
@@ -349,7 +352,7 @@ def list_outcomes(runs):
     for run in runs:
         yield run.make_step()
         for cut in () if run.is_shared else run.cuts:
-            yield from faults.interrupt(cut)
+            yield from faults.interrupt(cut, exposure.is_exposed(cut, run))
 
 
 def _end_step(spec, step):
@@ -364,7 +367,8 @@ def list_steps(spec, state):
     for node, action in list_unattended(spec, state):
         runs += list_action_runs(Run(spec, state, node), action)
     steps = [*list_outcomes(runs), *faults.list_steps(spec, state)]
-    steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
+    if not state.early:
+        steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
     steps = [_end_step(spec, step) for step in steps]
     steps = [histories.record_fault(spec, step).classify() for step in steps]
     return list(dict.fromkeys(calls.note_fault(spec, step) for step in steps))

@@ -68,6 +68,11 @@ class State(NamedTuple):
     slow_timeouts: tuple = ()
     #: Whether a fault has occurred in the run. Only a spec that sets `SLOW_TIMEOUTS` records it.
     has_had_fault: bool = False
+    #: (clause, node) for each node that an outage has stopped before the others.
+    early: frozenset = frozenset()
+
+    def has_stopped_early(self, node):
+        return any(stopped is node for _, stopped in self.early)
 
     def of(self, node):
         return self.nodes[node.position]

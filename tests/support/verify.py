@@ -96,7 +96,8 @@ def _check_purpose(variable: Variable) -> Iterator[str]:
 
 def _check_origin(action: Action) -> Iterator[str]:
     origin, name = action.origin, action.name
-    if origin.fault and (origin.fault not in FAULTS or origin.kind is not Kind.FAULT):
+    kind = Kind.RECOVERY if origin.construct is Construct.OUTAGE_END else Kind.FAULT
+    if origin.fault and (origin.fault not in FAULTS or origin.kind is not kind):
         yield f"{name} commits `{origin.fault}` as a step of the kind {origin.kind.name}"
     if (Variant.INTERRUPTED in origin.variants) != (names.CUT_BY in name):
         yield f"{name} has the variants {origin.variants}"

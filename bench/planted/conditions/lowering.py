@@ -88,6 +88,12 @@ _EDITS: dict[str, Edit | Skip] = {
     "outages: two nodes are never both interrupted": Edit(
         "faults.outage", "roles.values()) < 2", "roles.values()) < 3"
     ),
+    "stagger_outages: time passes within an outage": Skip(
+        "faults.staggered", "_needs_time", "False"
+    ),
+    "suspend_properties: an invariant sees half an outage": Skip(
+        "faults.staggered", "suspend_properties", "program"
+    ),
     "flip_once: two flips cancel out": Skip("flips", "_flip_from_saved_value", "body"),
     "cascade: a node's load is what it has sent": Edit(
         "faults.cascade", "_sender, receiver, *_", "receiver, *_"

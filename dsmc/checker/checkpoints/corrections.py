@@ -66,6 +66,7 @@ from dsmc.ir.system import (
     Construct,
     NoDeadlock,
     Observer,
+    Purpose,
     System,
     Temporal,
     Transition,
@@ -463,6 +464,10 @@ def _has_late_answers(job: Job, _: System) -> bool:
 def _checks_availability_with_aborts(job: Job, system: System) -> bool:
     """Return whether `available` may meet an abort, which could once count as a response even if forced."""
     return "abort" in _list_words(job) and _infers_availability(job, system)
+
+
+def _has_staggered_outage(_: Job, system: System) -> bool:
+    return bool(Purpose.OUTAGE.select(system.variables))
 
 
 def _may_miss_crash_point(job: Job, system: System) -> bool:
@@ -864,6 +869,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "moved-crash",
         "a crash point was omitted although a sender, an outage, fairness or a property could tell",
         _may_miss_crash_point,
+    ),
+    Correction(
+        "staggered-outage",
+        "no whole step could follow a step that an outage interrupted",
+        _has_staggered_outage,
     ),
     Correction(
         "merged-call",

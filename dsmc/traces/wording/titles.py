@@ -84,7 +84,8 @@ def _title_by_code(
         is_branch = origin is plain and not stated and is_if
         step = replace(step, is_branch=is_branch, is_summary=is_summary)
     if origin.is_interrupted:
-        others = tuple(one for one in origin.variants if one is not Variant.INTERRUPTED)
+        of_crash = (Variant.INTERRUPTED, Variant.STAGGERED)
+        others = tuple(one for one in origin.variants if one not in of_crash)
         whole = write_title(replace(origin, variants=others), origin.text)
         step = replace(step, interrupted_in=whole)
     return step

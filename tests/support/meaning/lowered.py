@@ -28,6 +28,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import LabelTest
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.smt.workspace import new_workspace
+from tests.reference import STAGGERED
 from tests.support.common import TooLarge
 from tests.support.meaning.values import convert, make_bag
 
@@ -171,6 +172,7 @@ class Observer:
         self._detectors = [
             v for v in y.Purpose.DETECTOR.select(system.variables).values() if v.owner
         ]
+        self._early = list(y.Purpose.OUTAGE.select(system.variables))
         self._roles = system.roles
         # Lowering removes the status of a role that never fails.
         self._up = {up_of(role).name: (True,) * role.size for role in system.roles}
@@ -196,6 +198,8 @@ class Observer:
                     yield f"{convert(role, number)}.{name}", value
         messages = (m for v in self._channels for m in self._list_messages(v, values[v.name]))
         yield "network", make_bag(messages)
+        if any(values[name] for name in self._early):
+            yield STAGGERED, True
 
     def _list_status(self, values, role, number):
         yield "up", bool(values[up_of(role).name][number])

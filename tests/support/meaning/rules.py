@@ -14,6 +14,7 @@ from dsmc.ir.faults import LOSE_REPLY
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.shortcuts import MERGED_COPIES
 from dsmc.ir.system import Construct, Purpose
+from tests.reference import STAGGERED
 from tests.support.meaning.lowered import Lowered
 
 _ASSERTIONS = ("assert_line_", "deadline_", "time_passes")
@@ -86,6 +87,17 @@ def _hide_unread_suspicions(lowered, *graphs):
         return (name.rsplit(".", 2)[0], node.rpartition(".")[0]) in read
 
     return _filter_values(graphs, ".suspects", is_read) if read else graphs
+
+
+def _hide_staggered_outages(_, *graphs):
+    """Compare where staggered outages end, since dsmc also begins some that reach nothing new."""
+
+    def hide(graph):
+        hidden = {valuation for valuation in graph.reachable if (STAGGERED, True) in valuation}
+        steps = frozenset(step for step in graph.steps if hidden.isdisjoint(step))
+        return replace(graph, reachable=graph.reachable - hidden, steps=steps)
+
+    return tuple(map(hide, graphs))
 
 
 def _map_targets(graph):
@@ -235,6 +247,12 @@ RULES = (
         "reference/semantics",
         "A detector watches only the roles that the spec passes to `suspects`",
         _hide_unread_suspicions,
+    ),
+    Rule(
+        "staggered outage",
+        "reference/semantics",
+        "dsmc tells this from the text of the step, so one path with contact or an effect is enough",
+        _hide_staggered_outages,
     ),
     Rule(
         "late crash",

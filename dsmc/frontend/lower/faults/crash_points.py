@@ -68,7 +68,7 @@ class CrashPoints:
         can_postpone = not keeps_all and self._can_postpone(step, fault)
         keeps_last = not can_postpone or (self._can_crash_harm and self._is_step_seen(step))
 
-        effects = self._lasting_variables
+        effects = self.lasting_variables
         if self._is_crash_seen or not can_postpone:
             effects = effects | self._volatile_variables
         # The step of a thread is one statement, although its code may have several.
@@ -106,7 +106,7 @@ class CrashPoints:
     # ------------------------------------------------------------ effects
 
     @cached_property
-    def _lasting_variables(self) -> set[str]:
+    def lasting_variables(self) -> set[str]:
         """The variables that outlast a crash, that its hooks or conditions read, or that a run shows."""
         variables = self._program.variables
         lasting = {v.name for v in variables if v.storage in _LASTING}

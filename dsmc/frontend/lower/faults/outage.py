@@ -5,6 +5,7 @@ steps from `crash.py` cannot reach that state, because the first interruption al
 
 So the new action runs the beginnings of several steps, and then the outage once. It chooses the nodes in
 any order, and each at most once, which covers every order in which those steps could have begun.
+`staggered.py` is about the runs with whole steps between them.
 
 A synchronous handler has no action of its own. Where an outage interrupts one inside the step of its
 sender, other nodes may therefore begin their steps right there.
@@ -62,7 +63,8 @@ def outages(program: Program) -> Program:
         roles = {role.name: role for role in list_joint_roles(program, fault) or (fault.role,)}
         if fault.role.name != next(iter(roles)) or sum(role.size for role in roles.values()) < 2:
             continue
-        of_roles = [a for a in program.actions if a.origin.role in roles]
+        at_once = (a for a in program.actions if Variant.STAGGERED not in a.origin.variants)
+        of_roles = [a for a in at_once if a.origin.role in roles]
         interrupted = [a for a in of_roles if a.origin.interrupted_by == _OUTAGE]
         if not interrupted:
             continue
@@ -111,6 +113,9 @@ class _HandlerOutages:
                     callers = (*callers, sender)
                     made.append(statement)
                 case s.Mark(kind, (node,)) if kind == _OUTAGE and node.type == self._role:
+                    if not isinstance(made[-1], s.Require):  # the outage is staggered
+                        made.append(statement)
+                        continue
                     condition = made.pop()
                     others = self._interrupt_others((*callers, as_node(self._program, node)))
                     made.append(s.Choose(((condition, statement), (statement, *others, condition))))
