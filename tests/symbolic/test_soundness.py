@@ -232,6 +232,20 @@ def test_widening_proves_no_guarantee_with_an_inconclusive_history(check_far):
     assert check_far(text + "guarantee causal(h)\n") == {"positive": "holds", "causal": "unknown"}
 
 
+@pytest.mark.usefixtures("widens_at_once")
+def test_the_exact_search_goes_on_if_only_widening_has_an_inconclusive_history():
+    job = load_text("""history h: cas_register<0..2> = 0
+        role R {
+          var x: 0..10**6 = 0
+          var late: bool = false
+          timeout rise(d in 1000..1100) when not late and x <= 5000 { x += d }
+          timeout arrive when not late and x == 3500 { begin h.cas(0, 1); end h.cas -> true; late := true }
+        }
+        guarantee causal(h)""")
+    report = check(job, Options(engine="symbolic", reductions=NO_REDUCTIONS))
+    assert report.result("causal").word == "holds"
+
+
 @pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
 def test_a_guarantee_is_unknown_if_z3_leaves_its_probe_open(monkeypatch, reductions):
     find_violation = Judge._find_violation_at_rest

@@ -121,7 +121,7 @@ FAULTS = {
     ),
     "widening: every history is judged": Fault(
         f"{_TEST}widening_proves_no_guarantee_with_an_inconclusive_history",
-        Edit(_SPACE, "for prop in self._judge.hits:", "for prop in ():"),
+        Skip("search.symbolic.properties", "Judge.list_dependent", "[]"),
     ),
     "symbolic: a guarantee is refused with its probe": Fault(
         f"{_TEST}a_guarantee_is_unknown_if_z3_leaves_its_probe_open",

@@ -13,8 +13,8 @@ properties that were neither hit nor refused, provided that:
 3. each successor is stored, unless it is covered (see `store`) or outside the state constraint, in
    which case its properties are still evaluated (`_store_successor`);
 4. each property is evaluated for all values of a state (see `properties`);
-5. a search with widening has ended without a range error, and proves no guarantee whose observer gave up
-   in it (`_list_proved`). The properties that it has not proved are refused (`_refuse_unproved`);
+5. a search with widening has ended without a range error (`_list_proved`), and the properties that it
+   has not proved are refused (`_refuse_unproved`);
 6. random concrete runs agree with the result (`_finish`). This only guards against bugs in the rest.
 
 When to widen, to start over or to give up is a heuristic. It can only change whether there is a verdict.
@@ -459,16 +459,17 @@ class SymbolicSpace(StateSpace):
             return frozenset()
         if self.error in self._judge.hits:
             return frozenset()  # the error may be real, and would hide the states behind it
-
-        proved = self._judge.list_open().difference(self._judge.list_refused())
-        for prop in self._judge.hits:
-            # The hit is ignored, so nothing else would show that an observer may have given up.
-            proved = proved.difference(self._judge.list_dependent(prop))
-        return proved | {self.error}
+        return self._judge.list_open() | {self.error}
 
     def _is_settled_by_widening(self) -> bool:
-        """Return whether the search with widening has proved every needed property."""
-        return bool(self._proved) and self._list_needed() <= self._proved
+        """Return whether the search with widening has proved every needed property.
+
+        That includes the probe of a guarantee, which would otherwise be refused along with it.
+        """
+        if not self._proved or not self._list_needed() <= self._proved:
+            return False
+        unproved_probes = self._judge.list_open() - self._proved
+        return not any(self._judge.list_dependent(probe) for probe in unproved_probes)
 
     def _finish_with_widened_states(self) -> Event:
         """End the search with the states of the widened one, which include all that are reachable."""
