@@ -467,6 +467,14 @@ CORRECTED = {
         "frontend/test_kept_links.py::test_availability[bad_through_other_client]",
         Skip("frontend.lower.shared_answers", "SharedAnswers.come_from", "False"),
     ),
+    "0.12.0: the report omits that a client keeps links across a partition": Fault(
+        "frontend/test_kept_links.py::test_the_report_names_the_clients_that_keep_links",
+        Skip("frontend.unpartitioned", "describe_kept_links", "''"),
+    ),
+    "0.12.0: an operation polls a copy of the answer that another thread gets": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_polled_copy]",
+        Edit("frontend.lower.shared_answers", "if changed & deciding:", "if False:"),
+    ),
     "0.12.0: a client that is answered later is a server": Fault(
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
         Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),

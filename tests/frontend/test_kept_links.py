@@ -7,6 +7,7 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.checker.api import check_variant
 from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.checker.details.configuration import KEPT_LINKS, evaluate_configuration
 from dsmc.frontend.compile import compile_job, program_of
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.variants import derive
@@ -28,6 +29,8 @@ HEDGED = (FOLDER / "ok_hedged_reads.dsm").read_text()
     but=[
         "bad_beside_long_poll",
         "bad_nested_operations",
+        "bad_observed_copy",
+        "bad_polled_copy",
         "bad_relay_beside_long_poll",
         "bad_second_answers",
         "bad_shared_answer",
@@ -108,6 +111,23 @@ def test_a_trace_names_the_kept_link(checked):
     assert any("keeps its link" in mark for mark in marks(trace, trace.steps[-1]))
 
 
+@pytest.mark.parametrize(
+    ("name", "further_fault", "scope"),
+    [
+        ("bad_two_threads", "", "each operation"),
+        ("bad_shared_answer", "", "overlapping operations, which may share answers"),
+        ("bad_two_threads", "partition at most 1", None),
+        ("ok_two_threads", "", None),
+    ],
+)
+def test_the_report_names_the_clients_that_keep_links(spec, name, further_fault, scope):
+    text = (FOLDER / f"{name}.dsm").read_text()
+    (job,) = load(spec(text.replace("faults {", f"faults {{\n{further_fault}\n")))
+    caveats = map(str, evaluate_configuration(job).list_caveats())
+    expected = [f"{KEPT_LINKS}: Client (for the first request of {scope})"] if scope else []
+    assert [line for line in caveats if line.startswith(KEPT_LINKS)] == expected
+
+
 @pytest.mark.not_in_ci("0", "1", "3")
 @pytest.mark.parametrize("seed", range(4))
 def test_the_reference_interpreter_agrees(seed):
@@ -132,7 +152,15 @@ def test_the_reference_interpreter_agrees_on_greetings(reaction, greeters):
 
 @pytest.mark.parametrize(
     "name",
-    ["ok_handover", "ok_own_entries", "ok_rpc_threads", "ok_shared_version", "ok_threads_in_turn"],
+    [
+        "ok_handover",
+        "ok_own_entries",
+        "ok_rpc_session_token",
+        "ok_rpc_threads",
+        "ok_session_token",
+        "ok_shared_version",
+        "ok_threads_in_turn",
+    ],
 )
 def test_threads_that_share_no_answers_reach_both_sides(name):
     (job,) = load(FOLDER / f"{name}.dsm")

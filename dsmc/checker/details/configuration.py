@@ -31,7 +31,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
 )
 from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
-from dsmc.frontend.unpartitioned import list_unpartitioned
+from dsmc.frontend.unpartitioned import describe_kept_links, list_unpartitioned
 from dsmc.ir.faults import PAUSE, SERVERS
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.show import show
@@ -42,6 +42,7 @@ if TYPE_CHECKING:
 #: A constant with a longer value is given by its definition.
 _LONGEST_VALUE = 80
 UNPARTITIONED = "both sides of a partition reach"
+KEPT_LINKS = "links kept across a partition"
 
 
 class MajorityNodes(Frozen):
@@ -80,6 +81,8 @@ class Configuration(Frozen):
     disk: tuple[str, ...] = ()
     #: The nodes, components and variables that both sides of every partition reach.
     unpartitioned: tuple[str, ...] = ()
+    #: The clients that are on one side, but keep a link for the first request of each operation.
+    kept_links: str = ""
     #: The roles for which the fault `pause` is declared.
     pausing_roles: frozenset[str] = frozenset()
     #: What limits the runs that are explored, such as `explore while`.
@@ -88,6 +91,7 @@ class Configuration(Frozen):
     def list_caveats(self) -> list[Caveat]:
         """Return what limits the verdicts: bounds such as `explore while`, and dsmc's assumptions."""
         assumed = {UNPARTITIONED: ", ".join(self.unpartitioned)}
+        assumed[KEPT_LINKS] = self.kept_links
         assumed.update(self._describe_assumptions())
         for inference in self.inferences:
             assumed.update(_describe_inference(inference))
@@ -113,6 +117,7 @@ class Configuration(Frozen):
         if self.partitioned_nodes:
             parts["nodes"] = self.partitioned_nodes.describe()
         parts[UNPARTITIONED] = ", ".join(self.unpartitioned)
+        parts[KEPT_LINKS] = self.kept_links
         parts.update(self._describe_assumptions())
         for majority in self.majorities:
             parts[majority.property] = majority.nodes.describe()
@@ -188,6 +193,7 @@ class Configuration(Frozen):
         parts.pop("nodes", None)
         parts.pop("disk", None)
         parts.pop(UNPARTITIONED, None)
+        parts.pop(KEPT_LINKS, None)
         lines = [f"{name}: {text}" for name, text in parts.items()]
         return "; ".join([*lines, *self.bounds])
 
@@ -203,6 +209,7 @@ def evaluate_configuration(job: Job) -> Configuration:
             majorities=tuple(_list_majorities(program)),
             disk=tuple(describe_disk_assumptions(program)),
             unpartitioned=list_unpartitioned(program),
+            kept_links=describe_kept_links(program),
             pausing_roles=frozenset(fault.role.name for fault in pauses if fault.role),
         )
         if has_threads(program):

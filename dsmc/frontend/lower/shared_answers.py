@@ -9,11 +9,14 @@ sets that variable. The operations of such a client count as one.
 An operation may read what other code assigns, provided that it does not wait for the value. The other
 operation may be slow, so a run in which the value has not changed yet shows whether it is needed. That
 argument fails if time is bounded, and every read then counts as a wait.
+
+No operation waits for a variable that the client only stores and sends to others, such as a session token.
+The report says that such a value can cross the partition.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from dsmc.frontend.lower.clients import is_completion, is_invocation
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, is_wait, list_kinds
@@ -32,14 +35,18 @@ MANY_ANSWERS = 3
 
 
 class SharedAnswers:
-    """The ways in which answers can pass between the operations of one role of clients."""
+    """The ways in which answers can pass between the operations of one role of clients.
 
-    def __init__(self, code: Routines, role: t.Role) -> None:
+    The `observed` variables are those that the properties read.
+    """
+
+    def __init__(self, code: Routines, role: t.Role, observed: Collection[str]) -> None:
         self._code = code
         self._routines = [routine for routine in code.all if routine.role == role]
         self._threads = [routine for routine in self._routines if not routine.is_atomic]
         self._steps = [routine for routine in self._routines if routine.is_atomic]
         self._records_operations = bool(_list_sessions(self._routines))
+        self._only_carried = self._find_only_carried(observed)
 
     def pass_through_variables(self) -> bool:
         """Return whether an operation may wait for a variable, lock or message that another one controls."""
@@ -89,9 +96,8 @@ class SharedAnswers:
         sends = [
             send for routine in self._code.all if routine.role == other for send in routine.sends
         ]
-        for send in sends:
-            is_received = any(routine.accepts(send) for routine in self._routines)
-            if is_received and send.to != send.sender and awaited & set(list_kinds(send.message)):
+        for send in filter(self._is_for_role, sends):
+            if send.to != send.sender and awaited & set(list_kinds(send.message)):
                 return True
         return False
 
@@ -118,7 +124,7 @@ class SharedAnswers:
         if is_helper and not (thread.sends or thread.events):
             return set()  # it affects operations only through the variables that it assigns
         waits.run(thread.body, {_UNRECORDED if is_helper else frozenset()})
-        return waits.awaited
+        return waits.awaited - self._only_carried
 
     def _find_awaited_by_steps(self) -> set[str]:
         """Return what handlers and timeouts read. They may run repeatedly, so each read is a wait."""
@@ -131,7 +137,39 @@ class SharedAnswers:
             awaited |= self._find_steering(step)
             if step.trigger:
                 awaited.add(step.trigger.kind)
-        return awaited
+        return awaited - self._only_carried
+
+    def _find_only_carried(self, observed: Collection[str]) -> set[str]:
+        """Return the variables on which no property, and no choice or wait of the client, depends."""
+        deciding = set(observed)
+        #: What each assignment changes, and what it reads.
+        copies: list[tuple[set[str], set[str]]] = []
+        for routine in self._routines:
+            deciding |= self._find_names(routine.guards)
+            for statement in s.walk(routine.body):
+                reads = self._find_names(_list_steering(statement))
+                if _only_stores(statement):
+                    copies.append((_find_stored(statement), reads))
+                elif isinstance(statement, Sending) and not self._is_for_role(statement):
+                    deciding |= self._find_names([statement.to])
+                else:
+                    deciding |= reads
+
+        previous = None
+        while deciding != previous:
+            previous = set(deciding)
+            for changed, reads in copies:
+                if changed & deciding:
+                    deciding |= reads
+        assigned = {name for routine in self._routines for name in s.assigned(routine.body)}
+        return assigned - deciding
+
+    def _find_names(self, expressions: Sequence[x.Expr]) -> set[str]:
+        """Return the variables and locals that some expressions read."""
+        return set(self._code.list_reads(expressions)).union(*map(x.free_names, expressions))
+
+    def _is_for_role(self, send: Sending) -> bool:
+        return any(routine.accepts(send) for routine in self._routines)
 
     def _find_steering(self, routine: Routine) -> set[str]:
         """Return the variables whose values can affect what a routine does."""
@@ -140,7 +178,7 @@ class SharedAnswers:
 
     def _find_sent_to_role(self, sender: Routine) -> set[str]:
         """Return the kinds of message that a routine sends to code of its own role."""
-        sends = [send for send in sender.sends if any(own.accepts(send) for own in self._routines)]
+        sends = filter(self._is_for_role, sender.sends)
         return {kind for send in sends for kind in list_kinds(send.message)}
 
     def _find_controlled(self, routines: Sequence[Routine]) -> set[str]:
@@ -247,6 +285,18 @@ class AnswerCounter(Flow[int]):
 
 def _blocks(statement: s.Statement) -> bool:
     return is_wait(statement) or isinstance(statement, s.Lock | s.Require | s.Pick)
+
+
+def _only_stores(statement: s.Statement) -> bool:
+    """Return whether a statement at most assigns variables and locals, perhaps under conditions."""
+    parts = s.walk((statement,))
+    return all(isinstance(part, s.Assign | s.Let | s.SetLocal | s.If) for part in parts)
+
+
+def _find_stored(statement: s.Statement) -> set[str]:
+    """Return the variables and locals that a statement may assign."""
+    local_writes = [part for part in s.walk((statement,)) if isinstance(part, s.Let | s.SetLocal)]
+    return {*s.assigned((statement,)), *(write.name for write in local_writes)}
 
 
 def _list_steering(statement: s.Statement) -> list[x.Expr]:

@@ -106,6 +106,7 @@ def find_topology(
         relevant,
         histories,
         memories,
+        observed,
         only_whole_roles=as_in_0_8,
         sees_sharing=not is_earlier,
     )
@@ -154,7 +155,8 @@ def _needs_answers(
 class _Roles:
     """Classifies roles by the `relevant` routines, which are those in the cone of influence.
 
-    The `memories` are the variables in which a server may remember whom it has yet to answer.
+    The `memories` are the variables in which a server may remember whom it has yet to answer. The
+    `observed` ones are those that the properties read.
     """
 
     def __init__(
@@ -163,6 +165,7 @@ class _Roles:
         relevant: list[Routine],
         histories: Collection[str],
         memories: Collection[Variable],
+        observed: Collection[str],
         *,
         only_whole_roles: bool,
         sees_sharing: bool,
@@ -173,6 +176,7 @@ class _Roles:
         self._relevant = relevant
         self._histories = histories
         self._memories = memories
+        self._observed = observed
 
     def list_routines(self, role: t.Role) -> list[Routine]:
         return [routine for routine in self._relevant if routine.role == role]
@@ -238,7 +242,7 @@ class _Roles:
         if not awaits_quorum and proof.uses_one_server():
             if not self._sees_sharing:
                 return []
-            sharing = SharedAnswers(self._routines, client)
+            sharing = SharedAnswers(self._routines, client, self._observed)
             shares_answers = proof.leaves_answer or sharing.pass_through_variables()
             if not shares_answers or build_proof(joins_operations=True).uses_one_server():
                 return []
@@ -261,7 +265,7 @@ class _Roles:
             return cooperating
         asking = [client for client in clients if self._map_requests(client, servers)]
         for waiting in asking:
-            sharing = SharedAnswers(self._routines, waiting)
+            sharing = SharedAnswers(self._routines, waiting, self._observed)
             for other in filter(sharing.come_from, asking):
                 cooperating |= {waiting, other}
         return cooperating
@@ -272,7 +276,7 @@ class _Roles:
 
         if not self._sees_sharing:
             return False
-        sharing = SharedAnswers(self._routines, client)
+        sharing = SharedAnswers(self._routines, client, self._observed)
         return sharing.pass_through_variables() or sharing.pass_over_links()
 
     def list_tracked_kinds(

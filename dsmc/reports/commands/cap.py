@@ -17,7 +17,7 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import write_guarantee
 from dsmc.frontend.lower.topology import list_nodes
 from dsmc.frontend.syntax.ast import FaultClause
-from dsmc.frontend.unpartitioned import list_unpartitioned
+from dsmc.frontend.unpartitioned import describe_kept_links, list_unpartitioned
 from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
 from dsmc.reports.basis import Basis, find_basis, list_analysis_caveats
@@ -145,12 +145,13 @@ def find_cap_basis(table: cap.Table) -> Basis:
     basis = find_basis(table.job, reports=table.reports, list_own_warnings=table.list_warnings)
     faults = table.partitions.build_faults(heals=False)
     lines: list[FaultClause | str] = [*faults.others, *faults.partitions]
-    unpartitioned = list_unpartitioned(program_of(derive(table.job, faults=lines).job))
+    partitioned = program_of(derive(table.job, faults=lines).job)
     configuration = replace(
         basis.configuration,
         faults=faults.lines,
         inferences=table.inferences,
-        unpartitioned=unpartitioned,
+        unpartitioned=list_unpartitioned(partitioned),
+        kept_links=describe_kept_links(partitioned),
     )
     # The reports also have the weaker guarantees that were tried, which the table does not show.
     shown = [result for row in table.rows for result in (row.without, row.during)]
