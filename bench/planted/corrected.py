@@ -453,7 +453,7 @@ CORRECTED = {
     ),
     "0.12.0: an operation waits for the answer that another thread gets": Fault(
         "frontend/test_kept_links.py::test_availability[bad_shared_answer]",
-        Skip("frontend.lower.shared_answers", "SharedAnswers.pass_through_variables", "False"),
+        Skip("frontend.lower.shared_answers", "SharedAnswers.pass_within_client", "False"),
     ),
     "0.12.0: a handler relays an answer from the link of another operation": Fault(
         "frontend/test_kept_links.py::test_availability[bad_relay_beside_long_poll]",
@@ -474,6 +474,10 @@ CORRECTED = {
     "0.12.0: an operation polls a copy of the answer that another thread gets": Fault(
         "frontend/test_kept_links.py::test_availability[bad_polled_copy]",
         Edit("frontend.lower.shared_answers", "if changed & deciding:", "if False:"),
+    ),
+    "0.12.0: a transaction waits for another session of its thread": Fault(
+        "frontend/test_kept_links.py::test_availability[bad_nested_sessions]",
+        Skip("frontend.lower.shared_answers", "SharedAnswers._interleaves_sessions", "False"),
     ),
     "0.12.0: a client that is answered later is a server": Fault(
         "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",

@@ -29,6 +29,7 @@ HEDGED = (FOLDER / "ok_hedged_reads.dsm").read_text()
     but=[
         "bad_beside_long_poll",
         "bad_nested_operations",
+        "bad_nested_sessions",
         "bad_observed_copy",
         "bad_polled_copy",
         "bad_relay_beside_long_poll",
@@ -158,6 +159,7 @@ def test_the_reference_interpreter_agrees_on_greetings(reaction, greeters):
         "ok_rpc_session_token",
         "ok_rpc_threads",
         "ok_session_token",
+        "ok_sessions_in_turn",
         "ok_shared_version",
         "ok_threads_in_turn",
     ],

@@ -126,6 +126,11 @@ def is_invocation(event: s.Event) -> bool:
     return event.kind == "begin" or (event.kind, event.method) == ("does", "begin")
 
 
+def is_success(event: s.Event) -> bool:
+    """Return whether an event ends an operation or commits a transaction."""
+    return event.kind == "end" or (event.kind, event.method) == ("does", "commit")
+
+
 def is_completion(event: s.Event) -> bool:
     """Return whether an event ends an operation or a transaction, successfully or not."""
     if event.kind == "does":

@@ -22,7 +22,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.clients import is_completion, is_invocation
+from dsmc.frontend.lower.clients import is_completion, is_invocation, is_success
 from dsmc.frontend.lower.flow.merging import continues_step
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiver, is_wait
 from dsmc.frontend.lower.shared_answers import MANY_ANSWERS
@@ -249,7 +249,7 @@ class ContactProof:
         known = replace(known, open_histories=open_histories)
         if self._joins_operations or (others and self._sees_nesting):
             return known
-        if known.outstanding and _is_success(event):
+        if known.outstanding and is_success(event):
             self.leaves_answer = True
         return replace(known, server=None, outstanding=0)
 
@@ -345,10 +345,6 @@ def _count_answer(known: _Knowledge) -> _Knowledge:
     if known.outstanding in (0, MANY_ANSWERS):
         return known
     return replace(known, outstanding=known.outstanding - 1)
-
-
-def _is_success(event: s.Event) -> bool:
-    return event.kind == "end" or (event.kind, event.method) == ("does", "commit")
 
 
 def _is_none(value: x.Expr) -> bool:

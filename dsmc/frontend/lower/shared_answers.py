@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from dsmc.frontend.lower.clients import is_completion, is_invocation
+from dsmc.frontend.lower.clients import is_completion, is_invocation, is_success
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, is_wait, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -48,11 +48,13 @@ class SharedAnswers:
         self._records_operations = bool(_list_sessions(self._routines))
         self._only_carried = self._find_only_carried(observed)
 
-    def pass_through_variables(self) -> bool:
-        """Return whether an operation may wait for a variable, lock or message that another one controls."""
+    def pass_within_client(self) -> bool:
+        """Return whether an operation may wait for another's variable, lock, message or thread."""
         if not self._may_overlap():
             return False
         for thread in self._threads:
+            if self._interleaves_sessions(thread):
+                return True
             awaited = self._find_awaited_by_thread(thread)
             others = [routine for routine in self._routines if routine is not thread]
             if awaited & self._find_controlled(others):
@@ -107,6 +109,14 @@ class SharedAnswers:
             return _are_several(_list_sessions(self._routines))
         requesting = [r for r in self._routines if r.is_initiative and r.sends]
         return sum(routine.threads for routine in requesting) > 1
+
+    def _interleaves_sessions(self, thread: Routine) -> bool:
+        """Return whether a thread may work for one session while another waits for it to commit."""
+        if self._has_own_session(thread) or not any(map(is_success, thread.events)):
+            return False
+        waits = _Waits(self._code, opens_on_send=False)
+        waits.run(thread.body, {frozenset()})
+        return waits.has_overlap
 
     def _has_own_session(self, routine: Routine) -> bool:
         """Return whether a thread always begins, or a handler always ends, operations of one session."""
@@ -214,6 +224,8 @@ class _Waits(Flow[_Open]):
     def __init__(self, code: Routines, *, opens_on_send: bool) -> None:
         super().__init__()
         self.awaited: set[str] = set()
+        #: Whether the thread may begin an operation while it has an open one in the same history.
+        self.has_overlap = False
         self._code = code
         self._opens_on_send = opens_on_send
         #: The loops that may repeat within one operation, and so poll what they read.
@@ -232,6 +244,8 @@ class _Waits(Flow[_Open]):
                 self.awaited.update(arm.pattern.kind for arm in statement.arms if arm.pattern)
 
         if isinstance(statement, s.Event) and is_invocation(statement):
+            if any(statement.history in histories for histories in facts):
+                self.has_overlap = True
             return {histories | {statement.history} for histories in facts}
         if isinstance(statement, s.Event) and is_completion(statement):
             return {histories - {statement.history} for histories in facts}

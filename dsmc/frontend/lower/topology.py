@@ -243,7 +243,7 @@ class _Roles:
             if not self._sees_sharing:
                 return []
             sharing = SharedAnswers(self._routines, client, self._observed)
-            shares_answers = proof.leaves_answer or sharing.pass_through_variables()
+            shares_answers = proof.leaves_answer or sharing.pass_within_client()
             if not shares_answers or build_proof(joins_operations=True).uses_one_server():
                 return []
         return self.list_asked(client, servers)
@@ -277,7 +277,7 @@ class _Roles:
         if not self._sees_sharing:
             return False
         sharing = SharedAnswers(self._routines, client, self._observed)
-        return sharing.pass_through_variables() or sharing.pass_over_links()
+        return sharing.pass_within_client() or sharing.pass_over_links()
 
     def list_tracked_kinds(
         self, client: t.Role, servers: Collection[t.Role], used: Collection[t.Role]
