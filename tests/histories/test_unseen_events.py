@@ -251,6 +251,23 @@ def test_a_delivery_of_a_waiting_answer_gets_a_warning(check):
     assert list_codes(report) == ["D887"]
 
 
+def test_a_delivery_may_wait_in_only_one_call_of_its_procedure(check):
+    report = check("""
+        import "std/database.dsm"
+        use db: Database<bool, bool>
+        history b: broadcast<1..2>
+        var stage: 0..2 = 0
+        proc take(post: 1..2) { b.deliver(post) }
+        role Writer { process { b.send(1); await stage == 1; b.send(2); stage := 2 } }
+        role Reader { process {
+          db.begin(); atomic { take(2); stage := 1 }; await stage == 2; take(1); db.commit()
+        } }
+        guarantee fifo_order(b)
+    """)
+    assert report.result("fifo_order").word == "holds"
+    assert "D887" in list_codes(report)
+
+
 # ---------------------------------------------------------------- top-level clients
 
 

@@ -9,7 +9,7 @@ if a search finds a run with such a delivery.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from functools import partial
 
 from dsmc.base.diagnostics import Diagnostic
@@ -38,7 +38,6 @@ def check_sends(program: Program) -> Iterator[Suspect]:
         if name in covered:
             continue
         history = find_history(program, promise)
-        waiting = _find_waiting_events(program)
         spans = (event.span for event in list_events(program, name) if event.method == "send")
         for span in dict.fromkeys(spans):
             warning = Diagnostic(
@@ -49,32 +48,29 @@ def check_sends(program: Program) -> Iterator[Suspect]:
                 f"record `{name}.send` before the message leaves; `guarantee no_creation({name})`"
                 " shows such a run",
             )
-            yield Suspect(warning, Witness(partial(_watch_send, history, span, waiting)))
+            instances = _list_commits(program, span)
+            yield Suspect(warning, Witness(partial(_watch_send, history, span, instances)))
 
 
-def _find_waiting_events(program: Program) -> dict[Span, str]:
-    """Return the place of each event that may wait for a commit, with the instance that commits."""
-    waiting = {}
+def _list_commits(program: Program, send: Span) -> list[str]:
+    """Return the instances for whose commit the send at this place may wait."""
+    instances = set()
     for process in (process for code in program.codes for process in code.processes):
         _, analyses = analyse(program, process)
         for analysis in analyses:
-            for effect in analysis.list_effects():
-                if isinstance(effect, s.Event):
-                    waiting[effect.span] = analysis.instance
-    return waiting
+            if any(effect.span == send for effect in analysis.list_effects()):
+                instances.add(analysis.instance)
+    return sorted(instances)
 
 
-def _watch_send(
-    history: History, span: Span, waiting: Mapping[Span, str], program: Program
-) -> Program:
-    """Return the program that guesses one delivered message, and reports it if it is then sent here."""
+def _watch_send(history: History, span: Span, instances: list[str], program: Program) -> Program:
+    """Return the program that guesses one delivered message, and reports it if it is then sent here.
+
+    An event of a procedure may wait for a commit in one call and not in another. So a delivery counts at its
+    statement, which is its earliest moment. A send counts there too, and at the commits of the `instances`.
+    """
     (message_type,) = history.methods[0].asks
     watched = make_ghost("delivered", t.Option(message_type))
-
-    def run_in_place_of(event: s.Event, code: s.Statement) -> s.Block:
-        if event.span in waiting:
-            return (s.Atomic((s.Mark(s.ON_COMMIT, (), waiting[event.span]), code)),)
-        return (s.Atomic((code,)),)
 
     def watch(statement: s.Statement) -> s.Block:
         if not isinstance(statement, s.Event) or statement.history != history.name:
@@ -83,9 +79,11 @@ def _watch_send(
         if statement.method == "deliver":
             may_guess = x.equal(read(watched), default(watched.type))
             guess = s.Choose(((assign(watched, message),), ()))
-            return run_in_place_of(statement, s.If(may_guess, (guess,)))
+            return (s.Atomic((s.If(may_guess, (guess,)),)),)
         if statement.span == span:
-            return run_in_place_of(statement, report_if(x.equal(read(watched), message)))
+            report = report_if(x.equal(read(watched), message))
+            at_commits = (s.Atomic((s.Mark(s.ON_COMMIT, (), name), report)) for name in instances)
+            return (s.Atomic((report,)), *at_commits)
         return (statement,)
 
     return instrument(program, watched, watch)
