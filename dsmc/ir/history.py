@@ -51,6 +51,8 @@ BEGIN, BEGIN_SAGA = "begin", "begin_saga"
 #: The event by which a node acts on a message whose `deliver` still waits for a commit. It makes the message
 #: a cause of the node's later ones. No spec can write it (see `frontend/lower/transactions/`).
 HANDLE = "handle"
+#: The type of the client in an event of top-level code, such as an `action` outside the roles.
+NO_NODE = Int(0, 0)
 #: Among the members of an observer, the code outside the roles. Its events have the node 0.
 TOP_LEVEL = "0"
 #: The words of `atomicity` for the two searches of `checker/review/excuses/half_transactions.py`. The further

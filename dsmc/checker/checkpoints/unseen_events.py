@@ -5,14 +5,13 @@ from __future__ import annotations
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import is_recovery, is_temporal, list_events
 from dsmc.frontend.lower.clients import get_node_type
-from dsmc.frontend.lower.recorders import NO_NODE
 from dsmc.frontend.lower.transactions.analysis import list_marks
 from dsmc.frontend.project import Job
 from dsmc.histories.observing.attribution import can_check
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of
-from dsmc.ir.history import TOP_LEVEL
+from dsmc.ir.history import NO_NODE, TOP_LEVEL
 from dsmc.ir.system import Purpose, System
 
 

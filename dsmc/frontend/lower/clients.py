@@ -5,13 +5,13 @@ from __future__ import annotations
 from dsmc.base.source import Source, Span
 from dsmc.frontend.guarantees import is_recovery, is_update_request
 from dsmc.frontend.lower.build import node_type
-from dsmc.frontend.lower.recorders import NO_NODE, list_recorders
+from dsmc.frontend.lower.recorders import list_recorders
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, default, lit
 from dsmc.ir.faults import number_nodes
-from dsmc.ir.history import REQUEST
+from dsmc.ir.history import NO_NODE, REQUEST
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 

@@ -11,13 +11,12 @@ from __future__ import annotations
 
 from dsmc.frontend.guarantees import is_instance
 from dsmc.frontend.lower.clients import Clients, get_node_type
-from dsmc.frontend.lower.recorders import NO_NODE
 from dsmc.histories.declarations import Need
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, default, internal, locate, read
-from dsmc.ir.history import History, Promise
+from dsmc.ir.history import NO_NODE, History, Promise
 from dsmc.ir.system import Property, Quiescent, Reachable, Variable
 
 

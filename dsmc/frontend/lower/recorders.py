@@ -13,13 +13,10 @@ from collections.abc import Iterable, Iterator
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of, list_blocks
+from dsmc.ir.history import NO_NODE
 from dsmc.ir.protocol import Program, Recorder
 from dsmc.ir.traversal import walk_with_calls
-
-#: The type of the client in an event of top-level code, such as an `action` outside the roles.
-NO_NODE = t.Int(0, 0)
 
 
 def note_recorders(program: Program) -> Program:

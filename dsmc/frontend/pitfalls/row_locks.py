@@ -15,7 +15,12 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.lower.transactions.analysis import analyse, has_delivery, list_marks
+from dsmc.frontend.lower.transactions.analysis import (
+    analyse,
+    has_delivery,
+    list_database_variables,
+    list_marks,
+)
 from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.prelude.components import DATABASE
 from dsmc.frontend.prelude.library import is_written_by_user
@@ -111,5 +116,5 @@ def _reads_internals(program: Program) -> bool:
 
     functions = {function.name: function for function in program.functions}
     read = set(looked_at(written, functions))
-    of_database = (v for v in program.variables if v.span.source.name == DATABASE.source_name)
-    return any(variable.is_hidden and variable.name in read for variable in of_database)
+    hidden = {variable.name for variable in list_database_variables(program) if variable.is_hidden}
+    return not hidden.isdisjoint(read)

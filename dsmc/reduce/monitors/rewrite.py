@@ -32,7 +32,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import inline_names, of_property, reads, variables_in
 from dsmc.ir.build import disj, me, narrowed
-from dsmc.ir.history import FAULT, TOP_LEVEL, UNCHECKED
+from dsmc.ir.history import FAULT, NO_NODE, TOP_LEVEL, UNCHECKED
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
@@ -302,7 +302,7 @@ def _find_client_types(system: y.System, observer: Observer) -> tuple[t.Type, ..
     node_types |= {role for role in system.roles if node_name(role, 0) in observer.members}
     node_types |= list_destination_types(observer)
     if TOP_LEVEL in observer.members:
-        node_types.add(t.Int(0, 0))
+        node_types.add(NO_NODE)
 
     if len(node_types) == 1:
         (node_type,) = node_types

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dsmc.base.frozen import Node
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.lower.flow.titles import LONG_BLOCK
-from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.prelude.library import is_written_by_user
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_enclosing, find_expression, find_head, list_syntax
 from dsmc.ir import expr as x
@@ -23,7 +23,7 @@ _LONGEST = 70
 
 def is_written(span: Span) -> bool:
     """Is some code the user's own?"""
-    return bool(span.source.name) and not is_prelude(span.source)
+    return is_written_by_user(span.source)
 
 
 def is_quotable(span: Span) -> bool:
