@@ -22,7 +22,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Action, System
+from dsmc.ir.system import Action, Construct, System
 from tests.support.common import ROOT, VARIED_SPECS, compile_once, enumerable_jobs
 
 SPEC = """spec counted
@@ -133,9 +133,13 @@ def test_counts_are_those_of_the_steps(job: Job) -> None:
     for action, count in taken.items():
         steps[action.origin.title, action.origin.span] += count
         cut += count if action.origin.fault else 0
+    # The receipt that completes a quorum counts for its handler, and each earlier one as a step.
+    quorums = {one.origin.span for one in taken if one.origin.construct is Construct.QUORUM}
+    handlers = {point.span: count for point, count in found.counts if point.sort is Sort.ACTION}
     for point, count in found.counts:
         if point.sort is Sort.STEP:
-            assert count == steps[point.name, point.span], point
+            completed = handlers.get(point.span, 0) if point.span in quorums else 0
+            assert count + completed == steps[point.name, point.span], point
     inside = sum(n for p, n in found.counts if p.sort is Sort.FAULT)
     assert inside >= cut
     if not _throws(job):

@@ -20,11 +20,11 @@ from tests.support.symbolic.trial import run_trial
 
 #: The shipped files with an integer choice. `make test-all` checks that no other has one.
 WITH_CHOICES = """alternating_bit approval_threshold bulkhead causal_stamps chang_roberts
-circuit_breaker coffee_can collaborative_document commit_wait_ms ewd840 fifo_broadcast
-fifo_broadcast_guarantees forged_sender guide/redo_log
+circuit_breaker coffee_can collaborative_document commit_cleanup commit_wait_ms ewd840
+expired_leader fifo_broadcast fifo_broadcast_guarantees forged_sender guide/redo_log guide/sharded_transfer
 hlc_database load_shedder log_partition order_service ot_editor
 philosophers refund_rounding remote_payment retry_behind_queue
-saga_publish_before_save task_reassignment transaction_manager voting wal"""
+saga_publish_before_save stale_controller task_reassignment transaction_manager voting wal"""
 SHIPPED = [name for name in list_files() if name.startswith("models")]
 CHOOSING = [name for name in SHIPPED if name[len("models/") :] in WITH_CHOICES.split()]
 #: These have many models or states, and their kinds of choice also occur in the others.
@@ -32,12 +32,16 @@ COSTLY = {
     f"models/{name}"
     for name in (
         "collaborative_document",
+        "commit_cleanup",
+        "expired_leader",
         "fifo_broadcast",
         "fifo_broadcast_guarantees",
+        "guide/sharded_transfer",
         "log_partition",
         "order_service",
         "ot_editor",
         "saga_publish_before_save",
+        "stale_controller",
         "task_reassignment",
         "transaction_manager",
         "voting",
