@@ -107,6 +107,10 @@ def test_only_a_test_that_is_not_constant_commits_to_a_branch(checked, header, b
     [
         ("either { if x == x { inside: x := 2 } } or { }", "invariant p { not A.1.at(inside) }"),
         ("loop { either { if x == x { x := 0 } } or { x := 1 } }", "eventually p { x == 1 }"),
+        (
+            "loop { either { if x == x { x := 0 }; if x == x { } } or { x := 1 } }",
+            "eventually p { x == 1 }",
+        ),
     ],
 )
 def test_an_evident_test_takes_a_step_that_a_property_notices(checked, body, check):
@@ -135,3 +139,19 @@ def test_any_other_evident_test_takes_no_step(branch):
 def test_a_thread_with_part_of_a_quorum_is_at_its_label():
     text = read("timeout_in_quorum").replace("receive 2", "counting: receive 2")
     assert_agreement(text + "reachable counts { Leader.at(counting) }\n")
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "match (w, 0) { (0, _) => { inner: x := 2 } else => { } }",
+        "loop { match (w, 0) { (0, _) => { inner: await is_open } else => { break } } }",
+        "loop { match (w, 0) { (0, _) => { } else => { x := 0 } }; inner: x := 2 }",
+    ],
+)
+@pytest.mark.parametrize("faults", ["", "faults { fail outer at most 1 }\n"])
+def test_a_label_on_a_constant_match_keeps_the_labels_within(checked, statement, faults):
+    text = with_process("process w[2]", f"x := 1; outer: {statement}") + faults
+    text += "invariant p { not A.1.at(inner) }\ninvariant q { not A.1.at(outer) }\n"
+    assert checked(text.removeprefix("spec evident_branch\n")).result("p").word == "violated"
+    assert_agreement(text)

@@ -68,23 +68,28 @@ class Commitments:
 
     def _is_noticed(self, test: int, starts: set[int]) -> bool:
         """Could a property tell whether a thread pauses after a test, which it takes from `starts`?"""
-        passed = {test}
-        following = self._find_next(test)
-        while following in self.tests and following not in passed:  # these take no step
-            passed.add(following)
-            following = self._find_next(following)
+        following, passed = self._pass_tests(test)
         if following == DONE or following in starts:
             return False  # the branch has no other step, so it gets one anyway
 
         if self._graph.points[following].silent:
             return True  # a `match` that takes no step leads to arms that may block
-        if any(map(self._has_tested_label, (*passed - {test}, following))):
+        if any(map(self._has_tested_label, (*passed[1:], following))):
             return True
         edges = self._graph.edges(following)
         is_chosen = not starts.isdisjoint(self.choices)
-        if is_chosen and any(not starts.isdisjoint(edge.targets) for edge in edges):
+        ends = (self._pass_tests(target)[0] for edge in edges for target in edge.targets)
+        if is_chosen and not starts.isdisjoint(ends):
             return True
         return not self._can_always_leave(edges)
+
+    def _pass_tests(self, number: int) -> tuple[int, list[int]]:
+        """Return the point that a thread reaches if evident tests take no step, and the tests on its way."""
+        passed: list[int] = []
+        while number in self.tests and number not in passed:
+            passed.append(number)
+            number = self._find_next(number)
+        return number, passed
 
     def _find_next(self, test: int) -> int:
         (edge,) = self._graph.points[test].steps
