@@ -394,7 +394,19 @@ CORRECTED = {
     ),
     "0.13.0: a match on the thread's number leaves its label": Fault(
         "frontend/test_thread_steps.py::test_a_corrected_verdict[match_at_label]",
-        Skip("frontend.lower.flow.build", "Builder._offer_arms", "first"),
+        Edit("frontend.lower.flow.build", "if self._is_fixed_test(first):", "if False:"),
+    ),
+    "0.13.0: a later evident test hides a loop": Fault(
+        "frontend/test_thread_steps.py::test_an_evident_test_takes_a_step_that_a_property_notices",
+        Edit("frontend.lower.flow.commitment", "self._pass_tests(target)[0]", "target"),
+    ),
+    "0.13.0: a fault in the handler of a merged copy is not recorded": Fault(
+        "frontend/test_first_faults.py::test_a_backlog_survives_a_fault_in_its_handler",
+        Edit(
+            "frontend.lower.faults.occurred",
+            "    body = insert_after(action.body, _marks_fault, (_SET,))",
+            "    body = action.body if origin.copy_of else insert_after(action.body, _marks_fault, (_SET,))",
+        ),
     ),
     "0.13.0: an unlimited duplicate is no fault until it arrives": Fault(
         "frontend/test_first_faults.py::test_an_unlimited_duplicate_occurs_before_its_message_arrives",

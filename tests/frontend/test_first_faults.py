@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc import load
+from dsmc.base.frozen import replace
 from dsmc.checker.api import check_program, compile_job, program_of
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.checker.plan.variants.approximations import with_copies
@@ -41,3 +42,31 @@ def test_a_backlog_survives_the_loss_of_one_copy(fault):
         merged = with_copies(program_of(job), ["Open"])
         report = check_program(strip_model(job), merged, PLAIN)
     assert report.result("opens_late").word == "reachable"
+
+
+def test_a_backlog_survives_a_fault_in_its_handler():
+    text = TEXT.replace("send Open to Server", "send Open to Server; send Open to Server")
+    text = text.replace("is_open := true", "is_open := latch.turn()")
+    text = text.replace("faults { duplicate Open }", "")
+    text += """
+component Latch<Owner> {
+  role Owner {
+    atomic proc turn(): bool { either { return true } or { emit fault "it jams"; return false } }
+  }
+}
+use latch: Latch<Server>
+reachable opens_late { gave_up and Server.is_open }
+"""
+    with open_text(text) as sample:
+        job = sample.load()
+        merged = with_copies(program_of(job), ["Open"])
+        report = check_program(strip_model(job), merged, PLAIN)
+    assert report.result("opens_late").word == "reachable"
+
+
+def test_a_capped_queue_has_the_early_duplicate():
+    with open_text(TEXT.replace("unordered", "fifo")) as sample:
+        job = sample.load()
+        capped = replace(program_of(job), most_copies=1)
+        report = check_program(strip_model(job), capped, PLAIN)
+    assert report.result("never_gives_up").word == "violated"

@@ -635,13 +635,6 @@ def _records_fault_occurrence(_: Job, system: System) -> bool:
     return any(variable.name == FAULT_OCCURRED.name for variable in system.variables)
 
 
-def _may_miss_first_fault(job: Job, system: System) -> bool:
-    """Return whether the fault that frees a timeout may strike one of several merged copies."""
-    has_lossy_messages = any(message.lossy for message in unchosen(job).messages)
-    strikes_messages = has_lossy_messages or _has_fault(job, "lose", "duplicate", "omit", CORRUPT)
-    return strikes_messages and _records_fault_occurrence(job, system)
-
-
 def _records_faults_of_replies(_: Job, system: System) -> bool:
     """Return whether a fault of a late reply can free a timeout under `SLOW_TIMEOUTS`."""
     return any(records_faults_of(system, calls.replies) for calls in system.private_calls)
@@ -1135,8 +1128,8 @@ CORRECTIONS: tuple[Correction, ...] = (
     ),
     Correction(
         "first-fault",
-        "a duplicate in flight, or the loss of a merged copy, did not free a timeout under `SLOW_TIMEOUTS`",
-        _may_miss_first_fault,
+        "a duplicate in flight, or a fault of a merged copy, did not free a timeout under `SLOW_TIMEOUTS`",
+        _records_fault_occurrence,
         is_in_system=False,  # it may show only in the variant that merges growing messages
     ),
     Correction(

@@ -72,14 +72,17 @@ def _has_loss_budget(program: Program, kind: str) -> bool:
 
 def _record(action: Action) -> Action:
     origin = action.origin
-    if origin.copy_of is not None:
-        return action  # it takes a copy that was really sent
-    if origin.fault == "duplicate" and origin.receives:
-        # This may be such a copy too, since they merge under an unlimited `duplicate`.
-        return replace(action, body=(_MAY_SET, *action.body))
-    if origin.kind is Kind.FAULT:
+    is_copy_delivered = origin.fault == "duplicate" and bool(origin.receives)
+    if origin.kind is Kind.FAULT and not is_copy_delivered:
         return replace(action, body=(_SET, *action.body))
-    return replace(action, body=insert_after(action.body, _marks_fault, (_SET,)))
+
+    body = insert_after(action.body, _marks_fault, (_SET,))
+    if origin.copy_of is Kind.FAULT:
+        body = (_SET, *body)  # the copy was really sent, but the step that takes it is a fault
+    elif is_copy_delivered and origin.copy_of is None:
+        # Copies that were really sent merge with the duplicates, so this one may be either.
+        body = (_MAY_SET, *body)
+    return replace(action, body=body)
 
 
 def _marks_fault(statement: s.Statement) -> bool:

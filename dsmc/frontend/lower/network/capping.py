@@ -116,8 +116,11 @@ class _Capper:
 
     def cap_action(self, action: Action) -> Iterator[Action]:
         """Yield the capped action. If its fairness costs a credit, also yield an unfair one."""
-        if any(param.name == PLACE for param in action.params):  # it chooses a position in a queue
-            yield replace(action, body=self._cap_queue_fault(action))
+        written = (assignment.place for assignment in list_assignments(action.body))
+        changed = next((place for place in written if place.base.name in self.channels), None)
+        chooses_position = any(param.name == PLACE for param in action.params)
+        if chooses_position and changed is not None:
+            yield replace(action, body=self._cap_queue_fault(action, changed))
             return
         if not self._credits or action.fairness is Fairness.NONE:
             yield replace(action, body=self.cap_block(action.body, _Accounting()))
@@ -205,15 +208,13 @@ class _Capper:
             s.For(each.name, each.type, kept, (self._add(place, each, accounting),)),
         )
 
-    def _cap_queue_fault(self, action: Action) -> s.Block:
-        """Return the body of a fault that strikes a chosen position of a queue.
+    def _cap_queue_fault(self, action: Action, place: s.Place) -> s.Block:
+        """Return the body of a fault that strikes a chosen position of the queue at `place`.
 
         It may strike in the middle of a full entry, and leave up to K copies on either side. So the
         entry first gets up to K + 1 `extra` copies, and the queue is capped afterwards. With `shift`,
         the fault can also strike behind all K copies.
         """
-        written = (assignment.place for assignment in list_assignments(action.body))
-        place = next(place for place in written if place.base.name in self.channels)
         queue = place.value
         chosen = x.Local(PLACE, action.params[-1].type)
         assert isinstance(queue.type, t.Seq)
