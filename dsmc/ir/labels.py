@@ -12,6 +12,7 @@ _LABELS = {
     Purpose.COUNTER: "the position of {role} in its process",
     Purpose.DETECTOR: "the failure detector",
     Purpose.SIGNATURES: "signatures of {subject}",
+    Purpose.OUTAGE: "the outage of {role}",
     Purpose.OPTIONAL: "{subject}",
 }
 

@@ -157,6 +157,15 @@ def test_the_outage_still_stops_all_nodes(spec, claim, verdict):
     assert check_verdicts(load_job(spec, text)) == {"p": verdict}
 
 
+def test_the_outage_must_end_although_a_history_records_its_crashes(spec):
+    text = write(
+        top="message Commit\nhistory h: register<bool>\nguarantee linearizable(h)",
+        participant="on Commit { atomic { begin h.read; end h.read -> false } }",
+        claim="quiescent p { Coordinator.up }",
+    )
+    assert check_verdicts(load_job(spec, text))["p"] == "holds"
+
+
 @pytest.mark.parametrize(
     ("parts", "is_staggered"),
     [

@@ -89,15 +89,17 @@ def _hide_unread_suspicions(lowered, *graphs):
     return _filter_values(graphs, ".suspects", is_read) if read else graphs
 
 
-def _hide_staggered_outages(_, *graphs):
-    """Compare where staggered outages end, since dsmc also begins some that reach nothing new."""
+def _share_staggered_outages(_, expected, found):
+    """Compare only where staggered outages end, since dsmc also begins some that reach nothing new.
 
-    def hide(graph):
-        hidden = {valuation for valuation in graph.reachable if (STAGGERED, True) in valuation}
-        steps = frozenset(step for step in graph.steps if hidden.isdisjoint(step))
-        return replace(graph, reachable=graph.reachable - hidden, steps=steps)
-
-    return tuple(map(hide, graphs))
+    Both graphs get all the states in between, so that a difference can still be shown with its run.
+    """
+    between = {v for v in expected.reachable | found.reachable if (STAGGERED, True) in v}
+    steps = {step for step in expected.steps | found.steps if not between.isdisjoint(step)}
+    return tuple(
+        replace(graph, reachable=graph.reachable | between, steps=graph.steps | steps)
+        for graph in (expected, found)
+    )
 
 
 def _map_targets(graph):
@@ -252,7 +254,7 @@ RULES = (
         "staggered outage",
         "reference/semantics",
         "dsmc tells this from the text of the step, so one path with contact or an effect is enough",
-        _hide_staggered_outages,
+        _share_staggered_outages,
     ),
     Rule(
         "late crash",

@@ -37,6 +37,7 @@ from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import (
     AT_REST,
     Action,
+    Construct,
     Fairness,
     Fires,
     Kind,
@@ -81,7 +82,7 @@ def separate_inner_faults(system: System) -> System:
     actions = []
     for action in system.actions:
         has_fault = _emits_fault(action) or any(map(is_fault, s.walk(action.body)))
-        if action.origin.kind.is_own and has_fault:
+        if action.origin.kind.is_own and has_fault and not _ends_outage(action):
             actions += [block_inner_faults(action), _make_fault(action, taken)]
         else:
             actions.append(action)
@@ -92,8 +93,15 @@ def separate_inner_faults(system: System) -> System:
 
 def block_inner_faults(action: Action) -> Action:
     """Return an action without the paths on which a fault occurs."""
+    if _ends_outage(action):
+        return action
     body = _map_emits(block_faults(action.body), lambda _: (s.Require(x.FALSE),))
     return replace(action, body=simplify_block(body))
+
+
+def _ends_outage(action: Action) -> bool:
+    """The crashes in such a step are no new fault. Their outage has begun, so they must occur."""
+    return action.origin.construct is Construct.OUTAGE_END
 
 
 def may_strike_forever(action: Action, budgets: Container[str]) -> bool:
@@ -181,7 +189,7 @@ def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action
     blocking_matters = kind.is_work or is_observed
     may_be_forced = blocking_matters and any(map(is_fault, s.walk(action.body)))
     emits = kind.is_own and _emits_fault(action) and not _has_faults_turned_off(action, program)
-    if not (emits or may_be_forced):
+    if not (emits or may_be_forced) or _ends_outage(action):
         yield action
         return
 
