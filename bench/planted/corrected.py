@@ -47,11 +47,7 @@ CORRECTED = {
     ),
     "0.13.0: rows that cannot be judged are a way out": Fault(
         "checker/test_acid_outcomes.py::test_rows_that_the_observer_cannot_judge_are_no_way_out",
-        Edit(
-            "checker.coverage.vacuity",
-            "y.Reachable(name, is_undecided)",
-            "_probe(prop, name, is_undecided)",
-        ),
+        Skip("checker.strategies.stuck.verdicts", "NeverStuck._find_unjudged_ways_out", "{}"),
     ),
     "0.13.0: the fault of a component is a way out": Fault(
         "checker/test_never_stuck.py::test_the_definition[fault of a component]",

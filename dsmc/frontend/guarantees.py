@@ -163,7 +163,7 @@ def forbids_stuck_states(program: Program, promise: Promise) -> bool:
     A saga that has begun must be able to end, with or without the words `never stuck`. One condition
     covers all sagas: an end is final, so if each can always end, then all can, one after another.
     """
-    is_stated = promise.progress is ProgressForm.NEVER_STUCK
+    is_stated = promise.progress in (ProgressForm.NEVER_STUCK, ProgressForm.NEVER_STUCK_IF_JUDGED)
     return is_stated or find_history(program, promise).has_saga_begin
 
 

@@ -191,6 +191,8 @@ class ProgressForm(enum.Enum):
     NEVER_STUCK = enum.auto()
     #: No spec can ask for this form. It serves to prove the one above.
     ALWAYS_EVENTUALLY = enum.auto()
+    #: Nor for this one: `never stuck`, where a state that the observer cannot judge is no way out.
+    NEVER_STUCK_IF_JUDGED = enum.auto()
 
 
 class Promise(Node):

@@ -4,6 +4,8 @@ import pytest
 
 from dsmc import Mistakes
 from dsmc.checker.api import Options, check, load
+from dsmc.checker.strategies.stuck.proofs import Recurrence
+from dsmc.checker.strategies.stuck.search import StuckSearch
 from dsmc.frontend.compile import warnings
 from dsmc.histories.observing import attribution
 from dsmc.histories.verdict import Undecided
@@ -332,6 +334,38 @@ guarantee {guarantee}(restless, [1: 1]) never stuck"""
     result = check(job, Options(reductions=reductions)).result(guarantee)
     assert result.word == "unknown"
     assert "use fewer transactions" in result.note
+
+
+#: The first row needs the check of isolation. The last needs none, as no transaction explains it.
+PASSING_ROWS = """history passing: transactions<1..1, 0..2> = 0
+role Store {
+  var row: 0..2 = 1
+  var is_odd: bool = false
+  on start { passing.begin; passing.write(1, 1) }
+  timeout leave when row == 1 { row := 2 }
+  timeout flip { is_odd := not is_odd }
+}
+guarantee serializable_effects(passing, [1: Store.row]) never stuck"""
+
+
+@pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])
+def test_a_way_out_may_pass_through_rows_that_cannot_be_judged(spec, monkeypatch, reductions):
+    monkeypatch.setattr(attribution, "_check", lambda *_: Undecided("use fewer transactions"))
+    (job,) = load(spec(PASSING_ROWS))
+    report = check(job, Options(reductions=reductions))
+    assert report.result("serializable_effects").word == "holds"
+
+
+@pytest.mark.parametrize(("last_row", "expected"), [(1, "unknown"), (2, "holds")])
+def test_a_proof_by_liveness_needs_rows_that_can_be_judged(spec, monkeypatch, last_row, expected):
+    def try_liveness(search):
+        search.driver.apply(Recurrence(search._prove))
+
+    monkeypatch.setattr(attribution, "_check", lambda *_: Undecided("use fewer transactions"))
+    monkeypatch.setattr(StuckSearch, "_try_all_methods", try_liveness)
+    (job,) = load(spec(PASSING_ROWS.replace("row := 2", f"row := {last_row}")))
+    report = check(job, Options(engine="python"))
+    assert report.result("serializable_effects").word == expected
 
 
 @pytest.mark.slow

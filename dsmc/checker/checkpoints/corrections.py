@@ -56,7 +56,6 @@ from dsmc.ir.evaluate import evaluate
 from dsmc.ir.expr import FALSE, TRUE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, LOSE_REPLY, MUTATE, THROWING
 from dsmc.ir.features import list_features
-from dsmc.ir.history import RECOVER
 from dsmc.ir.names import FIRST_ASKED, HEALS, HOST, KEEPS_LINKS
 from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
@@ -73,6 +72,7 @@ from dsmc.ir.system import (
     awaits_mirrors,
     is_never_stuck,
     is_time_passes,
+    judges_rows,
 )
 from dsmc.ir.total import has_undefined_fault
 from dsmc.ir.types import BOOL
@@ -574,11 +574,7 @@ def _may_widen_history(_: Job, system: System) -> bool:
 
 def _judges_rows_before_rest(_: Job, system: System) -> bool:
     """Return whether a search for stuck states has rows as its goal: those of a guarantee or a mirror."""
-    names: list[str] = []
-    for observer in system.observers:
-        if any(occasion.method == RECOVER for occasion in observer.occasions):
-            names += observer.properties
-    guarantees = (prop for prop in system.properties if prop.name in names)
+    guarantees = (prop for prop in system.properties if judges_rows(system, prop))
     return any(is_never_stuck(prop) or awaits_mirrors(system, prop) for prop in guarantees)
 
 

@@ -23,7 +23,7 @@ from dsmc.histories.declarations.operations import REAL_TIME_MODELS
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.build import any_of
-from dsmc.ir.history import RECOVER, UNDECIDED
+from dsmc.ir.history import UNDECIDED
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Observer
 from dsmc.ir.temporal import Not
@@ -146,10 +146,9 @@ class _Prober:
             if isinstance(prop, y.Temporal) and prop.form == "ltl":
                 nested = list_ltl_claims(prop.shown or prop.formula)
                 asked[number] = tuple(self._triggers(prop, claim) for claim in nested)
-        for number, observer in guarantees.items():
+        for number in guarantees:
             prop = self._system.properties[number]
-            sees_rows = any(occasion.method == RECOVER for occasion in observer.occasions)
-            if isinstance(prop, y.Quiescent) and sees_rows:
+            if isinstance(prop, y.Quiescent) and y.judges_rows(self._system, prop):
                 untold[number] = self._probe_undecided_rows(prop)
         properties = (*self._system.properties, *self._probes)
         return Probed(replace(self._system, properties=properties), asked, untold)
@@ -170,17 +169,10 @@ class _Prober:
         return self._first + len(self._probes) - 1
 
     def _probe_undecided_rows(self, prop: y.Quiescent) -> int:
-        """Add a probe for a quiescent state whose rows the observer cannot judge, and return its number.
-
-        With `never stuck` it looks at every state, since any such rows would count as a way out.
-        """
+        """Add a probe for a quiescent state whose rows the observer cannot judge, and return its number."""
         answer = next(part for part in x.walk(prop.expr) if isinstance(part, x.Observe))
         is_undecided = x.equal(answer, x.Lit(UNDECIDED, answer.type))
-        name = f"{answer.observer} at rest?"
-        if y.is_never_stuck(prop):
-            self._probes.append(y.Reachable(name, is_undecided))
-        else:
-            self._probes.append(_probe(prop, name, is_undecided))
+        self._probes.append(_probe(prop, f"{answer.observer} at rest?", is_undecided))
         return self._first + len(self._probes) - 1
 
     def _claims(
