@@ -191,3 +191,16 @@ def test_a_loop_through_an_invented_buffer_ends_only_its_own_test():
     assert tested.inconclusive > 1
     assert tested.passed
     assert not tested.failure
+
+
+def test_a_merged_send_after_a_postponed_fault_is_no_mismatch():
+    """Without merging, both threads can count before a message in flight gets the state pruned."""
+    text = """message Put
+        var last: 0..2 = 0
+        role Replica[2] { on Put { skip } }
+        role Client { process w[2] { last += 1; send Put to Replica[w] } }
+        faults { partition {Replica.1} | {Replica.2} at most 1 }
+        quiescent both { last == 2 }"""
+    (part,) = reduce(text, allow("unobserved_faults", "local_steps"))
+    assert set(list_switches(part.applied)) == {"unobserved_faults", "local_steps"}
+    assert audit_reductions([part], STEPS).doubt is None

@@ -263,6 +263,8 @@ class _Search:
         if not self._target.is_within(state):
             if self._stage.prunes_states:  # beyond a pruned state, only verdicts are preserved
                 self._needs_last_values = False
+            if self._stage.may_send_into_pruned_state:
+                self.is_incomplete = True
             return None
         if depth > self._most_steps:
             if self._awaits_quiescence():  # the target may need more steps for that than the source
