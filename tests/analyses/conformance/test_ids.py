@@ -627,6 +627,18 @@ def test_a_common_step_must_be_possible_for_an_id_without_further_lines(check):
     assert check(text, "Shop opened a, Shop opened b, Shop night, Shop night").verdict == "diverges"
 
 
+def test_a_common_step_may_leave_an_id_without_further_lines_as_it_is(check):
+    text = NIGHTS % (
+        "action sleep { for o in open { either { age[o] += 1 } or { skip } }; emit night }",
+        "invariant p { forall o in Order: Shop.age[o] < 2 }",
+    )
+    opened = [f"Shop opened o{number}" for number in range(30)]
+    report = check(text, ", ".join([*opened, "Shop night", "Shop night"]))
+    assert report.conforms
+    assert not report.violations
+    assert not report.unchecked
+
+
 def test_a_violation_that_needs_the_step_of_another_id_is_not_passed_over(check):
     text = NIGHTS.replace("event night", "event hurried(o: Order)") % (
         "action sleep { is_late := true }\n"

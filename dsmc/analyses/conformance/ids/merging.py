@@ -503,7 +503,9 @@ class Merger:
             steps = self._list_counterparts(task, source, target)
             if not steps:
                 return False
-            moves.append((ids, source, steps[0]))
+            # Prefer to leave the id as it is, because repeated changes may end in a range error.
+            idle = (st for st in steps if self._combine(get_target(st), self._start) == own_part)
+            moves.append((ids, source, next(idle, steps[0])))
 
         self._retired = {}
         for ids, source, step in moves:
