@@ -74,7 +74,7 @@ class Inductions:
         self._system = drop_observers(job, whole)
         self._in_whole = match_properties(self._system.properties, whole.properties)
         self._machine: PythonMachine = LeapingMachine(self._system)
-        self._audited = self._machine
+        self._audited: PythonMachine = self._machine
         self._wanted = asked(self._system)
         self._proofs: dict[int, Proven] = {}
         #: For each property that a run decides, the base case that found it, or the audit's run.

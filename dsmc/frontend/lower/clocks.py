@@ -98,7 +98,7 @@ def _excuse_added_ticks(ticks: list[Step], declared: list[Clock], taken: set[str
 
     # Without the fault, there is one tick for each fair one, in the same order.
     declared_guards = [_may_tick_alone(clock, SELF, limits) for clock in drifting]
-    is_stuck = x.FALSE
+    is_stuck: x.Expr = x.FALSE
     if synchronised:
         may_tick_together = _may_tick_together(synchronised, limits)
         declared_guards.append(may_tick_together)

@@ -108,8 +108,9 @@ def _reads_internals(program: Program) -> bool:
     expressions = [e for block in code_of(program) for e in s.all_exprs(block)]
     expressions += [action.guard for action in program.actions]
     for code in program.codes:
-        guarded = (*code.handlers, *code.quorum_handlers, *code.actions)
-        expressions += [part.when for part in guarded]
+        expressions += [handler.when for handler in code.handlers]
+        expressions += [handler.when for handler in code.quorum_handlers]
+        expressions += [action.when for action in code.actions]
     parts = (part for e in expressions for part in x.walk(e))
     of_hooks = {instance.span for instance in program.instances}  # they have the place of the `use`
     written = [e for e in parts if is_written_by_user(e.span.source) and e.span not in of_hooks]

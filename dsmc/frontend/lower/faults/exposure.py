@@ -82,7 +82,7 @@ class _Scan:
         self, block: s.Block, has_contact: bool, *, effect_follows: bool
     ) -> tuple[s.Block, bool]:
         """Return a block with its exposed stops, and whether the step may have had contact at its end."""
-        marked = []
+        marked: list[s.Statement] = []
         for position, statement in enumerate(block):
             has_more = effect_follows or self._has_effect(block[position + 1 :])
             if statement == STOP:
