@@ -316,6 +316,10 @@ CORRECTED = {
         "frontend/test_staggered_outages.py::test_whole_steps_can_follow_an_interrupted_one",
         Skip("frontend.lower.faults.crash", "_find_staggered_outages", "{}"),
     ),
+    "0.13.0: the report omits what the condition of an outage assumes": Fault(
+        "frontend/test_staggered_outages.py::test_the_report_states_when_the_condition_must_be_true",
+        Skip("frontend.lower.faults.staggered", "describe_outage_assumption", '""'),
+    ),
     "0.13.0: a merged call hides the read in a `return`": Fault(
         f"{_PLAIN}[getter]", Edit(_FAIL, "if uses_result or not _is_result", "if not _is_result")
     ),

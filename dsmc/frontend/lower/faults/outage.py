@@ -52,6 +52,16 @@ def list_joint_roles(program: Program, fault: Fault) -> tuple[t.Role, ...]:
     return tuple(dict.fromkeys(other.role for other in line if other.role))
 
 
+def interrupts_several(program: Program, fault: Fault) -> bool:
+    """Is it an outage that stops two or more nodes, and can strike within their steps?"""
+    if fault.name != _OUTAGE or fault.role is None:
+        return False
+    if fault.limit == 0 or "between steps" in fault.flags:
+        return False
+    roles = list_joint_roles(program, fault) or (fault.role,)
+    return sum(role.size for role in roles) > 1
+
+
 def outages(program: Program) -> Program:
     """Let each outage interrupt several nodes."""
     actions = list(program.actions)
