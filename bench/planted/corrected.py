@@ -316,6 +316,10 @@ CORRECTED = {
         "frontend/test_staggered_outages.py::test_whole_steps_can_follow_an_interrupted_one",
         Skip("frontend.lower.faults.crash", "_find_staggered_outages", "{}"),
     ),
+    "0.13.0: a node that an outage stops early never crashes": Fault(
+        "frontend/test_staggered_outages.py::test_a_node_that_stops_early_loses_its_memory",
+        Edit("frontend.lower.faults.crash", "(*rejoin, *resets,", "(*resets,"),
+    ),
     "0.13.0: the report omits what the condition of an outage assumes": Fault(
         "frontend/test_staggered_outages.py::test_the_report_states_when_the_condition_must_be_true",
         Skip("frontend.lower.faults.staggered", "describe_outage_assumption", '""'),

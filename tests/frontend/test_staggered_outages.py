@@ -78,6 +78,11 @@ UNLOGGED_COMMITS = {
         "participant": "action close when not back { open := false }",
         "claim": "invariant p { open or Coordinator.begun == Coordinator.logged }",
     },
+    "a handler that the crash of the sender disables": {
+        "top": "message Commit\nvar open: bool = true",
+        "coordinator": PARTS["coordinator"] + "\n on crash { open := false }",
+        "participant": "on Commit when open { committed := true }",
+    },
     "a temporal property": {"claim": "p: Participant.committed leads to Coordinator.logged"},
     "a quiescent property": {
         "claim": "quiescent p { Participant.committed implies Coordinator.logged }"
@@ -118,6 +123,24 @@ def test_whole_steps_can_follow_an_interrupted_one(spec, name):
     with open_text(text) as sample:
         outcome = compare(sample)
     assert outcome.agrees, str(outcome)
+
+
+def test_no_node_acts_on_the_crash_of_another_before_the_outage_stops_it(spec):
+    text = write(
+        top="message Commit\nmessage Bye",
+        coordinator=PARTS["coordinator"] + "\n on crash { send Bye to Participant }",
+        participant="on Bye when not back { committed := true }",
+        claim="invariant p { not Participant.committed }",
+    )
+    assert check_verdicts(load_job(spec, text)) == {"p": "holds"}
+
+
+def test_a_node_that_stops_early_loses_its_memory(spec):
+    text = write(
+        coordinator="on start { cached := true; send Commit to Participant; logged := true }",
+        claim="invariant p { Participant.committed implies Coordinator.logged or Coordinator.cached }",
+    )
+    assert check_verdicts(load_job(spec, text)) == {"p": "violated"}
 
 
 def test_a_synchronous_handler_that_stops_early_stops_its_caller(spec):

@@ -247,16 +247,18 @@ def lose_memory(state, node, tears):
 _STATUS = {"crash": "crashed", "cascade": "crashed", "byzantine": "byzantine"}
 
 
+def list_stop_events(node, kind):
+    events = (Event("crash", node), Event(kind, node), Event("fault", node))
+    return events[::2] if kind == "restart" else events  # a scenario's `restart` is the recovery
+
+
 def stop(run, node, kind, has_hook=True, tears=False):
     """Return the runs in which a node goes down, as the last part of a step."""
     hooks = node.group.list_hooks("crash") if has_hook else []
     inner = processes.Run(run.spec, run.state, node).fork(callers=(node,))
     runs = []
     for hooked in roles.run_hooks(inner, hooks):
-        events = (Event("crash", node), Event(kind, node), Event("fault", node))
-        events = (
-            events[::2] if kind == "restart" else events
-        )  # a scenario's `restart` is the recovery
+        events = list_stop_events(node, kind)
         after = run.fork(kind=FAULT, later=(*run.later, events), has_failed=hooked.has_failed)
         after.failures |= hooked.failures
         if hooked.has_failed:
@@ -324,16 +326,24 @@ def stop_early(clause, cut, is_exposed):
         can_begin = is_exposed and len(clause.list_struck(node.group)) > 1
         state = clause.strike(state, node) if can_begin else None
     if state:
-        run = cut.fork(state=state._replace(early=state.early | {(clause, node)}))
-        yield from make_steps(stop(run, node, "outage", tears=clause.tears))
+        state = state._replace(early=state.early | {(clause, node)})
+        state = state.change(node, status="down", threads=(None,) * len(state.of(node).threads))
+        later = (*cut.later, list_stop_events(node, "outage"))
+        yield from make_steps([cut.fork(state=state, kind=FAULT, later=later)])
 
 
 def end_outage(clause, spec, state, role):
-    """Yield the steps that stop the nodes which have not stopped early. One of them must occur."""
+    """Yield the steps in which all nodes crash, including the early ones. One of them must occur."""
     if early := list_early(clause, state, role):
+        told = set()
+        for _, node in early:
+            state = state.change(node, status="up")
+            told.update(list_stop_events(node, "outage"))
         run = processes.Run(spec, state._replace(early=state.early - early))
         fairness = frozenset([Fairness(None, (clause, clause.list_struck(role)[0]))])
         for step in stop_all(clause, run, role):
+            parts = (tuple(event for event in part if event not in told) for part in step.parts)
+            step = step._replace(parts=tuple(filter(None, parts)))
             yield step._replace(kind=WORK, enables=fairness, satisfies=fairness)
 
 

@@ -6,7 +6,8 @@ so no single action can stand for these runs.
 
 So at an exposed crash point (see `exposure.py`), the node may stop *early*, which begins a *staggered*
 outage. The other nodes go on, and each may be interrupted and stop early too. A last step, which is weakly
-fair, stops the rest. `crash.py` builds these steps.
+fair, stops the rest. Only then does any node run its `on crash` code and lose its memory. `crash.py` builds
+these steps.
 
 The outage still stands for one moment, so these passes let the other nodes and the properties notice as
 little as possible of the order in which the nodes stop.
