@@ -166,6 +166,14 @@ CORRECTED = {
         f"{_IMPORTED}[a method of a node]",
         Edit("frontend.typecheck.expansion.namespaces", "namesake.name if namesake else ", ""),
     ),
+    "0.13.0: the importer's symbols hide a tuple of an imported role": Fault(
+        f"{_IMPORTED}[a part of a tuple]",
+        Skip("frontend.typecheck.expansion.renaming", "Renamer._is_contested_member", "False"),
+    ),
+    "0.13.0: a role's variable hides the index of a node from a component": Fault(
+        "frontend/test_imported_names.py::test_a_role_does_not_hide_a_built_in_member_from_a_component",
+        Skip("frontend.typecheck.expansion.renaming", "Renamer._sees_variable", "True"),
+    ),
     "0.13.0: an imported fault ignores the variables of its node": Fault(
         f"{_IMPORTED}[a node's variable in a condition]",
         Skip("frontend.typecheck.names", "_is_of_target", "False"),

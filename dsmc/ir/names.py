@@ -68,6 +68,11 @@ def written(name: str) -> str:
     return _MADE.sub("", name)
 
 
+def unexpanded(name: str) -> str:
+    """Return the name of a local as it was written, without the prefix of an import or an instance."""
+    return split_qualified(written(name))[1]
+
+
 def make_identifier(name: str) -> str:
     """Return a name with `_` for each character that an identifier cannot have."""
     return re.sub(r"\W", "_", name)

@@ -298,7 +298,12 @@ USE = "use p: Ping<R>; on p.got(n) {}"
         ),
         (f"role R {{ {USE}; on start {{}}; on start {{ skip }} }}", "D202", "on start { skip }"),
         (f"{CALLER}role R {{ use c: C; fun one() = 0 }}", "D218", "one"),
-        (f"{CALLER}role R {{ use c: C; fun max(a: 0..1, b: 0..1) = 0 }}", "D218", "max"),
+        (
+            "component C { var s: seq<bool, 1> = [true].reverse() }\n"
+            "role R { use c: C; fun reverse() = 0 }",
+            "D218",
+            "reverse",
+        ),
         ('import "none.dsm" as m', "D701", '"none.dsm"'),
         ('import "main.dsm" as m', "D703", '"main.dsm"'),
     ],

@@ -20,6 +20,35 @@ CASES = {
         """var m: partial_map<bool, bool> = [true: true]
         invariant claim { m.get(true) == none }""",
     ),
+    "a built-in function": (
+        "proc max(p: 0..1, q: 0..1): 0..1 { return 0 }",
+        "var x: 0..1 = 0; action go { x := max(0, 1) }; invariant claim { x == 0 }",
+    ),
+    "a part of a tuple": (
+        "symbols t[2]",
+        """role R { var t: (bool, bool, bool); var x: bool; action go { x := t.1 == t.2 } }
+        invariant claim { not R.x }""",
+    ),
+    "a field of a record": (
+        "enum pair { left, right }",
+        """record Pair { left: bool, right: bool }
+        role R { var pair: Pair; var x: bool; action go { x := pair.left == pair.right } }
+        invariant claim { not R.x }""",
+    ),
+    "a variable that is named like an enum member": (
+        "",
+        """enum Phase { idle, busy }
+        proc copy() { idle := busy; phase := idle }
+        role R { var phase: Phase; var idle: Phase; action go { copy() } }
+        invariant claim { R.phase == Phase.idle }""",
+    ),
+    "a variable beside a constant of another file": (
+        "",
+        """import "constants.dsm"
+        proc copy() { x := is_on }
+        role R { var x: bool; var is_on: bool = true; action go { copy() } }
+        invariant claim { not R.x }""",
+    ),
     "a method of a node": (
         "",
         """fun f(r: R): bool = true
@@ -94,6 +123,7 @@ def decide(path, name):
 def test_an_import_means_what_the_file_does(spec, name):
     importer, imported = CASES[name]
     spec("proc set_x() { x := true }", "procedures.dsm")
+    spec("const is_on = false", "constants.dsm")
     assert decide(spec(imported, "imported.dsm"), "claim") == "violated"
 
     path = spec(f'import "imported.dsm" as a\n{importer}')
@@ -107,6 +137,42 @@ def test_a_component_does_not_see_the_importers_overload(spec, own_overload):
     spec(f"{own_overload}\ncomponent C {{ {CLOCK} }}", "library.dsm")
     path = spec(f'import "library.dsm"\n{IDLE_TICK}\nrole R {{ use k: C }}')
     assert decide(path, "k.claim") == "violated"
+
+
+@pytest.mark.parametrize("claim", ["p.index == 0", "not p.finished", "self.index == 0"])
+def test_a_role_does_not_hide_a_built_in_member_from_a_component(spec, claim):
+    body = f"process {{ skip }}; invariant claim {{ forall p in T: {claim} }}"
+    spec(f"component C<T> {{ {body} }}", "library.dsm")
+    role = "role R[2] { var index: 0..1 = 0; var finished: bool; use k: C<R> }"
+    assert decide(spec(f'import "library.dsm"\n{role}'), "k.claim") == "violated"
+
+
+@pytest.mark.parametrize(
+    ("top_level", "call", "member"),
+    [
+        ("fun f(): bool = true", "x := f()", "fun f(): bool = false"),
+        ("proc f() { x := true }", "f()", "proc f() { skip }"),
+        ("", "x := max(0, 1) == 1", "fun max(p: 0..1, q: 0..1): 0..1 = 0"),
+    ],
+)
+def test_an_imported_role_does_not_hide_a_callee_from_its_component(spec, top_level, call, member):
+    imported = f"""var x: bool
+    {top_level}
+    component C {{ action go {{ {call} }} }}
+    role R {{ use k: C; {member} }}
+    invariant claim {{ not x }}"""
+    spec(imported, "imported.dsm")
+    assert decide(spec('import "imported.dsm" as a'), "a.claim") == "violated"
+
+
+def test_an_imported_step_and_its_parameter_may_have_namesakes(spec):
+    imported = """enum Phase { idle }
+    fun go(): bool = true
+    role R { action go(idle in 0..1) { skip } }
+    invariant claim { not enabled(R.go(idle: 1)) }
+    scenario once { R.1.go(idle: 1) }"""
+    spec(imported, "imported.dsm")
+    assert decide(spec('import "imported.dsm" as a'), "a.claim") == "violated"
 
 
 def test_the_importer_calls_both_functions_of_one_name(spec):

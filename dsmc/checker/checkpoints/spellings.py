@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from typing import Any
 
 from dsmc.base.frozen import Node
 from dsmc.checker.checkpoints.inputs import list_own_files
@@ -32,7 +33,9 @@ from dsmc.ir.system import NoDeadlock, Storage, System
 #: The events that make a role a member of a group, or a replica.
 _OF_MEMBERS = ("deliver", "show", "apply")
 _CALLABLE = ast.Function | ast.Procedure
+_BUILT_IN = {word for _, word in WRITTEN} | {"get", "signed", "suspects"}
 _CONSTANTS_AND_TYPES = ast.Const | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Role
+_VALUES = _CONSTANTS_AND_TYPES | ast.Variable | ast.Variant | ast.Message
 
 
 def compares_in_alternatives(job: Job, _: System) -> bool:
@@ -198,18 +201,22 @@ def may_capture_imported_name(job: Job, _: System) -> bool:
     members = (
         member for item in top_level if isinstance(item, ast.Role) for member in item.members
     )
-    if has_named_import and _list_values(top_level) & _list_values(members):
+    variables = _list_names(members, ast.Variable)
+    variants = (node for node in nodes if isinstance(node, ast.Variant))
+    if has_named_import and variables & _list_names((*top_level, *variants), _VALUES):
+        return True
+    if has_component and variables & {"finished", "index"}:
         return True
 
     names = Counter(node.name.text for node in nodes if isinstance(node, _CALLABLE))
     library = (parsed for parsed in job.all_files if is_prelude(parsed.source))
     supplied = (item for parsed in library for item in parsed.file.items)
-    names.update({"get", *(item.name.text for item in supplied if isinstance(item, _CALLABLE))})
+    names.update(_BUILT_IN | _list_names(supplied, _CALLABLE))
     return any(count > 1 for count in names.values())
 
 
-def _list_values(items: Iterable[Node]) -> set[str]:
-    return {item.name.text for item in items if isinstance(item, ast.Const | ast.Variable)}
+def _list_names(items: Iterable[Any], kinds: Any) -> set[str]:
+    return {item.name.text for item in items if isinstance(item, kinds)}
 
 
 def hides_built_in(job: Job, _: System) -> bool:
@@ -219,9 +226,8 @@ def hides_built_in(job: Job, _: System) -> bool:
     """
     if not any(parsed.source.name.startswith("prelude/std/") for parsed in job.all_files):
         return False
-    built_in = {word for _, word in WRITTEN} | {"get"}
     nodes = (node for parsed in list_own_files(job) for node in inside(parsed.file))
-    return any(isinstance(node, ast.Function) and node.name.text in built_in for node in nodes)
+    return any(isinstance(node, _CALLABLE) and node.name.text in _BUILT_IN for node in nodes)
 
 
 def _has(job: Job, construct: Corrected) -> bool:

@@ -24,9 +24,10 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_function, written
-from dsmc.frontend.typecheck.expansion.renaming import MethodName
+from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.scope import NO_FIELDS, Env, Fields, Scope
 from dsmc.ir import expr as x
+from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
 from dsmc.ir.ops import WRITTEN, Form, Op
 from dsmc.ir.types import Type
@@ -82,8 +83,6 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     name = ident.text
     if (Form.FUNCTION, name) in WRITTEN and names.is_in_prelude(ident):
         return _call_built_in(scope, name, e, env)
-    if name == "network" and names.is_in_prelude(ident):
-        return in_flight.select(scope, e.arguments, env, e.span)
     declared = scope.declared.get(name)
     node = declared.node if declared else None
     is_function = node and functions.candidates(scope, name, env)
@@ -98,8 +97,9 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
         return variant(scope, hint, ident, e.arguments, env)
     if functions.candidates(scope, name, env):
         return functions.call(scope, name, e.arguments, env, e.span)
-    if (Form.FUNCTION, name) in WRITTEN:
-        return _call_built_in(scope, name, e, env)
+    word = ir_names.written(name)  # a built-in has a suffix where the importer would capture it
+    if (Form.FUNCTION, word) in WRITTEN:
+        return _call_built_in(scope, word, e, env)
     if procedure := procedures.find(scope, name, env):
         text, help = "is a procedure and returns no value", "declare its result: `proc name(…): T`"
         if procedure.result:
@@ -113,16 +113,16 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
         return POISON
     if enum := names.find_enum(scope, ident, hint):
         return variant(scope, enum, ident, e.arguments, env)
-    if name == "reverse" and len(e.arguments) == 1:  # last, because specs may declare the name
+    if word == "reverse" and len(e.arguments) == 1:  # last, because specs may declare the name
         (of,) = positional(scope, e.arguments)
-        return _method(scope, of, ident, replace(e, arguments=()), env)
-    if name == "suspects":
+        return _method(scope, of, MemberName(word).at(ident.span), replace(e, arguments=()), env)
+    if word == "suspects":
         return assumptions.suspects(scope, env.me, e, env)
-    if name == "signed":
+    if word == "signed":
         return assumptions.signed(scope, e, env)
-    if name == "enabled":
+    if word == "enabled":
         return enabled.check_enabled(scope, e, env)
-    if name == "network":
+    if word == "network":
         return in_flight.select(scope, e.arguments, env, e.span)
     known = list_callables(scope, env, hint)
     help = _as_function(scope, name, e, env) or a_function(name)
@@ -248,7 +248,7 @@ def match_arguments(
 def _method(scope: Scope, of: ast.Expr, ident: ast.Ident, e: ast.Call, env: Env) -> x.Expr:
     free = (one.node.name for one in functions.candidates(scope, ident.text, env))
     is_free = any(names.is_in_prelude(name) or not names.is_in_prelude(ident) for name in free)
-    is_free = is_free and not isinstance(ident, MethodName)
+    is_free = is_free and not isinstance(ident, MemberName)
     if is_free and not functions.is_in_a_role(scope, ident.text):
         return functions.call(scope, ident.text, (of, *e.arguments), env, e.span)
     receiver = expressions.infer(scope, of, env)

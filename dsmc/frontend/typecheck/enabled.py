@@ -14,7 +14,7 @@ from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, disj
-from dsmc.ir.names import ENABLED, SELF, written
+from dsmc.ir.names import ENABLED, SELF, unexpanded
 from dsmc.ir.ops import Op
 
 _USAGE = "write `enabled(name)`, `enabled(p.name)` or `enabled(p.name(1, _))`"
@@ -108,7 +108,7 @@ def _build_test(
         inside = roles.role_env(role) if role else Env({}, Mode.CODE)
         params, _ = roles.parameters(scope, action.binders, inside)
 
-    declared = {written(param.name): param.type for param in params}
+    declared = {unexpanded(param.name): param.type for param in params}
     given = calls.match_arguments(scope, action.name.text, list(declared), arguments, "parameter")
     types: dict[str, t.Type] = {SELF: role, **declared} if role else declared
     choice = x.Local(scope.fresh("choice"), t.Tuple(tuple(types.values())))

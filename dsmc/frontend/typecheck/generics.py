@@ -8,6 +8,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, sparse_sets, types
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
+from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
 from dsmc.ir.signatures import join
 from dsmc.ir.types import Type
@@ -45,7 +46,9 @@ def _unify(
             return _unify_range(scope, low, high, given, generic, bindings, aliases)
         case ast.GenericType("set", (element,)), t.Record() if inner := t.element_of(given):
             return _unify(scope, element, inner, generic, bindings, aliases)
-        case ast.GenericType("partial_map", (_, _) as pair), t.Map(k, v) if t.is_entry(v):
+        case ast.GenericType(name, (_, _) as pair), t.Map(k, v) if ir_names.written(
+            name
+        ) == "partial_map" and t.is_entry(v):
             total = t.Map(k, t.parts(v)[0])
             return _unify(scope, ast.GenericType("map", pair), total, generic, bindings, aliases)
         case ast.GenericType("set" | "option" | "seq" | "bag", arguments), _:

@@ -17,6 +17,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
+from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
 from dsmc.ir.names import NETWORK
 from dsmc.ir.ops import Op
@@ -60,10 +61,9 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
     name, arguments = _split_call(e.left)
     container, _ = _split_call(e.right)
     case = next((i for i, kind in enumerate(scope.messages) if kind.name == name), None)
-    if case is None or name in env.names or container != "network":
+    if case is None or name in env.names or ir_names.written(container) != "network":
         return None
-    has_own = names.is_taken(scope, "network", env) or functions.candidates(scope, "network", env)
-    if has_own and not is_prelude(e.span.source):
+    if names.is_taken(scope, container, env) or functions.candidates(scope, container, env):
         return None
     bag = expressions.infer(scope, e.right, env)
     if not isinstance(bag.type, t.Bag):

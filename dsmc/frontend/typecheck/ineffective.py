@@ -15,7 +15,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import Project
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
-from dsmc.frontend.typecheck.traffic import inside
+from dsmc.frontend.typecheck.traffic import inside, mentions_suspects
 
 
 def report_ineffective(what: str, span: Span, reason: str, help: str = "") -> Diagnostic:
@@ -121,7 +121,7 @@ def _check_declarations(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
             case ast.Final() if not checks_deadlock:
                 reason = "this spec is not checked for deadlock"
                 yield report_ineffective("`final`", node.span, reason, help="add `no deadlock`")
-            case ast.Detector() if ast.Ident("suspects") not in nodes:
+            case ast.Detector() if not mentions_suspects(nodes):
                 yield report_ineffective("this detector", node.span, "nothing calls `suspects`")
             case ast.Procedure(_, parameters):
                 names = [parameter.name for parameter in parameters]

@@ -10,14 +10,17 @@ from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, vari
 from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
-from dsmc.frontend.typecheck.expansion.renaming import ConditionName
+from dsmc.frontend.typecheck.expansion.renaming import UndecidedName
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.names import is_own, shown
+from dsmc.ir.names import is_own, shown, written
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Storage, Variable
 from dsmc.ir.types import Type
+
+#: What a name means rather than a member of an enum.
+_BEFORE_ENUM_MEMBERS = ast.Const | ast.Variable | ast.Message | ast.Procedure | ast.History
 
 
 def resolve(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr:
@@ -25,7 +28,7 @@ def resolve(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) 
     found = find(scope, ident, env, hint)
     if found is not None:
         return as_only_node(found) if isinstance(hint, t.Role | t.NodeId) else found
-    if ident.text == "network":
+    if written(ident.text) == "network":
         return in_flight.select(scope, (), env, ident.span)
     roles = [role for role, members in scope.role_members.items() if ident.text in members]
     if env.mode is Mode.PROPERTY and roles:
@@ -53,11 +56,10 @@ def no_single(scope: Scope, role: str, name: ast.Ident) -> x.Expr:
 
 def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr | None:
     """The value of a name, or None if it means nothing."""
+    ident = decide(scope, ident, env)
     name = ident.text
     if name in env.names:
         return env.names[name]
-    if isinstance(ident, ConditionName) and _is_of_target(scope, ident.written, env):
-        return find(scope, ast.Ident(ident.written).at(ident.span), env, hint)
     if env.role is not None and env.me is not None and scope.sees_member(name, env):
         variable = variables.of_role(scope, env.role, name)
         if variable is not None:
@@ -68,18 +70,29 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
     return _declared(scope, ident, env, hint)
 
 
-def _is_of_target(scope: Scope, name: str, env: Env) -> bool:
-    """In the condition of a fault, is it a name of the message or a variable of the node that is struck?"""
-    if name in env.names:
+def decide(scope: Scope, ident: ast.Ident, env: Env) -> ast.Ident:
+    """Return the name that is meant, where expansion has left the choice between two."""
+    if isinstance(ident, UndecidedName) and _is_of_target(scope, ident, env):
+        return ast.Ident(ident.written).at(ident.span)
+    return ident
+
+
+def _is_of_target(scope: Scope, ident: UndecidedName, env: Env) -> bool:
+    """Does it mean a name of the message, or a variable of the node, for which the code runs?"""
+    if ident.text in env.names:
+        return False
+    if ident.written in env.names:
         return True
-    return env.role is not None and variables.of_role(scope, env.role, name) is not None
+    if env.role is None or variables.of_role(scope, env.role, ident.written) is None:
+        return False
+    return scope.sees_member(ident.written, env, rival_name=ident.text)
 
 
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:
     name = ident.text
     declared = scope.declared.get(name)
-    is_value = declared and isinstance(declared.node, ast.Const | ast.Variable)
-    if declared and is_value and not can_see(ident.span.source, declared.node.span.source):
+    hides = declared and isinstance(declared.node, _BEFORE_ENUM_MEMBERS)
+    if declared and hides and not can_see(ident.span.source, declared.node.span.source):
         declared = None
     match declared.node if declared else None:
         case ast.Const():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, partial_maps, variables
+from dsmc.frontend.typecheck import expressions, names, partial_maps, variables
 from dsmc.frontend.typecheck.candidates import list_assignable
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.elsewhere import a_value
@@ -39,6 +39,7 @@ def resolve(scope: Scope, target: ast.Expr, env: Env) -> x.Expr | None:
 
 
 def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
+    ident = names.decide(scope, ident, env)
     if ident.text in env.mutable:
         return replace(env.names[ident.text]).at(ident.span)
     if ident.text in env.names:

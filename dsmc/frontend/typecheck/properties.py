@@ -21,6 +21,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope, locate_name
 from dsmc.ir import expr as x
+from dsmc.ir import names as ir_names
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
@@ -299,12 +300,14 @@ def _labels(
     span: Span,
 ) -> list[tuple[str, Value]]:
     names = list(params)
+    expanded = {ir_names.unexpanded(name): name for name in names}
     if len(arguments) > len(names):
         scope.problems.add("D311", span, f"expected at most {len(names)} arguments")
     found = []
     for place, argument in enumerate(arguments[: len(names)]):
         named = isinstance(argument, ast.NamedArgument)
         name = argument.name.text if isinstance(argument, ast.NamedArgument) else names[place]
+        name = expanded.get(name, name)
         value = argument.value if isinstance(argument, ast.NamedArgument) else argument
         if named and name not in names:
             scope.unknown(name, argument.span, "parameter", names)

@@ -224,20 +224,21 @@ class Scope:
 
     # ------------------------------------------------------------ looking up
 
-    def sees_member(self, name: str, env: Env) -> bool:
+    def sees_member(self, name: str, env: Env, rival_name: str = "") -> bool:
         """Return whether a bare name may mean a member of the role in which code runs.
 
         Code that is declared outside the roles prefers a top-level name, unless the code and the member
-        share a file that does not declare it.
+        share a file that does not declare it. `rival_name` is that top-level name, if expansion changed it.
         """
+        rival_name = rival_name or name
         member = self.role_members.get(env.role.name, {}).get(name) if env.role else None
         if member is None or env.top_level_file is None:
             return member is not None
-        if env.role and "." in env.role.name and "." not in name:
+        if env.role and "." in env.role.name and "." not in rival_name:
             return True  # in a named import, a top-level name without a prefix is the importer's
 
         rivals: list[Node] = []
-        declared = self.declared.get(name)
+        declared = self.declared.get(rival_name)
         if isinstance(member.node, ast.Function | ast.Procedure):
             functions = self.functions_named.get(name, ())
             rivals += (function for function in functions if not is_prelude(function.span.source))

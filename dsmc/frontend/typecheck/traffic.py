@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dsmc.base.budget import spend
 from dsmc.base.frozen import Node, cache_on_node
 from dsmc.frontend.syntax import ast
+from dsmc.ir.names import written
 
 #: Stands for every message: a message that is held in a variable was sent.
 ANY = "*"
@@ -77,8 +78,8 @@ class Senders:
             if isinstance(domain, ast.Name | ast.GenericType) and self._holds_messages(domain):
                 return set(self._kinds)
             if isinstance(node, ast.Variable) and node.start is None:
-                is_empty = isinstance(node.type, ast.GenericType) and node.type.name in _EMPTY
-                if not is_empty and self._holds_messages(node.type):
+                constructor = node.type.name if isinstance(node.type, ast.GenericType) else ""
+                if written(constructor) not in _EMPTY and self._holds_messages(node.type):
                     found.update(self._kinds[:1])
         return set(self._kinds) if "message" in found else found
 
@@ -151,6 +152,11 @@ def labels(code: tuple[Node, ...]) -> set[str]:
 def inside(node: Node) -> Iterator[Node]:
     """A node of the syntax tree and all nodes in it."""
     return iter((node, *_list_descendants(node)))
+
+
+def mentions_suspects(nodes: Iterable[Node]) -> bool:
+    """Is one of the nodes the name `suspects`, as written or as expanded?"""
+    return any(isinstance(node, ast.Ident) and written(node.text) == "suspects" for node in nodes)
 
 
 @cache_on_node

@@ -9,6 +9,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants
 from dsmc.frontend.typecheck.elsewhere import a_type
 from dsmc.frontend.typecheck.scope import BUILT_IN, Scope
+from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
 from dsmc.ir.names import THREAD_TYPE
 from dsmc.ir.types import Type
@@ -66,7 +67,7 @@ def lookup(scope: Scope, name: str, span: Span) -> Type | None:
         return None if isinstance(generic, int) else generic
     if name == THREAD_TYPE:
         return _thread(scope)
-    match name:
+    match ir_names.written(name):
         case "bool":
             return t.BOOL
         case "Node":
@@ -152,8 +153,9 @@ def _range(scope: Scope, low: ast.Expr, high: ast.Expr, span: Span) -> Type:
 def _generic(
     scope: Scope, name: str, arguments: tuple[ast.Type | ast.Expr, ...], span: Span
 ) -> Type:
-    if name in _CONSTRUCTORS and name not in scope.declared:
-        return _constructed(scope, name, arguments, span)
+    word = ir_names.written(name)
+    if word in _CONSTRUCTORS and name not in scope.declared:
+        return _constructed(scope, word, arguments, span)
     declared = scope.declared.get(name)
     if declared is None or not isinstance(declared.node, ast.Record | ast.TypeAlias_):
         known = set(_CONSTRUCTORS) | {

@@ -32,7 +32,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
     has_code,
 )
 from dsmc.frontend.typecheck.expansion.precedence import list_overridden
-from dsmc.frontend.typecheck.expansion.renaming import Renamer
+from dsmc.frontend.typecheck.expansion.renaming import Renamer, UndecidedRenamer
 from dsmc.frontend.typecheck.expansion.threads import make_threads, restore_thread_counts
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.ir.expr import Lit
@@ -145,6 +145,7 @@ def _expand_common(spec: _Spec) -> _Common:
     project = Project(spec.files, Problems())
     roles = RoleExpander(project)
     items = _name_properties(_expand_items(project, roles, project.root))
+    items += list(_copy_hidden(items, project.copies))
     uses = tuple(
         ComponentUse(space.component, use, space.prefix, space.member_prefix)
         for space, use in roles.uses.items()
@@ -251,7 +252,8 @@ def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> li
             case ast.Role():
                 expanded += roles.expand(item, renamer, tuple(uses_by_role[item.name.text]))
             case ast.Procedure():  # it sees the members of the role that calls it
-                expanded.append(renamer.enter(_list_role_members(items, space)).rewrite(item))
+                scope = renamer.scope.enclose(_list_role_members(items, space))
+                expanded.append(UndecidedRenamer(project, space, scope).rewrite(item))
             case _:
                 expanded.append(renamer.rewrite(item))
 
@@ -292,6 +294,13 @@ def _copy_overloaded(space: Namespace) -> Iterator[ast.Function]:
             if entry.home is not space and isinstance(entry.node, ast.Function):
                 name = replace(entry.node.name, text=space.prefix + text)
                 yield replace(entry.node, name=name)
+
+
+def _copy_hidden(items: Iterable[Node], copies: Mapping[str, str]) -> Iterator[Node]:
+    """Yield the copies through which components call what a member of their role hides."""
+    for item in items:
+        if isinstance(item, ast.Function | ast.Procedure) and item.name.text in copies:
+            yield replace(item, name=replace(item.name, text=copies[item.name.text]))
 
 
 def _name_properties(items: list[Any]) -> list[Any]:

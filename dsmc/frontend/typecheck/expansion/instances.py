@@ -561,10 +561,8 @@ def _relocate(node: Any, span: Span) -> Any:
 
 
 def _restore_callee(moved: Any, callee: ast.Expr) -> Any:
-    """Keep the name of a built-in function in the library, where no function of the user can hide it."""
+    """Keep the name of a built-in method in the library, where no function of the user can hide it."""
     match callee:
-        case ast.Name(name) if is_prelude(name.span.source) and "." not in name.text:
-            return replace(moved, function=replace(moved.function, ident=name))
         case ast.Member(_, name) if is_prelude(name.span.source) and "." not in name.text:
             return replace(moved, function=replace(moved.function, name=name))
     return moved

@@ -20,7 +20,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
     resolve_network,
 )
 from dsmc.frontend.typecheck.instance import Instance
-from dsmc.frontend.typecheck.traffic import inside
+from dsmc.frontend.typecheck.traffic import inside, mentions_suspects
 from dsmc.ir.faults import FAULTS, Takes
 from dsmc.ir.protocol import Detector
 
@@ -70,7 +70,7 @@ def _check_detectors(items: Sequence[Node]) -> Iterator[Diagnostic]:
     for code in (item for item in items if isinstance(item, ast.Role | ast.Procedure)):
         declared = _select(items, ast.Detector, code.span.source)
         own_kind = declared[-1].kind if declared else Detector.UNRELIABLE.value
-        if own_kind != used.kind and ast.Ident("suspects") in inside(code):
+        if own_kind != used.kind and mentions_suspects(inside(code)):
             help = "a system has one detector: choose it in a model"
             yield _report(used, "detector", f"the nodes of {_name_file(code)}", help)
 

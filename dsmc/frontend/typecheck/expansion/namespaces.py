@@ -232,6 +232,14 @@ def flatten_sides(members: Iterable[Node]) -> Iterator[Node]:
             yield member.member if isinstance(member, ast.Shared) else member
 
 
+def list_members(items: Iterable[Node], name: str) -> Iterator[Node]:
+    """Yield the members of a name, of all the roles among some declarations."""
+    for role in (item for item in items if isinstance(item, ast.Role)):
+        for member in role.members:
+            if isinstance(member, PER_NODE) and member.name and member.name.text == name:
+                yield member
+
+
 def list_included(parsed: Parsed, files: Mapping[str, Parsed]) -> list[Parsed]:
     """Return a file and those of the `files` that it imports without a name, also indirectly."""
     included = [parsed]
@@ -266,6 +274,8 @@ class Project:
         self.node_members: set[str] = set()
         #: The expanded names that only a component's own code should use, with the place of that code.
         self.internals: dict[str, Span] = {}
+        #: The names of the copies that `name_copy` has promised, by those of their originals.
+        self.copies: dict[str, str] = {}
 
         included = {source for parsed in outermost for source in self._list_sources(parsed)}
         self._declare_files(self.root, [parsed for parsed in files if parsed.source in included])
@@ -273,6 +283,10 @@ class Project:
     def is_in_prelude(self, node: Node) -> bool:
         """Is it in a file that every spec sees without importing it?"""
         return node.span.source in self._prelude
+
+    def name_copy(self, name: str) -> str:
+        """Return the name of a copy of a top-level function or procedure, which no role's namesake hides."""
+        return self.copies.setdefault(name, numbered(name, 2))
 
     def report_missing(self, member: str, span: Span, message: str, help: str) -> None:
         """Report a member that an instance or import lacks, unless a syntax error may have hidden it."""

@@ -2,7 +2,8 @@
 
 A name is renamed wherever it occurs in a namespace, as a local too, so no scopes need to be known.
 A name that the namespace does not declare is kept, unless the importer or the role has one like it,
-which would capture it. Then it gets a suffix that traces do not show.
+which would capture it. Then it gets a suffix that traces do not show. No declaration has such a name,
+so it is a local or a built-in. Members of roles must keep their names, and are marked instead.
 """
 
 from __future__ import annotations
@@ -25,11 +26,11 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     Project,
     Renamed,
     kinds,
+    list_members,
 )
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, MUTATE, Takes
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
-from dsmc.ir.ops import WRITTEN
 
 #: A type parameter is declared by an `Ident`.
 _TYPES = ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Role | ast.Object | ast.Ident
@@ -48,7 +49,8 @@ _FAULT_TARGETS = kinds(
 _REFERRING = (ast.Pick | ast.ForStatement | ast.LocalVariable | ast.LocalValue | ast.Param) | (
     ast.Answer | ast.Sender | ast.SomethingPattern | ast.TypeName | ast.Sync
 )
-_OPERATORS = frozenset((*(word for _, word in WRITTEN), "network", "signed", "suspects"))
+#: The built-in members of a node that a variable of its role may hide.
+_OF_EVERY_NODE = ("finished", "index")
 _RECORD = "transaction.record_"
 
 
@@ -58,12 +60,12 @@ class FieldOrVariable(ast.Ident):
     variable: str
 
 
-class MethodName(ast.Ident):
-    """The `f` of `e.f(…)` in code that cannot see the importer's function `f`."""
+class MemberName(ast.Ident):
+    """A method, or a variable or process of a role, in code that cannot see its top-level namesake."""
 
 
-class ConditionName(ast.Ident):
-    """A name in the condition of a fault. If the node or message has it as `written`, that is meant."""
+class UndecidedName(ast.Ident):
+    """A name that means a variable of the node or a field of the message, if there is one as `written`."""
 
     written: str
 
@@ -217,6 +219,8 @@ class Renamer:
             # The node may declare this name. Otherwise it selects a field, which keeps its name.
             entry = self.scope.find(name.text, lambda declared: declared is node)
             given.setdefault("name", replace(name, text=entry.name) if entry else name)
+            if isinstance(node, ast.Process) and self._is_contested_member(name.text):
+                given["name"] = MemberName(name.text).at(name.span)
         values = [
             given[field] if field in given else self.rewrite(getattr(node, field))
             for field in node._fields
@@ -255,15 +259,14 @@ class Renamer:
                 return {"variables": variables}
             case ast.CallStatement(ast.Call() as call):
                 return {"call": self._rewrite_statement_call(call, span)}
-            case ast.Call(
-                ast.Member(_, ast.Ident("at" | "finished" as word)) as callee, (argument,)
-            ):
-                of = kinds(ast.Labelled if word == "at" else ast.Process)
-                if self.scope.find(_read_path(argument), of):
-                    return {"arguments": (self._refer(argument, of),)}
+            case ast.Call(ast.Member(_, ast.Ident("at" | "finished")) as callee, (argument,)):
+                return self._rewrite_control_test(callee, argument)
+            case ast.Call(callee):
                 return {"function": self._refer(callee, _is_called)}
-            case ast.Call(callee) | ast.Fold(callee):
-                return {"function": self._refer(callee, _is_called)}
+            case ast.Fold(built_in):
+                return {"function": built_in}
+            case ast.GenericType("partial_map" as name):  # the other built-in ones are keywords
+                return {"name": self._rename(ast.Ident(name).at(span), kinds(_TYPES)).text}
             case ast.GenericType(name):
                 return {"name": self._look_up(name, span, kinds(_TYPES))}
             case ast.History(type=ast.TypeName(name) as of):
@@ -300,6 +303,23 @@ class Renamer:
             case ast.Group(items) if self.space.prefix:
                 return {"items": tuple(map(self._rewrite_group_member, items))}
         return {}
+
+    def _rewrite_control_test(
+        self, callee: ast.Member, argument: ast.Expr | ast.NamedArgument
+    ) -> dict[str, Any]:
+        """Return the fields of `p.at(label)` or `p.finished(process)`, or of a call that looks like one."""
+        name = _read_path(argument)
+        takes_label = callee.name.text == "at"
+        accepts = kinds(ast.Labelled if takes_label else ast.Process)
+        if self.scope.find(name, accepts):
+            argument = self._refer(argument, accepts)
+        elif takes_label or not self._is_imported_process(name):
+            return {"function": self._refer(callee, _is_called)}
+
+        function = self.rewrite(callee)
+        if isinstance(function, ast.Member):
+            function = replace(function, name=self._mark_method(function.name))
+        return {"function": function, "arguments": (argument,)}
 
     def _rewrite_field_types(self, fields: tuple[ast.Param, ...]) -> tuple[ast.Param, ...]:
         return tuple(self.rewrite_fields(field, name=field.name) for field in fields)
@@ -338,16 +358,14 @@ class Renamer:
         entry = self.scope.find(name, accepts)
         rival = self._host.find(name, accepts) if self._is_in_host(name) else None
         if entry:
-            if rival and rival.name == entry.name:
+            if rival and entry.name == name:
                 self._report_hidden(name, span, rival)
+            elif rival and rival.name == entry.name:
+                return self._project.name_copy(entry.name)
             return entry.name
         if "." not in name and is_prelude(span.source):
             return name  # the type checker gives the library's code the built-in
 
-        root = self._project.root
-        is_built_in = accepts is not _VALUES and name in _OPERATORS
-        if rival is None and is_built_in and self.space is not root:
-            rival = root.find(name, _FUNCTIONS)
         if rival:
             self._report_hidden(name, span, rival)
 
@@ -378,11 +396,27 @@ class Renamer:
         if text == written(THREAD_TYPE) and accepts is _VALUES and self._lacks(text):
             return replace(name, text=THREAD_TYPE)
 
-        is_built_in = accepts is not _VALUES and text in _OPERATORS
+        if accepts is _VALUES and self._is_contested_member(text):
+            return MemberName(text).at(name.span)
+
         is_taken = text in root.entries or self._is_in_host(text)
-        if self.space is root or is_built_in or not is_taken or self.scope.find(text, accepts):
+        if self.space is root or not is_taken or self.scope.find(text, accepts):
             return self._qualify(name, accepts)
         return replace(name, text=numbered(text, 1))
+
+    def _is_contested_member(self, name: str) -> bool:
+        """Is it a variable or a process of an imported role, whose name the importer declares too?"""
+        root = self._project.root
+        if self.space is root or self.space.component or name not in root.entries:
+            return False
+        entry = self.scope.find(name, _VALUES)
+        return entry is not None and entry.name == name and entry.home is not root
+
+    def _is_imported_process(self, name: str) -> bool:
+        """Is this the code of a named import, one of whose roles has a process of the name?"""
+        items = self._project.items.get(self.space, ()) if self.space.prefix else ()
+        members = list_members(items, name)
+        return any(isinstance(member, ast.Process) for member in members)
 
     def _lacks(self, name: str) -> bool:
         """Is this the code of a component that sees no declaration of the name?"""
@@ -467,30 +501,37 @@ class Renamer:
     def _rename_selector(self, e: ast.Member, accepts: Filter) -> ast.Ident:
         """Expand the `b` of `a.b`, where `a` is a value. It is a step, a method, a variable or a field."""
         name = e.name
-        if accepts is _STEPS and self.space.component:
-            return self._qualify(name, kinds(ast.Action | ast.Timeout))
+        if accepts is _STEPS:
+            steps = kinds(ast.Action | ast.Timeout)
+            return self._qualify(name, steps) if self.space.component else name
         if accepts is not _VALUES:
-            return self._rename_method(name)
+            expanded = self._qualify(name, _FUNCTIONS)
+            return self._mark_method(name) if expanded == name else expanded
         if not self.space.component:
             return name  # only the variables of components get a prefix
 
         is_of_self = isinstance(e.of, ast.OwnNode)
-        if is_of_self and self._is_in_host(name.text):
+        if is_of_self and self._is_in_host(name.text) and name.text not in _OF_EVERY_NODE:
             return self._rename(name, _VALUES)
         if variable := self.scope.find(name.text, kinds(_STATE)):
             text = variable.name if is_of_self else name.text
             return FieldOrVariable(text, variable.name).at(name.span)
+        if name.text in _OF_EVERY_NODE and (is_of_self or not self._sees_variable(name.text)):
+            return FieldOrVariable(name.text, numbered(name.text, 1)).at(name.span)
         return name
 
-    def _rename_method(self, name: ast.Ident) -> ast.Ident:
-        """Expand the name of a method. Mark it if a function of the importer would capture it."""
-        expanded = self._qualify(name, _FUNCTIONS)
-        is_taken = self._project.root.find(name.text, _FUNCTIONS) is not None
-        if is_taken and not (
-            is_prelude(name.span.source) or self.scope.find(name.text, _FUNCTIONS)
-        ):
-            return MethodName(name.text).at(name.span)
-        return expanded
+    def _sees_variable(self, name: str) -> bool:
+        """Does a role in the files that this component sees have a variable of the name?"""
+        items = (item for items in self._project.items.values() for item in items)
+        members = list_members(items, name)
+        sources = {member.span.source for member in members if isinstance(member, _STATE)}
+        return not sources.isdisjoint(self.space.visible or ())
+
+    def _mark_method(self, name: ast.Ident) -> ast.Ident:
+        """Mark the name of a method if a function of the importer or the role would capture it."""
+        is_taken = self._project.root.find(name.text, _FUNCTIONS) or self._is_in_host(name.text)
+        is_own = is_prelude(name.span.source) or self.scope.find(name.text, _FUNCTIONS)
+        return MemberName(name.text).at(name.span) if is_taken and not is_own else name
 
     def _rewrite_enabled(self, call: ast.Call) -> ast.Expr:
         """Rewrite `enabled(act)`. In an import `a`, it may become `enabled(a.P.act) or enabled(a.Q.act)`."""
@@ -500,6 +541,8 @@ class Renamer:
         actions = self._list_imported_actions(action) or [plain]
         if isinstance(target, ast.Call):
             actions = [self.rewrite_fields(target, function=function) for function in actions]
+        if not self.scope.find("enabled", _is_called):
+            call = replace(call, function=self._refer(call.function, _is_called))
         tests: list[ast.Expr] = [replace(call, arguments=(operand,)) for operand in actions]
         return reduce(lambda left, right: ast.Binary(left, "or", right).at(call.span), tests)
 
@@ -579,7 +622,7 @@ class Renamer:
                 functions = filter(_FUNCTIONS, role.node.members)
                 scope.entries |= self.space.enclose(functions).entries
 
-        when = _ConditionRenamer(self._project, self.space, scope).rewrite(clause.when)
+        when = UndecidedRenamer(self._project, self.space, scope).rewrite(clause.when)
         return {"parts": tuple(parts), "when": when}
 
     def _expand_target(self, word: ast.Word) -> ast.Word:
@@ -588,8 +631,7 @@ class Renamer:
     def _expand_mutated(self, word: ast.Word) -> list[ast.Word]:
         """Return the words for a target of `mutate`. Only an action outside the roles gets a prefix."""
         target = self._expand_target(word)
-        roles = (item for item in self._project.items[self.space] if isinstance(item, ast.Role))
-        members = (member for role in roles for member in role.members)
+        members = list_members(self._project.items[self.space], word.text)
         if target == word or not any(_is_guarded(member, word.text) for member in members):
             return [target]
         if self.scope.find(word.text, lambda declared: _is_guarded(declared, word.text)):
@@ -597,17 +639,17 @@ class Renamer:
         return [word]
 
 
-class _ConditionRenamer(Renamer):
-    """Renames the condition of a fault, in which only the type checker knows the names of each target.
+class UndecidedRenamer(Renamer):
+    """Renames code that runs for several nodes or messages, whose names only the type checker knows.
 
-    These are the variables of a node, or the fields and ends of a message.
+    That is a top-level procedure or the condition of a fault.
     """
 
     def _rename(self, name: ast.Ident, accepts: Filter) -> ast.Ident:
         expanded = super()._rename(name, accepts)
-        if accepts is not _VALUES or expanded == name:
+        if accepts is not _VALUES or expanded.text == name.text:
             return expanded
-        return ConditionName(expanded.text, name.text).at(name.span)
+        return UndecidedName(expanded.text, name.text).at(name.span)
 
 
 def _is_guarded(node: Node, name: str) -> bool:
