@@ -72,6 +72,13 @@ UNLOGGED_COMMITS = {
         "coordinator": "on start { decided := true; logged := true }",
         "participant": "action commit when decided and not back { committed := true }",
     },
+    "a shared variable that is read through functions": {
+        "top": """var decided: bool = false
+            fun is_decided(): bool = decided
+            fun can_commit(back: bool): bool = is_decided() and not back""",
+        "coordinator": "on start { decided := true; logged := true }",
+        "participant": "action commit when can_commit(back) { committed := true }",
+    },
     "a guard that the other node makes false": {
         "top": "var open: bool = true",
         "coordinator": "stable begun: bool\n action go when open { begun := true; logged := true }",

@@ -45,6 +45,8 @@ class Spec:
         self.fault_blocks, self.constraints, self.assumptions, self.uses = [], [], [], []
         self.fault_handlers, self.instances = [], []
         self.named_servers = []
+        #: The bodies of the functions in all scopes, by their unqualified names.
+        self.function_bodies = {}
         self.detector = "unreliable"
         self.model_network = None
         #: The expression and scope that override each constant, by its full name.
@@ -209,6 +211,7 @@ def declare_event(node, scope):
 
 @DECLARATIONS(ast.Function)
 def declare_function(node, scope):
+    scope.spec.function_bodies.setdefault(node.name.text, []).append(node.body)
     scope.names.setdefault(node.name.text, scopes.Functions()).append(scope.locate(node))
 
 

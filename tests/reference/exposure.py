@@ -24,6 +24,16 @@ def _list_names(parts):
     return names | {part.name.text for part in parts if isinstance(part, ast.Member)}
 
 
+def _follow_calls(spec, parts):
+    """Return some syntax together with that of the functions which it may call, directly or not."""
+    reached, followed = list(parts), set()
+    while called := (_list_names(reached) & spec.function_bodies.keys()) - followed:
+        followed |= called
+        for name in called:
+            reached += [part for body in spec.function_bodies[name] for part in walk(body)]
+    return reached
+
+
 def _find_shared_names(spec):
     """Return the variables that the code of two nodes names, unless each has only its own."""
     top_level = {variable.node.name.text for variable in spec.variables}
@@ -33,7 +43,8 @@ def _find_shared_names(spec):
     for role in spec.roles:
         parts = [part for one in role.routines for part in (*walk(one.node), *one.parts)]
         codes.append((len(role.values), parts))
-    for nodes, parts in codes:
+    for nodes, code in codes:
+        parts = _follow_calls(spec, code)
         for name in _list_names(parts):
             users[name] += nodes
         common |= owned & {part.name.text for part in parts if isinstance(part, ast.Member)}
@@ -50,7 +61,8 @@ def _find_lasting_names(spec):
         is_of_one_state = getattr(code.node, "kind", "") in _OF_ONE_STATE
         if not is_of_one_state and not isinstance(code.node, ast.Witness):
             watchers.append(code.node)
-    watched = _list_names([part for watcher in watchers for part in walk(watcher)])
+    parts = [part for watcher in watchers for part in walk(watcher)]
+    watched = _list_names(_follow_calls(spec, parts))
     return watched | {variable.node.name.text for variable in lasting}
 
 
@@ -65,7 +77,8 @@ def _walk_head(node):
 def note_reads(run, node):
     """Record the contact of a statement, or of the guard of a routine, through a shared variable."""
     if run.spec.shared_names and not run.has_contact:
-        run.has_contact = bool(run.spec.shared_names & _list_names(list(_walk_head(node))))
+        parts = _follow_calls(run.spec, _walk_head(node))
+        run.has_contact = bool(run.spec.shared_names & _list_names(parts))
 
 
 def note_statement(run, node):
