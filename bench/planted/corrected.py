@@ -324,6 +324,15 @@ CORRECTED = {
         "frontend/test_staggered_outages.py::test_whole_steps_can_follow_an_interrupted_one",
         Skip("frontend.lower.faults.crash", "_find_staggered_outages", "{}"),
     ),
+    "0.13.0: a node that an outage stops early runs its crash code at once": Fault(
+        "frontend/test_staggered_outages.py::"
+        "test_no_node_acts_on_the_crash_of_another_before_the_outage_stops_it",
+        Edit(
+            "frontend.lower.faults.crash",
+            "_set_up(self._role, early[self._role], x.FALSE),",
+            "*self._stops(me(self._role), fault),",
+        ),
+    ),
     "0.13.0: a node that an outage stops early never crashes": Fault(
         "frontend/test_staggered_outages.py::test_a_node_that_stops_early_loses_its_memory",
         Edit("frontend.lower.faults.crash", "(*rejoin, *resets,", "(*resets,"),
