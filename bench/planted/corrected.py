@@ -174,6 +174,10 @@ CORRECTED = {
         "frontend/test_imported_names.py::test_a_role_does_not_hide_a_built_in_member_from_a_component",
         Skip("frontend.typecheck.expansion.renaming", "Renamer._sees_variable", "True"),
     ),
+    "0.13.0: an instance hides the declarations of an import of its name": Fault(
+        f"{_IMPORTED}[an instance that is named like the import]",
+        Skip("frontend.typecheck.expansion.namespaces", "Project._separate_members", "None"),
+    ),
     "0.13.0: an imported fault ignores the variables of its node": Fault(
         f"{_IMPORTED}[a node's variable in a condition]",
         Skip("frontend.typecheck.names", "_is_of_target", "False"),

@@ -49,6 +49,27 @@ CASES = {
         role R { var x: bool; var is_on: bool = true; action go { copy() } }
         invariant claim { not R.x }""",
     ),
+    "an instance that is named like the import": (
+        "",
+        """var x: bool
+        component C { var x: bool }
+        role R { use a: C; action go { x := true } }
+        invariant claim { not x }""",
+    ),
+    "such an instance in a top-level procedure": (
+        "",
+        """var x: bool
+        proc touch() { a.x := true }
+        component C { var x: bool }
+        role R { use a: C; action go { touch() } }
+        invariant claim { not R.a.x }""",
+    ),
+    "an instance that is named like the importer's": (
+        "component D { symbols t[2] }\nrole S { use k: D }",
+        """component C { var t: (bool, bool, bool); var x: bool; action go { x := t.1 == t.2 } }
+        role R { use k: C }
+        invariant claim { not R.k.x }""",
+    ),
     "a method of a node": (
         "",
         """fun f(r: R): bool = true
@@ -87,6 +108,14 @@ CASES = {
         role R { var x: bool; action go when x { x := true } }
         faults { mutate go at most 1 }
         invariant claim { not R.x }""",
+    ),
+    "a handler and an action of one name": (
+        "",
+        """message go
+        role S { var y: bool; on start { send go to self }; on go when y { y := true } }
+        role R { action go when false { skip } }
+        faults { mutate go at most 1 }
+        invariant claim { not S.y }""",
     ),
     "a node's variable in a condition": (
         "",
@@ -173,6 +202,18 @@ def test_an_imported_step_and_its_parameter_may_have_namesakes(spec):
     scenario once { R.1.go(idle: 1) }"""
     spec(imported, "imported.dsm")
     assert decide(spec('import "imported.dsm" as a'), "a.claim") == "violated"
+
+
+def test_the_importer_reaches_an_instance_that_is_named_like_the_import(spec):
+    imported = """var x: bool
+    action go when x { skip }
+    component C { var x: bool; action go when x { x := true } }
+    role R { use a: C }"""
+    spec(imported, "imported.dsm")
+    text = """import "imported.dsm" as a
+    faults { mutate a.go at most 1 }
+    invariant claim { a.x or not a.R.a.x }"""
+    assert decide(spec(text), "claim") == "violated"
 
 
 def test_the_importer_calls_both_functions_of_one_name(spec):

@@ -182,8 +182,8 @@ def may_capture_name(job: Job, _: System) -> bool:
 def may_capture_imported_name(job: Job, _: System) -> bool:
     """Return whether a name in an imported file could mean something else than in the file alone.
 
-    That needs a named import or a component. It also needs a fault line in the import, or a top-level name
-    that the importer shares with the import's roles, or that several things to call have.
+    That needs a named import or a component. It also needs a fault line in the import, or a shared name:
+    of a role's variable and a top-level or built-in one, of two callees, or of two instances or imports.
     """
     own_files = list(list_own_files(job))
     nodes = [node for parsed in own_files for node in inside(parsed.file)]
@@ -195,6 +195,9 @@ def may_capture_imported_name(job: Job, _: System) -> bool:
     imported = {name for parsed in own_files for name in parsed.imports.values()}
     items = (item for file in own_files if file.source.name in imported for item in file.file.items)
     if has_named_import and any(isinstance(item, ast.Faults) for item in items):
+        return True
+
+    if has_named_import and _shares_instance_name(nodes):
         return True
 
     top_level = [item for parsed in own_files for item in parsed.file.items]
@@ -212,6 +215,14 @@ def may_capture_imported_name(job: Job, _: System) -> bool:
     library = (parsed for parsed in job.all_files if is_prelude(parsed.source))
     supplied = (item for parsed in library for item in parsed.file.items)
     names.update(_BUILT_IN | _list_names(supplied, _CALLABLE))
+    return any(count > 1 for count in names.values())
+
+
+def _shares_instance_name(nodes: list[Node]) -> bool:
+    """Is an instance named like an import, or like an instance of another component?"""
+    uses = {(node.name.text, node.component.text) for node in nodes if isinstance(node, ast.Use)}
+    imports = {node.name.text for node in nodes if isinstance(node, ast.ImportFile) and node.name}
+    names = Counter((*imports, *(name for name, _ in uses)))
     return any(count > 1 for count in names.values())
 
 

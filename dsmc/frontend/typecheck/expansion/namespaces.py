@@ -39,6 +39,8 @@ SHARED = (
 PER_NODE = (ast.Variable | ast.Clock | ast.Function | ast.Procedure | ast.Callback) | (
     ast.Action | ast.Timeout | ast.Process
 )
+#: What code can name where it could also name a member of its node.
+_REFERRED_TO = PER_NODE | SHARED | ast.Variant | ast.Role
 
 
 @dataclass(frozen=True)
@@ -103,10 +105,13 @@ class Namespace:
             return False
         return self.component.name.text == "Database"
 
+    def is_for_nodes(self, node: Node) -> bool:
+        """Is it a declaration of this component of which each node has its own?"""
+        return self.component is not None and isinstance(node, PER_NODE) and node not in self.shared
+
     def add(self, name: str, node: Node, inner: Namespace | None = None) -> None:
         """Declare a name, and decide its expanded form. Overridden declarations are found last."""
-        is_per_node = self.component is not None and isinstance(node, PER_NODE)
-        prefix = self.member_prefix if is_per_node and node not in self.shared else self.prefix
+        prefix = self.member_prefix if self.is_for_nodes(node) else self.prefix
         if id(node) in self.overridden:
             prefix += _LIBRARY_PREFIX
 
@@ -270,8 +275,9 @@ class Project:
         self.prelude_scope = Namespace(outer=self.root, visible=self._prelude)
         #: The declarations of the root and of each named import.
         self.items: dict[Namespace, list[ast.Declaration]] = {}
-        #: The expanded names of what instances add to their nodes.
-        self.node_members: set[str] = set()
+        self._instances: list[Namespace] = []
+        #: What instances add to their nodes, by the path from a node.
+        self.node_members: dict[str, Entry] = {}
         #: The expanded names that only a component's own code should use, with the place of that code.
         self.internals: dict[str, Span] = {}
         #: The names of the copies that `name_copy` has promised, by those of their originals.
@@ -279,6 +285,8 @@ class Project:
 
         included = {source for parsed in outermost for source in self._list_sources(parsed)}
         self._declare_files(self.root, [parsed for parsed in files if parsed.source in included])
+        if len(self.items) > 1:
+            self._separate_members()
 
     def is_in_prelude(self, node: Node) -> bool:
         """Is it in a file that every spec sees without importing it?"""
@@ -292,6 +300,31 @@ class Project:
         """Report a member that an instance or import lacks, unless a syntax error may have hidden it."""
         if not any(member in parsed.broken_names for parsed in self._files.values()):
             self.problems.add("D212", span, message, help=help)
+
+    def _separate_members(self) -> None:
+        """Give a suffix to each member of an instance whose expanded name is that of a global declaration.
+
+        A member's name leaves out the imports. So in an import `kv` with an instance `kv`, `kv.x` would be
+        both the file's `x` and the instance's. The importer's own instance `kv` may have an `x` too.
+        """
+        global_entries = {
+            entry.name: entry
+            for space in (*self.items, *self._instances)
+            for namesakes in space.entries.values()
+            for entry in namesakes
+            if isinstance(entry.node, _REFERRED_TO) and not space.is_for_nodes(entry.node)
+        }
+        for instance in self._instances:
+            for namesakes in instance.entries.values():
+                for position, entry in enumerate(namesakes):
+                    rival = global_entries.get(entry.name)
+                    is_foreign = (
+                        rival is not None and rival.home.component is not instance.component
+                    )
+                    if is_foreign and instance.is_for_nodes(entry.node):
+                        name = numbered(entry.name, 3)  # 2 is for a procedure beside a step
+                        namesakes[position] = replace(entry, name=name)
+                        self.node_members[entry.name] = namesakes[position]
 
     def _list_sources(self, parsed: Parsed) -> set[Source]:
         """Return the sources of a file and of its unnamed imports."""
@@ -381,6 +414,7 @@ class Project:
             component=component,
         )
         space.add(name, use, inner)
+        self._instances.append(inner)
         for parameter in component.type_parameters:
             inner.add(parameter.text, parameter)
         members = list(flatten_sides(component.members))
@@ -391,7 +425,8 @@ class Project:
                 self.internals |= {entry.name: component.span for entry in entries}
         self._join(space, use, inner)
         for text in inner.list_names(kinds(PER_NODE)):
-            self.node_members.add(inner.member_prefix + text)
+            path = inner.member_prefix + text
+            self.node_members[path] = Entry(path, inner.entries[text][0].node, inner)
 
         for member in members:
             if isinstance(member, ast.Use):

@@ -28,6 +28,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     kinds,
     list_members,
 )
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, MUTATE, Takes
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
@@ -574,7 +575,7 @@ class Renamer:
             if entry and entry.home.component:
                 longest = node, ast.Ident(entry.name).at(span)
             elif path in self._project.node_members and not self.space.component:
-                longest = node, ast.Ident(path).at(span)
+                longest = node, ast.Ident(self._project.node_members[path].name).at(span)
         return longest
 
     def _rewrite_path(
@@ -591,8 +592,8 @@ class Renamer:
 
         numbers = [rest.pop(0)] if rest and isinstance(rest[0], ast.Number) else []
         member = ".".join(part.text if isinstance(part, ast.Ident) else "" for part in rest)
-        if member in self._project.node_members:
-            rest = [ast.Ident(member).at(rest[0].span.to(path.span))]
+        if entry := self._project.node_members.get(member):
+            rest = [ast.Ident(entry.name).at(rest[0].span.to(path.span))]
         return head, *numbers, *rest
 
     def _rewrite_group_member(self, e: ast.Expr) -> Any:
@@ -629,14 +630,28 @@ class Renamer:
         return replace(word, text=self._look_up(word.text, word.span, _FAULT_TARGETS))
 
     def _expand_mutated(self, word: ast.Word) -> list[ast.Word]:
-        """Return the words for a target of `mutate`. Only an action outside the roles gets a prefix."""
+        """Return the words for a target of `mutate`. It may name steps both inside and outside the roles."""
         target = self._expand_target(word)
-        members = list_members(self._project.items[self.space], word.text)
-        if target == word or not any(_is_guarded(member, word.text) for member in members):
+        member = replace(word, text=self._name_guarded_member(word.text) or target.text)
+        if member == target:
             return [target]
-        if self.scope.find(word.text, lambda declared: _is_guarded(declared, word.text)):
-            return [target, replace(word, text=","), word]
-        return [word]
+        if self.scope.find(word.text, _is_guarded) or self._has_guarded_handler(word.text):
+            return [target, replace(word, text=","), member]
+        return [member]
+
+    def _has_guarded_handler(self, message: str) -> bool:
+        """Does this file declare a message of the name, and handle it with a guard?"""
+        nodes = (node for item in self._project.items[self.space] for node in inside(item))
+        guarded = (node for node in nodes if isinstance(node, ast.Handler) and node.when)
+        is_handled = any(handler.pattern.message == message for handler in guarded)
+        return is_handled and self.scope.find(message, _MESSAGES) is not None
+
+    def _name_guarded_member(self, path: str) -> str:
+        """Return the expanded name of a guarded step that a role or an instance has, or else nothing."""
+        if any(map(_is_guarded, list_members(self._project.items[self.space], path))):
+            return path
+        entry = self._project.node_members.get(path)
+        return entry.name if entry and _is_guarded(entry.node) else ""
 
 
 class UndecidedRenamer(Renamer):
@@ -652,11 +667,9 @@ class UndecidedRenamer(Renamer):
         return UndecidedName(expanded.text, name.text).at(name.span)
 
 
-def _is_guarded(node: Node, name: str) -> bool:
-    """Is it an action or a timeout of this name, with a guard?"""
-    if not isinstance(node, ast.Action | ast.Timeout):
-        return False
-    return node.name.text == name and node.when is not None
+def _is_guarded(node: Node) -> bool:
+    """Is it an action or a timeout with a guard?"""
+    return isinstance(node, ast.Action | ast.Timeout) and node.when is not None
 
 
 def _read_fault(clause: ast.FaultClause) -> tuple[str, list[int]]:
