@@ -106,7 +106,6 @@ class _Refines:
         self._scope = scope
         self._node = node
         self._spec = spec
-        self._instances = spec.instances
         self._earlier_errors = len(scope.problems)
         self._abstract, self._items = spec.declare({})
         #: In a file that is imported under a name, this qualifies the concrete names.
@@ -187,15 +186,15 @@ class _Refines:
 
         # Blocks with the same constants and types share one checked program.
         key = tuple(self._abstract.overrides.items()), tuple(self._abstract.types.items())
-        if key not in self._instances or self._abstract.problems:
+        if key not in self._spec.instances or self._abstract.problems:
             items: Items = [
                 (item, file) for item, file in self._items if not isinstance(item, ast.Refines)
             ]
             checked = program.check_items(self._abstract, items, Instance())
             if self._abstract.problems:
                 return None
-            self._instances[key] = self._abstract, checked
-        self._abstract, checked = self._instances[key]
+            self._spec.instances[key] = self._abstract, checked
+        self._abstract, checked = self._spec.instances[key]
         self._scope.corrected |= self._abstract.corrected
         return checked
 
