@@ -270,3 +270,14 @@ def test_more_may_be_told_of_an_operation(tmp_path: Path) -> None:
     assert [brief(one) for one in read_operations(path).operations] == [
         (1, None, "read", None, None, OK)
     ]
+
+
+def test_fractional_times_keep_their_nanoseconds(tmp_path):
+    second = 1_700_000_000
+    path = tmp_path / "close.jsonl"
+    path.write_text(
+        f'{{"session": 1, "f": "read", "invoked": {second}.000000001, "returned": {second}.000000002}}\n'
+        f'{{"session": 2, "f": "read", "invoked": {second}.000000013, "returned": {second + 1}}}\n'
+    )
+    earlier, later = read_operations(path).operations
+    assert earlier.invoked < earlier.returned < later.invoked < later.returned

@@ -6,6 +6,7 @@ Its times are any numbers; only their order counts.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from decimal import Decimal
 from math import isfinite
 from operator import itemgetter
 from typing import Any
@@ -74,6 +75,7 @@ def _checked(source: Source, row: Any) -> Map:
             'an operation with an "error" has no "status"',
             'use "fail" if it had no effect, or "info" if the outcome is unknown',
         )
+    row = _restore_digits(source, row)
     _check_times(source, at, row)
     if not isinstance(row["f"], str):
         refuse(source, at, '"f" must be a string', 'it names a function of the object, like "read"')
@@ -84,10 +86,25 @@ def _checked(source: Source, row: Any) -> Map:
     return row
 
 
+def _restore_digits(source: Source, row: Map) -> Map:
+    """Return the row with its fractional times read exactly.
+
+    A float cannot tell apart the nanoseconds of a Unix time, so two operations would seem to overlap.
+    """
+    times = {key: row.get(key) for key in ("invoked", "returned")}
+    rounded = [key for key, time in times.items() if isinstance(time, float) and isfinite(time)]
+    if not rounded:
+        return row
+    exact = jsons.read_exactly(source, row.at)
+    restored = Map(row | {key: exact[key] for key in rounded})
+    restored.at = row.at
+    return restored
+
+
 def _check_times(source: Source, at: int, row: Mapping[str, Any]) -> None:
     begin, end = row["invoked"], row.get("returned")
     for time in (begin,) if end is None else (begin, end):
-        if not (isinstance(time, int) or (isinstance(time, float) and isfinite(time))):
+        if not isinstance(time, int | Decimal):
             refuse(source, at, f"{words.value(time)} is not a valid time", "times are numbers")
     if end is not None and end < begin:
         refuse(source, at, "the operation returns before it is invoked", "are the times swapped?")

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from decimal import Decimal
 from typing import Any
 
 from dsmc.base.interpreter import parse_integer
@@ -40,6 +41,7 @@ def _build_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 _PLAIN_DECODER = json.JSONDecoder(object_pairs_hook=_build_object)
+_EXACT_DECODER = json.JSONDecoder(parse_int=parse_integer, parse_float=Decimal)
 
 
 def read(source: Source) -> tuple[Any, ...]:
@@ -66,6 +68,15 @@ def _decode(source: Source, at: int) -> tuple[Any, int]:
         refuse(source, at, "a number is too long")
     except RecursionError:
         refuse(source, at, "this value is nested too deeply")
+
+
+def read_exactly(source: Source, at: int) -> Mapping[str, Any]:
+    """Read an object of `read` again, with a `Decimal` for each fraction. Raises `Mistakes`."""
+    try:
+        fields, _ = _EXACT_DECODER.raw_decode(source.text, at)
+    except ArithmeticError:
+        refuse(source, at, "a number is too long")
+    return _without_colons(fields)
 
 
 def iterate_plain_rows(source: Source) -> Iterator[tuple[int, Any]]:
