@@ -30,7 +30,7 @@ jobs:
           python -m pip wheel --no-deps --wheel-dir dist .
           python -m pip install --prefer-binary "$(ls dist/*.whl)[dev]"
       - name: Run the quick tests
-        # Without the checkout on the path, `import dsmc` finds the wheel.
+        # pytest loads the wheel's plugin before it sees the checkout, so the tests import the wheel.
         run: pytest -n auto --dist worksteal -o pythonpath=
 
   ci:
