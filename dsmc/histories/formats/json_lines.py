@@ -75,15 +75,15 @@ def _checked(source: Source, row: Any) -> Map:
             'an operation with an "error" has no "status"',
             'use "fail" if it had no effect, or "info" if the outcome is unknown',
         )
-    row = _restore_digits(source, row)
-    _check_times(source, at, row)
+    timed = _restore_digits(source, row)
+    _check_times(source, at, timed)
     if not isinstance(row["f"], str):
         refuse(source, at, '"f" must be a string', 'it names a function of the object, like "read"')
     if row["f"] in WITH_ARGUMENT and "arg" not in row and _status(row) != "fail":
         refuse(source, at, f'this `{row["f"]}` has no "arg"', 'write "arg": null for a null value')
     if _status(row) not in [status.value for status in Status]:
         refuse(source, at, f"unknown status {row['status']!r}", "use ok, fail or info")
-    return row
+    return timed
 
 
 def _restore_digits(source: Source, row: Map) -> Map:
