@@ -19,7 +19,7 @@ from dsmc.frontend.lower.faults.cuts import STOP
 from dsmc.frontend.lower.network.synchronous import list_synchronous_sends
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.access import variables_in
+from dsmc.ir.access import includes_network, variables_in
 from dsmc.ir.names import NETWORK, SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program, Step
@@ -66,7 +66,7 @@ class Exposure:
             return True
         if step.receive is None:
             return False
-        return NETWORK in self._shared or step.receive.kind in self._sent_after_contact
+        return includes_network(self._shared) or step.receive.kind in self._sent_after_contact
 
 
 class _Scan:
