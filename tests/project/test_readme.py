@@ -171,7 +171,7 @@ def test_guide_output(path: Path) -> None:
         ("handled in one `synchronous` step |", MAX_DEPTH),
         ("Distinct wide values in the history of one run |", MOST_TOKENS),
         ("States searched for a scenario |", MAX_SCENARIO_STATES),
-        ("always lists one by one |", MOST_TICKS),
+        ("faults.md#long-durations) |", MOST_TICKS),
         ("overshoot `--max-states` by up to", BATCH),
     ],
 )
