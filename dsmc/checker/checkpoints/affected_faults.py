@@ -1,0 +1,140 @@
+"""Finds the specs whose crashes, partitions or faults of messages earlier versions checked wrongly."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import Node
+from dsmc.checker.checkpoints.spec_features import has_fault, has_property, list_nodes, list_words
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.earlier_release import revert_to_0_11
+from dsmc.frontend.lower.backlogs import may_miss_receipts
+from dsmc.frontend.lower.requests import is_majority
+from dsmc.frontend.lower.topology import find_topology
+from dsmc.frontend.project import Job
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.traffic import children
+from dsmc.ir import types as t
+from dsmc.ir.faults import LOSE_REPLY
+from dsmc.ir.features import list_features
+from dsmc.ir.names import FIRST_ASKED, HEALS, KEEPS_LINKS
+from dsmc.ir.system import Purpose, System, Temporal
+
+
+def splits_servers(job: Job, _: System) -> bool:
+    """Return whether the spec has `partition servers`, which once cut other links of the clients."""
+    return unchosen(job).server_split is not None
+
+
+def mixes_partitions(_: Job, system: System) -> bool:
+    """Return whether only some partitions heal, or clients keep links across only some."""
+    return any(variable.name in (HEALS, KEEPS_LINKS) for variable in system.variables)
+
+
+def keeps_links_of_sessions(_: Job, system: System) -> bool:
+    """Return whether a client with several sessions keeps links across a partition."""
+    for variable in system.variables:
+        match variable.type:
+            case t.Map(_, t.Map(sessions)) if variable.name == FIRST_ASKED:
+                return t.size(sessions) != 1
+    return False
+
+
+def may_share_answers(job: Job, _: System) -> bool:
+    """Return whether a client now has other links under `partition servers` than in release 0.11."""
+    program = unchosen(job)
+    split = program.server_split
+    earlier = revert_to_0_11(program).server_split
+    return bool(split and earlier and split.servers == earlier.servers and split != earlier)
+
+
+def has_late_answers(job: Job, _: System) -> bool:
+    """Return whether a partition or a majority concerns a role that is now a client for its late answers."""
+    program = unchosen(job)
+    for promise in filter(is_majority, program.promises):
+        earlier = find_topology(program, [promise.history], as_in_0_11=True)
+        if earlier.servers != find_topology(program, [promise.history]).servers:
+            return True
+    split = program.server_split
+    earlier_split = revert_to_0_11(program).server_split
+    return bool(split and earlier_split and split.servers != earlier_split.servers)
+
+
+def has_staggered_outage(_: Job, system: System) -> bool:
+    """Return whether an outage can stop its nodes one by one, as it could not in earlier versions."""
+    return bool(Purpose.OUTAGE.select(system.variables))
+
+
+def may_miss_crash_point(job: Job, system: System) -> bool:
+    """Return whether anything could tell a crash within a step from one beside it."""
+    features = list_features(unchosen(job))
+    can_tell = {"synchronous", "outage"}
+    # Without those two, each crash point is in an interrupted step. If there is none, none was missing.
+    has_crash_points = any(action.origin.is_interrupted for action in system.actions)
+    if has_crash_points:
+        can_tell |= {"Transition", "Scenario", "explore while"}
+    if has_crash_points and "Temporal" in features:
+        # Earlier versions kept the crash points before the assignments that a temporal property sees.
+        can_tell |= {"strong fair", "fair", "unlimited restart", "network", "enabled", "next"}
+        if any(map(_may_end_without_effect, list_nodes(job))):
+            can_tell.add("Temporal")
+    return has_fault(job, "crash", "restart", "outage") and bool(features & can_tell)
+
+
+def _may_end_without_effect(node: Node) -> bool:
+    """Return whether a node is the code of a step whose last statement may have no effect."""
+    if not isinstance(node, ast.Handler | ast.QuorumHandler | ast.Action | ast.Timeout | ast.Hook):
+        return False
+    match node.body.items[-1:]:
+        case () | (ast.Assign() | ast.Send() | ast.Broadcast() | ast.Reply() | ast.Sync(),):
+            return False
+        case (ast.ReturnStatement(value),):
+            return value is None  # only a callback returns a value, and that runs in a thread
+        case _:
+            return True
+
+
+def may_merge_call(job: Job, _: System) -> bool:
+    """Return whether a call that loses its reply may have an access that earlier versions did not count.
+
+    Those are the fault's condition, a read in a `return`, and the blocks of a further `try`.
+    """
+    if not has_fault(job, LOSE_REPLY):
+        return False
+    if list_features(unchosen(job)) & {f"conditional {LOSE_REPLY}", "next"}:
+        return True
+    tries = [
+        node for node in list_nodes(job) if isinstance(node, ast.TryStatement | ast.Interruptible)
+    ]
+    return len(tries) > 1 or "return" in list_words(job)
+
+
+def may_crash_before_hook(job: Job, system: System) -> bool:
+    """Return whether a crash can interrupt a hook that begins with a loop, a `match` or a call.
+
+    In earlier versions, a crash before the first statement of `on start` or `on restart` could skip that
+    code.
+    """
+
+    def begins_with_control_flow(node: Node) -> bool:
+        match node:
+            case ast.CallStatement(ast.Call(ast.Name())) | ast.MatchStatement():
+                return True
+            case ast.ForStatement() | ast.WhileStatement():
+                return True
+            case ast.Block(items):
+                return bool(items) and begins_with_control_flow(items[0])
+        return any(map(begins_with_control_flow, children(node)))
+
+    has_interrupted_action = any(action.origin.whole for action in system.actions)
+    if not has_interrupted_action:
+        return False
+    hooks = (node for node in list_nodes(job) if isinstance(node, ast.Hook))
+    bodies = (hook.body for hook in hooks if hook.event != "crash")
+    return any(map(begins_with_control_flow, bodies))
+
+
+def may_miss_last_copy(job: Job, system: System) -> bool:
+    """Return whether liveness may depend on which step takes the last copy of a duplicated message.
+
+    Earlier versions could miss such a fair run under an unlimited `duplicate`.
+    """
+    return has_property(system, Temporal) and may_miss_receipts(unchosen(job), system)

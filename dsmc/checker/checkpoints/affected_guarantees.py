@@ -1,0 +1,180 @@
+"""Finds the specs whose guarantees or refinements earlier versions checked wrongly."""
+
+from __future__ import annotations
+
+from itertools import product
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.worlds import make_world
+from dsmc.checker.checkpoints.spec_features import list_words
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import compares_recoveries, find_subject
+from dsmc.frontend.project import Job
+from dsmc.histories.declarations import Family, Subject, list_parts
+from dsmc.histories.observing.database.cycles import SEARCH_RULES
+from dsmc.ir.evaluate import evaluate
+from dsmc.ir.expr import TRUE
+from dsmc.ir.ops import RangeError
+from dsmc.ir.system import (
+    Observer,
+    System,
+    Temporal,
+    Transition,
+    awaits_mirrors,
+    is_never_stuck,
+    judges_rows,
+)
+from dsmc.ir.width import list_wide_choices
+from dsmc.reduce.delays.step import add_long_delays
+from dsmc.reduce.symmetry.observed import find_all_events
+
+
+def judges_several_recoveries(_: Job, system: System) -> bool:
+    """Return whether a guarantee compares the recoveries of a run, which were once judged one by one."""
+    return any(compares_recoveries(each.history, each.promise) for each in system.observers)
+
+
+def states_pl_ss(_: Job, system: System) -> bool:
+    """Return whether a history has the guarantee `pl_ss`, which once ignored the real-time order."""
+    of_histories = [each for each in system.observers if not each.history.is_database]
+    return any(each.promise.guarantee == "pl_ss" for each in of_histories)
+
+
+def _list_recorded_methods(system: System, observer: Observer) -> set[str]:
+    """Return the methods, such as "search", whose events the system can record in an observer's history.
+
+    The observer's own list also has the events in code that constant arguments have turned off.
+    """
+    return {observer.occasions[event.event].method for event in find_all_events(system, observer)}
+
+
+def depends_on_absent_rows(_: Job, system: System) -> bool:
+    """Return whether a guarantee of a database depends on a scan that finds a row absent.
+
+    Earlier versions ignored such absences.
+    """
+    guarantees = [
+        observer.promise.guarantee
+        for observer in system.observers
+        if observer.has_searches and "search" in _list_recorded_methods(system, observer)
+    ]
+    first_parts = (list_parts(Subject.TRANSACTIONS, guarantee)[0] for guarantee in guarantees)
+    return any(part.name in SEARCH_RULES for part in first_parts)
+
+
+def observes_anomaly(_: Job, system: System) -> bool:
+    """Return whether a spec checks transactions for one named anomaly, instead of an isolation level.
+
+    In earlier versions, a read of a key that its transaction had written could hide the anomaly. Levels
+    were not affected: none has ever allowed a read that misses its transaction's own write.
+    """
+    promises = (
+        observer.promise
+        for observer in system.observers
+        if observer.history.object == "transactions"
+    )
+    parts = (
+        list_parts(Subject.TRANSACTIONS, promise.guarantee, promise.words)[0]
+        for promise in promises
+    )
+    return any(part.family is Family.ANOMALY for part in parts)
+
+
+def may_choose_pending_results(_: Job, system: System) -> bool:
+    """Return whether `sequential` must guess the results of operations that are still pending.
+
+    Earlier versions gave up, with "unknown", if there were many possible results.
+    """
+    histories = (
+        observer.history
+        for observer in system.observers
+        if observer.promise.guarantee == "sequential"
+    )
+    # The method has a result, and its rule gives no expression that computes it.
+    return any(
+        method.answers is not None and rule.answered is None
+        for history in histories
+        if history.definition is not None
+        for method, rule in zip(history.methods, history.definition.rules, strict=True)
+    )
+
+
+def has_undefined_start(_: Job, system: System) -> bool:
+    """Return whether the mapping of a `refines` is undefined in some initial state.
+
+    Earlier versions reported that as a range error.
+    """
+    conditions = [p.initial for p in system.properties if isinstance(p, Transition) and p.refines]
+    if not conditions:
+        return False
+    machine = PythonMachine(system)
+    try:
+        for state, condition in product(machine.starts, conditions):
+            evaluate(condition, make_world(system, machine.decode(state)))
+    except RangeError:
+        return True
+    return False
+
+
+def has_unselected_mapping(_: Job, system: System) -> bool:
+    """Return whether a `refines` is not selected. `no_range_error` once did not cover its mapping then."""
+    selected = {prop.name for prop in system.properties}
+    return any(
+        observer.refines and selected.isdisjoint(observer.properties)
+        for observer in system.observers
+    )
+
+
+def checks_whole_guarantee(_: Job, system: System) -> bool:
+    """Return whether some guarantee is checked with all its properties, also those for quiescent states.
+
+    Earlier monitors could miss the quiescent states that follow a violation.
+    """
+    selected = {prop.name for prop in system.properties}
+    return any(selected.issuperset(observer.properties) for observer in system.observers)
+
+
+def infers_availability(job: Job, system: System) -> bool:
+    """Return whether `available` is checked for transactions or replicas, whose requests dsmc infers.
+
+    Earlier versions inferred them by how the code was written.
+    """
+    if not any(isinstance(p, Temporal) and p.form == "available" for p in system.properties):
+        return False
+    kinds = map(find_subject, unchosen(job).histories)
+    return not {Subject.TRANSACTIONS, Subject.REPLICAS}.isdisjoint(kinds)
+
+
+def checks_availability_with_aborts(job: Job, system: System) -> bool:
+    """Return whether `available` may meet an abort, which could once count as a response even if forced."""
+    return "abort" in list_words(job) and infers_availability(job, system)
+
+
+def may_widen_history(_: Job, system: System) -> bool:
+    """Return whether the symbolic engine may widen a loop in a spec with a guarantee or a refinement."""
+    return bool(system.observers) and bool(list_wide_choices(system) or add_long_delays(system))
+
+
+def judges_rows_before_rest(_: Job, system: System) -> bool:
+    """Return whether a search for stuck states has rows as its goal: those of a guarantee or a mirror."""
+    guarantees = (prop for prop in system.properties if judges_rows(system, prop))
+    return any(is_never_stuck(prop) or awaits_mirrors(system, prop) for prop in guarantees)
+
+
+def records_pending_operation(_: Job, system: System) -> bool:
+    """Return whether the system has the variable in which `available` records a client's pending operation.
+
+    Earlier versions of dsmc lacked it, and could take the end of another operation for the response. It
+    exists only if clients have several kinds of operation, which are the specs that were affected.
+    """
+    return any(variable.name == f"{variable.subject}.pending" for variable in system.variables)
+
+
+def may_hide_failed_observer(_: Job, system: System) -> bool:
+    """Return whether the observer of a history may have failed unnoticed in an earlier checkpoint.
+
+    An observer that lacked memory left a placeholder for its state. Loading finds that in a stored state,
+    but not in one that `explore while` excludes.
+    """
+    has_explore_while = system.within != TRUE
+    return bool(system.observers) and has_explore_while
