@@ -26,7 +26,8 @@ def may_miscount_first_test(job: Job, _: System) -> bool:
         constants = Constants(process.thread, program)
         statements = list(_walk_steps(process.body, constants))
         has_block = any(isinstance(st, s.Choose | s.Labelled) for st in statements)
-        if (has_block or process.is_task) and any(_is_doubtful(st, constants) for st in statements):
+        has_doubtful_test = any(_is_doubtful(st, constants) for st in statements)
+        if has_doubtful_test and (has_block or process.is_task):
             return True
     return False
 

@@ -56,7 +56,8 @@ def check(
     system = drop_observers(job, whole)
     clock = Clock(options.limits.seconds, options.limits.given)
     search = Bounded(system, asked(system), Solver(clock))
-    machine, known = LeapingMachine(system), dict[int, Result]()
+    machine = LeapingMachine(system)
+    known: dict[int, Result] = {}
 
     def announce_new() -> None:
         for number in sorted(search.found.keys() - known.keys()):

@@ -143,11 +143,12 @@ def _find_shared_variables(program: Program) -> set[str]:
         assigned |= s.assigned(body)
 
     internal = {v.name for v in program.variables if v.storage is Storage.INTERNAL} - {NETWORK}
-    return {
-        name
-        for name in (not_only_own & assigned) - internal
-        if name == NETWORK or sum(sizes.get(role, 1) for role in accessing_roles[name]) > 1
-    }
+    shared = set()
+    for name in (not_only_own & assigned) - internal:
+        accessing_nodes = sum(sizes.get(role, 1) for role in accessing_roles[name])
+        if name == NETWORK or accessing_nodes > 1:
+            shared.add(name)
+    return shared
 
 
 def _list_code(program: Program) -> Iterator[tuple[str, Iterable[x.Expr], s.Block]]:
