@@ -10,7 +10,7 @@ from dsmc.backends.handles import expressions
 from dsmc.backends.handles.interface import Question
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.paths import UnsupportedError
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import Options, check, compile_job
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause
 from dsmc.ir.ops import Op
@@ -21,7 +21,7 @@ from dsmc.search.handles import guided
 from dsmc.search.handles.space import HandleSpace
 from dsmc.search.loop import explore
 from dsmc.search.space import LostTraceError
-from tests.support.common import is_many_profile
+from tests.support.common import is_many_profile, words
 from tests.support.generator import load_text
 from tests.support.skips import NotCompared
 from tests.support.symbolic.cases import CASES, HEAD, assert_no_difference
@@ -208,6 +208,30 @@ def test_the_audit_finds_a_lost_state(monkeypatch):
     plant(monkeypatch, *edit)
     with pytest.raises(Mismatch, match="a random run reaches a state that the search has missed"):
         compare_handles(compile_case(case))
+
+
+#: Once the first node has sent, its guard hides the step of the second.
+UNDEFINED_GUARD = """spec guard
+role Source[2] {
+  var sent: bool = false
+  action emit when 2 div (if sent then 0 else 1) >= 0 { sent := true }
+}
+invariant one_is_left { exists p in Source: not p.sent }
+"""
+
+
+def test_a_range_error_that_breaks_the_symmetry_fails_no_audit_and_proves_nothing():
+    system = compile_job(load_text(UNDEFINED_GUARD))
+    goal = Goal(frozenset(range(len(system.properties))), exhaustive=True)
+    arguments = PythonMachine(system), goal, SearchConfig(threads=1), Limits()
+    with closing(HandleSpace(*arguments, symmetry(system).group, time.perf_counter())) as space:
+        found = explore(space, goal, Limits())
+
+    assert not found.statistics.stopped
+    assert found.hit == {space.error}
+    wide = "var amount: 0..1000000 in 0..1000000\n"
+    report = check(load_text(UNDEFINED_GUARD + wide), Options(engine="symbolic"))
+    assert words(report)["one_is_left"] != "holds"
 
 
 @pytest.mark.parametrize("most_minimised", [0, 100], ids=["long", "short"])

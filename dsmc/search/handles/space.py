@@ -217,11 +217,16 @@ class HandleSpace(StateSpace):
         if self.precision is Precision.FEW_ZONES:
             return Event.EXHAUSTED  # it leaves out states on purpose, and gets no certificate
 
+        guide = self.guide
+        if self.error in self.list_hits() and guide.states.shapes.symmetric:
+            # A range error in one node's guard hides the steps of the later nodes, so a random run with
+            # the nodes in another order may get further. After that error, nothing counts as proved.
+            return Event.EXHAUSTED
+
         # The search is about to prove each property without a hit, including the absence of range errors.
         evaluated = self._goal.properties | {self.error}
         claims = evaluated.difference(self.list_hits())
         more_steps = self.counts().states // _STATES_PER_STEP
-        guide = self.guide
         budget = LookupBudget(searched=self.measure_effort().solving)
         lookup = Lookup(self._stored, guide.machine, guide.states.shapes, guide.hidden, budget)
         if failure := audit_by_runs(guide.machine.system, claims, more_steps, lookup.contains_all):

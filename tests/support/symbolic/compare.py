@@ -88,6 +88,8 @@ def compare_handles(
     A coarse search must have every state and hit, and one with few zones only real ones.
     """
     reference = _Reference(system, max_states, uses_symmetry=uses_symmetry)
+    if reference.has_error:
+        reference.group = ()  # which steps a range error hides depends on the order of the nodes
     first, *others = precisions
     found = _compare_in_c(reference, config, first, narrow, uses_zones)
     for precision in others:
