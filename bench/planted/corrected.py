@@ -202,6 +202,10 @@ CORRECTED = {
             "condition if at_self and param.name == SELF else conj(param.where, condition)",
         ),
     ),
+    "0.13.0: a fractional `:time` is rounded": Fault(
+        "histories/test_histories_reading.py::test_a_nanosecond_orders_the_events_of_jepsen",
+        Skip("histories.formats.jepsen", "restore_times", "list(history)"),
+    ),
     "0.13.0: an answer overtakes its deferred cause": Fault(
         f"{_UNSEEN}::test_a_waiting_delivery_causes_the_answer[outbox-python]",
         Skip("frontend.lower.transactions.analysis", "Transactions._is_answer", "False"),

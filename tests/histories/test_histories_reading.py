@@ -9,7 +9,12 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
-from dsmc.histories.formats.reading import format_of, read_operations, read_transactions
+from dsmc.histories.formats.reading import (
+    format_of,
+    read_operations,
+    read_record,
+    read_transactions,
+)
 from dsmc.histories.model import PENDING, Append, Operation, Status
 from tests.support.common import ROOT
 
@@ -281,3 +286,34 @@ def test_fractional_times_keep_their_nanoseconds(tmp_path):
     )
     earlier, later = read_operations(path).operations
     assert earlier.invoked < earlier.returned < later.invoked < later.returned
+
+
+def test_an_extreme_exponent_does_not_spoil_a_line_with_a_fractional_time(tmp_path):
+    path = tmp_path / "tiny.jsonl"
+    path.write_text(f'{{"session": 1, "f": "read", "invoked": 1.5, "latency": 1e-{"9" * 30}}}\n')
+    assert len(read_operations(path).operations) == 1
+
+
+EDN_EVENT = "{{:process {} :type :{} :f :read :note ^:meta #_0.5 {{:time 0.5}} :time {}}}\n"
+JSON_EVENT = '{{"process": {}, "type": "{}", "f": "read", "time": {}}}\n'
+
+
+@pytest.mark.parametrize("line", [EDN_EVENT, JSON_EVENT], ids=["edn", "json"])
+@pytest.mark.parametrize(
+    "time",
+    ["1700000000.00000000%d", '"1700000000.00000000%d"', '"2025-03-04T05:06:07.12345600%d+02:00"'],
+)
+def test_a_nanosecond_orders_the_events_of_jepsen(tmp_path, line, time):
+    rows = [("2", "invoke", 3), ("2", "ok", 4), ("1", "invoke", 1), ("1", "ok", 2)]
+    path = tmp_path / "joined"
+    path.write_text("".join(line.format(name, type, time % digit) for name, type, digit in rows))
+    record = read_record(path)
+    assert [call.event.process for call in record.calls] == [1, 2]
+    assert [other.order for other in record.alternatives] == ["line"]
+
+
+def test_a_time_that_is_not_a_number_counts_as_missing(tmp_path):
+    rows = [(2, "invoke", 3.5), (2, "ok", "##NaN"), (1, "invoke", 1.5), (1, "ok", "5/2")]
+    path = tmp_path / "joined"
+    path.write_text("".join(EDN_EVENT.format(*row) for row in rows))
+    assert [call.event.process for call in read_record(path).calls] == [1, 2]

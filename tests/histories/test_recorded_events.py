@@ -197,6 +197,16 @@ def test_a_nanosecond_orders_two_events(form):
         assert judge_rows(rows, "all_or_compensated") == verdict
 
 
+def test_a_fractional_number_keeps_its_nanoseconds(tmp_path):
+    path = tmp_path / "saga.jsonl"
+    path.write_text(
+        '{"session": "shop", "f": "begin", "time": 1741064767.000000001}\n'
+        '{"session": "shop", "f": "end", "time": 1741064767.000000002}\n'
+    )
+    begin, end = read_events(path).by_id[None]
+    assert (begin.time, end.time) == (1741064767_000000001, 1741064767_000000002)
+
+
 def test_a_restart_for_one_id_does_not_excuse_the_node_in_others():
     failures = [make_row("b", "crash", id=None), make_row("b", "restart", id="y")]
     assert judge_rows([*failures, *LOST], "reliable_recovered", complete=True) == "violated"

@@ -19,7 +19,7 @@ from dsmc.base.limits import poll
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats.mistakes import refuse
-from dsmc.histories.formats.numbers import number
+from dsmc.histories.formats.numbers import number, parse_decimal
 from dsmc.histories.model import Truth
 
 
@@ -90,6 +90,11 @@ def read(source: Source) -> tuple[Hashable, ...]:
     return _Reader(source).read()
 
 
+def read_exactly(source: Source, at: int) -> Map:
+    """Read a map again that was valid before, with a `Decimal` in place of each float."""
+    return _ExactReader(source).read_map(at)
+
+
 class _Reader:
     def __init__(self, source: Source) -> None:
         self._source = source
@@ -101,18 +106,21 @@ class _Reader:
     def read(self) -> tuple[Hashable, ...]:
         text, at, match = self._source.text, 0, _TOKEN.match
         while found := match(text, at):
-            poll()
-            kind = found.lastgroup
-            if kind == "atom":
-                self._items.append(self._atom(found[0], at))
-            elif kind is not None:
-                self._take(kind, found[0], at)
-            elif found[0] in ("#_", "^"):
-                self._items.append(_DROPPED)
-                self._has_dropped = True
+            self._add_token(found, at)
             at = found.end()
         self._complete(at)
         return tuple(self._finished(at))
+
+    def _add_token(self, token: re.Match[str], at: int) -> None:
+        poll()
+        kind = token.lastgroup
+        if kind == "atom":
+            self._items.append(self._atom(token[0], at))
+        elif kind is not None:
+            self._take(kind, token[0], at)
+        elif token[0] in ("#_", "^"):
+            self._items.append(_DROPPED)
+            self._has_dropped = True
 
     def _atom(self, word: str, at: int) -> Any:
         """A keyword, a number or a symbol; histories repeat few of them often."""
@@ -183,6 +191,24 @@ class _Reader:
         if self._open:
             opener, start, _, _ = self._open[-1]
             refuse(self._source, start, f"`{opener}` is never closed", "is the file truncated?")
+
+
+class _ExactReader(_Reader):
+    """Reads a single map, and rounds none of its numbers."""
+
+    def read_map(self, at: int) -> Map:
+        for token in _TOKEN.finditer(self._source.text, at):
+            self._add_token(token, token.start())
+            if not self._open:
+                break
+        found: Map = self._items[0]
+        return found
+
+    def _atom(self, word: str, at: int) -> Any:
+        value = super()._atom(word, at)
+        if isinstance(value, float) and word not in _WORDS:
+            return parse_decimal(word)
+        return value
 
 
 def describe_duplicate(keys: list[Any]) -> str:

@@ -52,7 +52,7 @@ def has_events(content: bytes) -> bool:
 
 def read(source: Source) -> Events:
     """Return the events of a text. The first one decides their kind. Raises `Mistakes`."""
-    reader = _Reader()
+    reader = _Reader(source)
     for offset, row in jsons.iterate_plain_rows(source):
         try:
             reader.add(offset, row)
@@ -80,7 +80,7 @@ def make_name(value: object) -> Name:
 class _Reader:
     """Collects the events of a file. Its methods raise `LineError`."""
 
-    def __init__(self) -> None:
+    def __init__(self, source: Source) -> None:
         self._subject: Subject | None = None
         self._size = 0
         self._by_id: dict[Value, list[Event]] = {}
@@ -92,7 +92,7 @@ class _Reader:
         self._ids: dict[str, Value] = {}
         self._messages: dict[Value, Value] = {}
         self._sent: set[tuple[Value, Value]] = set()
-        self._clock = _Clock()
+        self._clock = _Clock(source)
 
     def add(self, offset: int, row: Any) -> None:
         """Add the event of one line."""
@@ -113,7 +113,7 @@ class _Reader:
         if method == "send":
             self._note_send(id, value)
         destinations = None if row.get("to") is None else self._read_destinations(method, row["to"])
-        time = self._clock.read(row.get("time")) if self._subject is Subject.SAGA else None
+        time = self._clock.read(row.get("time"), offset) if self._subject is Subject.SAGA else None
         event = Event(offset, node, method, value, time, destinations)
         self._by_id.setdefault(id, []).append(event)
 
@@ -269,18 +269,23 @@ def _freeze(value: Any) -> Value:
 class _Clock:
     """Converts times to whole nanoseconds, so that no rounding decides the order of two events."""
 
-    def __init__(self) -> None:
+    def __init__(self, source: Source) -> None:
+        self._source = source
         self._last: int | None = None
         #: The divisor of the last time if it was a number, and otherwise 0.
         self._notation = 0
 
-    def read(self, value: Any) -> int | None:
+    def read(self, value: Any, offset: int) -> int | None:
         """Return the time of a line, if it has one. Raises `LineError`."""
         if value is None:
             return None
-        if type(value) is int or (type(value) is float and math.isfinite(value)):
+        if type(value) is int:
             notation = find_divisor(value)
-            time = count_nanoseconds(repr(value))
+            time = count_nanoseconds(str(value))
+        elif type(value) is float and math.isfinite(value):
+            notation = find_divisor(value)
+            exact = jsons.read_exactly(self._source, offset)["time"]
+            time = count_nanoseconds(str(exact))
         else:
             notation = 0
             time = _parse_timestamp(value)

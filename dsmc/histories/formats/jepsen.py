@@ -5,12 +5,14 @@ A process asks one thing at a time: only so is it known which invocation is answ
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+import re
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
-from math import inf
+from decimal import Decimal
+from math import inf, isnan
 from typing import Any, NoReturn
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.interpreter import parse_integer
 from dsmc.base.limits import polled
 from dsmc.base.source import Source
@@ -27,6 +29,8 @@ WITH_ARGUMENT = UPDATES | {"contains", "txn"}
 _MAY_HAVE_EFFECT = UPDATES | {"txn", "dequeue", "drain", "acquire", "release", ""}
 NEMESIS = "nemesis"
 """The process that makes the faults: it is no client."""
+_FRACTION = re.compile(r"[0-9]+\.[0-9]+")
+_BELOW_MICROSECONDS = re.compile(r"(?<=[.,][0-9]{6})[0-9]+")
 
 
 class Event(Frozen):
@@ -181,6 +185,25 @@ def require_value(source: Source, event: Event) -> None:
 # ---------------------------------------------------------------- event order
 
 
+def restore_times(
+    source: Source,
+    history: Iterable[Event],
+    read_exactly: Callable[[Source, int], Mapping[str, Any]],
+) -> list[Event]:
+    """Return the events with all digits of their times.
+
+    A float ties Unix times that are nanoseconds apart, so their lines would seem to be in order.
+    """
+
+    def restore(event: Event) -> Event:
+        if not isinstance(event.fields.get("time"), float):
+            return event
+        time = read_exactly(source, event.at)["time"]
+        return replace(event, fields={**event.fields, "time": time})
+
+    return [restore(event) for event in polled(history)]
+
+
 def find_orders(source: Source, history: Sequence[Event]) -> dict[str, Sequence[Event]]:
     """The distinct orders of the events by :time, :index and line.
 
@@ -218,13 +241,22 @@ def _sort_by(source: Source, history: Sequence[Event], field: str) -> list[Event
 
 
 def parse_stamp(value: Any) -> Any:
-    """A number from a number, a string of digits or an ISO 8601 time; otherwise None."""
+    """An exact number from a number, its text or an ISO 8601 time; otherwise None."""
+    if isinstance(value, float) and isnan(value):
+        return None
     if not isinstance(value, str):
-        return value if NUMBER.has(value) else None
+        return value if NUMBER.has(value) or isinstance(value, Decimal) else None
+    if _FRACTION.fullmatch(value):
+        return Decimal(value)
     try:
         if value.isdecimal():
             return parse_integer(value)
         time = datetime.fromisoformat(value)
     except ValueError:
         return None
-    return time.replace(tzinfo=time.tzinfo or UTC).timestamp()
+
+    seconds = time.replace(tzinfo=time.tzinfo or UTC).timestamp()
+    stamp = Decimal(f"{seconds:.6f}")
+    if digits := _BELOW_MICROSECONDS.search(value):  # `datetime` drops them
+        stamp += Decimal(f"0.000000{digits[0]}")
+    return stamp

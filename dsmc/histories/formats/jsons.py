@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping
-from decimal import Decimal
 from typing import Any
 
 from dsmc.base.interpreter import parse_integer
@@ -13,7 +12,7 @@ from dsmc.base.limits import poll, polled
 from dsmc.base.source import Source
 from dsmc.histories.formats.edn import Map, describe_duplicate, join_surrogates
 from dsmc.histories.formats.mistakes import refuse
-from dsmc.histories.formats.numbers import parse_float
+from dsmc.histories.formats.numbers import parse_decimal, parse_float
 from dsmc.histories.model import Truth
 
 _ACCESSES = (":r", ":w", ":read", ":write", ":append")
@@ -41,7 +40,7 @@ def _build_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 _PLAIN_DECODER = json.JSONDecoder(object_pairs_hook=_build_object)
-_EXACT_DECODER = json.JSONDecoder(parse_int=parse_integer, parse_float=Decimal)
+_EXACT_DECODER = json.JSONDecoder(parse_int=parse_integer, parse_float=parse_decimal)
 
 
 def read(source: Source) -> tuple[Any, ...]:
@@ -71,11 +70,8 @@ def _decode(source: Source, at: int) -> tuple[Any, int]:
 
 
 def read_exactly(source: Source, at: int) -> Mapping[str, Any]:
-    """Read an object of `read` again, with a `Decimal` for each fraction. Raises `Mistakes`."""
-    try:
-        fields, _ = _EXACT_DECODER.raw_decode(source.text, at)
-    except ArithmeticError:
-        refuse(source, at, "a number is too long")
+    """Read an object again that was valid before, with a `Decimal` in place of each float."""
+    fields, _ = _EXACT_DECODER.raw_decode(source.text, at)
     return _without_colons(fields)
 
 

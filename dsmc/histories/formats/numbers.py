@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from decimal import Decimal
 from fractions import Fraction
 
 from dsmc.base.limits import polled
@@ -30,6 +31,16 @@ def parse_float(word: str) -> float | int:
     rounded = float(word)
     exact = number(word) if abs(rounded) >= 2**53 else None
     return exact if isinstance(exact, int) and exact != rounded else rounded
+
+
+def parse_decimal(word: str) -> Decimal:
+    """Return a number with all its digits."""
+    try:
+        return Decimal(word)
+    except (
+        ArithmeticError
+    ):  # an exponent of about 19 digits or more, which makes it zero or infinite
+        return Decimal(float(word))
 
 
 def parse_name(word: str) -> Value:

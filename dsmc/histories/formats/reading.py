@@ -138,6 +138,16 @@ def _calls(read_all: Callable[[Source, Skip], Sequence[Event]]) -> Reader:
     return read
 
 
+def _read_edn_events(source: Source, skip: Skip) -> list[Event]:
+    history = jepsen.events(source, edn.read(source), skip)
+    return jepsen.restore_times(source, history, edn.read_exactly)
+
+
+def _read_json_events(source: Source, skip: Skip) -> list[Event]:
+    history = jepsen.events(source, jsons.read(source), skip)
+    return jepsen.restore_times(source, history, jsons.read_exactly)
+
+
 def _read_log(path: Path, content: bytes, skip: Skip) -> Calls:
     source = decode(path, content)
     log = jepsen_log.read(source, skip)
@@ -172,11 +182,9 @@ FORMATS = (
            read_raw=lambda path, *_: cobra.parse(path)),
     Format("jepsen-log", "a Jepsen or Maelstrom text log", _is_log, _read_log),
     Format("edn", "events of Jepsen, Knossos or Elle, in EDN", _is_edn,
-           _calls(lambda source, skip: jepsen.events(source, edn.read(source), skip)),
-           ("elle-edn",)),
+           _calls(_read_edn_events), ("elle-edn",)),
     Format("jepsen-json", "the same events, in JSON", _is_jepsen_json,
-           _calls(lambda source, skip: jepsen.events(source, jsons.read(source), skip)),
-           ("elle-json",)),
+           _calls(_read_json_events), ("elle-json",)),
     Format("json-lines", "one operation or event per line, in JSON", _is_json_lines,
            _read_json_lines),
     Format("awdit", "AWDIT's test format", _is_awdit, _text(awdit.transactions)),
