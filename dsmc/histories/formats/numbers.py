@@ -37,9 +37,8 @@ def parse_decimal(word: str) -> Decimal:
     """Return a number with all its digits."""
     try:
         return Decimal(word)
-    except (
-        ArithmeticError
-    ):  # an exponent of about 19 digits or more, which makes it zero or infinite
+    except ArithmeticError:
+        # An exponent of about 19 digits or more makes it zero or infinite.
         return Decimal(float(word))
 
 
