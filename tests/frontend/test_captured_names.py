@@ -85,6 +85,7 @@ def test_a_name_keeps_its_meaning(spec, name):
     [
         ("", "var K: 0..1 = 0; fun f(a: 0..1 = K): 0..1 = a"),
         ("fun f(a: 0..1 = own): 0..1 = a", "var own: 0..1 = 0"),
+        ("proc f(): 0..1 { K := 0; return k2() }\nproc k2(): 0..1 { return K }", "var K: 0..1 = 1"),
         ("proc f(): 0..1 { return self.K }", "var K: 0..1 = 0"),
         ("proc f(): 0..1 { return self.k() }", "var K: 0..1 = 0; fun k(): 0..1 = K"),
         ("proc f(): 0..1 { return k(0) }", "proc k(n: 0..1): 0..1 { return n }"),

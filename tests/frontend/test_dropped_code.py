@@ -98,10 +98,23 @@ def test_a_role_that_cannot_get_its_block_is_an_error(spec, name):
     assert [error.code for error in raised.value.diagnostics] == ["D217"]
 
 
+def test_an_imported_role_may_miss_a_block_without_steps(spec):
+    spec("role Worker {}", "worker.dsm")
+    text = """import "worker.dsm" as w
+    component C<T> { var x: bool; action go { x := true }; role T { var y: bool; proc p() { y := true } } }
+    use c: C<w.Worker>
+    role R {}
+    invariant claim { not R.c.x }"""
+    (job,) = load(spec(text))
+    assert check(job).result("claim").word == "violated"
+    assert "the code of `c` for `w.Worker` has no effect" in list_warnings(job)
+
+
 @pytest.mark.parametrize(
     ("text", "argument"),
     [
         ("use i: Inner<bool>\nrole R {}", "bool"),
+        ("type Maybe<X> = option<X>\nuse i: Inner<Maybe<bool>>\nrole R {}", "Maybe<bool>"),
         ("component Outer<A> { use i: Inner<A> }\nrole R { use o: Outer<S> }\nrole S {}", "S"),
     ],
 )

@@ -181,6 +181,7 @@ def test_a_role_does_not_hide_a_built_in_member_from_a_component(spec, claim):
     [
         ("fun f(): bool = true", "x := f()", "fun f(): bool = false"),
         ("proc f() { x := true }", "f()", "proc f() { skip }"),
+        ("proc f(): bool { return true }", "x := f()", "proc f() { skip }"),
         ("", "x := max(0, 1) == 1", "fun max(p: 0..1, q: 0..1): 0..1 = 0"),
     ],
 )
@@ -190,6 +191,29 @@ def test_an_imported_role_does_not_hide_a_callee_from_its_component(spec, top_le
     component C {{ action go {{ {call} }} }}
     role R {{ use k: C; {member} }}
     invariant claim {{ not x }}"""
+    spec(imported, "imported.dsm")
+    assert decide(spec('import "imported.dsm" as a'), "a.claim") == "violated"
+
+
+@pytest.mark.parametrize(
+    ("statement", "member"),
+    [
+        ("phase := done", "var done: set<R>"),
+        ("if phase != done { phase := Phase.done }", "var done: set<R>"),
+        ("match phase { idle => { phase := Phase.done }, done => { skip } }", "var done: bool"),
+        ("if Phase.done in done { phase := Phase.done }", "var done: set<Phase> = Phase"),
+        ("send ack to self", "var ack: bool; on ack { phase := done }"),
+        ("helper(); phase := done", "fun helper(): bool = true"),
+        ("phase := helper()", "proc helper(): Phase { return done }"),
+    ],
+)
+def test_an_imported_procedure_takes_the_only_namesake_that_fits(spec, statement, member):
+    imported = f"""enum Phase {{ idle, done }}
+    message ack
+    proc helper() {{ skip }}
+    proc finish() {{ {statement} }}
+    role R {{ var phase: Phase = idle; {member}; on start {{ finish() }} }}
+    invariant claim {{ R.phase == idle }}"""
     spec(imported, "imported.dsm")
     assert decide(spec('import "imported.dsm" as a'), "a.claim") == "violated"
 

@@ -16,6 +16,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import is_own, shown, written
 from dsmc.ir.ops import Op
+from dsmc.ir.signatures import join
 from dsmc.ir.system import Storage, Variable
 from dsmc.ir.types import Type
 
@@ -56,7 +57,7 @@ def no_single(scope: Scope, role: str, name: ast.Ident) -> x.Expr:
 
 def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr | None:
     """The value of a name, or None if it means nothing."""
-    ident = decide(scope, ident, env)
+    ident = decide(scope, ident, env, hint)
     name = ident.text
     if name in env.names:
         return env.names[name]
@@ -70,22 +71,38 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
     return _declared(scope, ident, env, hint)
 
 
-def decide(scope: Scope, ident: ast.Ident, env: Env) -> ast.Ident:
+def decide(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> ast.Ident:
     """Return the name that is meant, where expansion has left the choice between two."""
-    if isinstance(ident, UndecidedName) and _is_of_target(scope, ident, env):
+    if isinstance(ident, UndecidedName) and _is_of_target(scope, ident, env, hint):
         return ast.Ident(ident.written).at(ident.span)
     return ident
 
 
-def _is_of_target(scope: Scope, ident: UndecidedName, env: Env) -> bool:
+def _is_of_target(scope: Scope, ident: UndecidedName, env: Env, hint: Type | None) -> bool:
     """Does it mean a name of the message, or a variable of the node, for which the code runs?"""
     if ident.text in env.names:
         return False
     if ident.written in env.names:
         return True
-    if env.role is None or variables.of_role(scope, env.role, ident.written) is None:
+    variable = variables.of_role(scope, env.role, ident.written) if env.role else None
+    if variable is None or _fits_only_as_case(ident.text, variable.type, hint):
         return False
     return scope.sees_member(ident.written, env, rival_name=ident.text)
+
+
+def _fits_only_as_case(name: str, variable_type: Type, hint: Type | None) -> bool:
+    """Is an enum member or a message of this name expected here, where the variable would be a type error?"""
+    wanted = hint.of if isinstance(hint, t.Option | t.Set) else hint
+    if isinstance(wanted, t.Enum):
+        return name in wanted.members and not _can_hold(variable_type, wanted)
+    if isinstance(wanted, t.Message):
+        return name in dict(t.cases(wanted)) and not _can_hold(variable_type, wanted)
+    return False
+
+
+def _can_hold(of: Type, wanted: Type) -> bool:
+    """Can a value of the type, or a part of one, have the wanted type?"""
+    return join(of, wanted) is not None or any(_can_hold(part, wanted) for part in t.parts(of))
 
 
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:

@@ -87,7 +87,7 @@ def is_open(scope: Scope, name: ast.Ident, of: Type, env: Env) -> bool:
 
 def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place) -> bool:
     """Does a name in a pattern refer to an existing value? The rule depends on its place."""
-    name = names.decide(scope, name, env)
+    name = names.decide(scope, name, env, of)
     text = name.text
     declared = scope.declared.get(text)
     node = declared.node if declared else None

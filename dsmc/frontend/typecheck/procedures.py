@@ -33,9 +33,13 @@ if TYPE_CHECKING:
 def find(scope: Scope, name: str, env: Env) -> ast.Procedure | None:
     """The procedure of a name that can be called here."""
     declared = scope.declared.get(name)
-    if env.role is not None:
-        declared = scope.role_members.get(env.role.name, {}).get(name, declared)
-    return declared.node if declared and isinstance(declared.node, ast.Procedure) else None
+    procedure = declared.node if declared and isinstance(declared.node, ast.Procedure) else None
+    member = scope.role_members.get(env.role.name, {}).get(name) if env.role else None
+    if member is None:
+        return procedure
+    if isinstance(member.node, ast.Function) and procedure and not procedure.result:
+        return procedure  # only a statement can call it, and only an expression the function
+    return member.node if isinstance(member.node, ast.Procedure) else None
 
 
 def known(scope: Scope, env: Env) -> list[str]:

@@ -15,6 +15,7 @@ from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.history import History
@@ -242,13 +243,29 @@ class Scope:
         if isinstance(member.node, ast.Function | ast.Procedure):
             functions = self.functions_named.get(name, ())
             rivals += (function for function in functions if not is_prelude(function.span.source))
-        elif declared is not None and isinstance(declared.node, ast.Const | ast.Variable):
+        elif declared is not None and isinstance(declared.node, ast.Const):
+            if not self._is_assigned(rival_name, env.top_level_file):
+                rivals.append(declared.node)
+        elif declared is not None and isinstance(declared.node, ast.Variable):
             rivals.append(declared.node)
         if member.node.span.source is env.top_level_file:
             rivals = [rival for rival in rivals if rival.span.source is env.top_level_file]
         if rivals:
             self.corrected.add(Corrected.CAPTURED_NAME)
         return not rivals
+
+    def _is_assigned(self, name: str, file: Source) -> bool:
+        """Does a top-level procedure of the file assign to the name? Then it means no constant by it."""
+        declarations = (declared.node for declared in self.declared.values())
+        procedures = (node for node in declarations if isinstance(node, ast.Procedure))
+        nodes = (node for own in procedures if own.span.source is file for node in inside(own))
+        for target in (node.target for node in nodes if isinstance(node, ast.Assign)):
+            variable = target
+            while isinstance(variable, ast.Member | ast.Index):
+                variable = variable.of
+            if isinstance(variable, ast.Name) and variable.ident.text == name:
+                return True
+        return False
 
     def node_type(self) -> t.NodeId:
         """`Node`"""

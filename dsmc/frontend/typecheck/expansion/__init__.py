@@ -278,13 +278,20 @@ def _is_entered(item: Node, name: str, space: Namespace) -> bool:
 
 
 def _list_role_members(items: Iterable[Node], space: Namespace) -> tuple[ast.RoleMember, ...]:
-    """Return the members of all roles, except those whose names the namespace declares too."""
+    """Return the members of all roles, except those whose names the namespace declares too.
+
+    A procedure that replaces a top-level one is kept, because it may have a result that the other lacks.
+    """
     members = (member for item in items if isinstance(item, ast.Role) for member in item.members)
-    return tuple(
-        member
-        for member in members
-        if isinstance(member, PER_NODE) and member.name and member.name.text not in space.entries
-    )
+    procedures = kinds(ast.Procedure)
+    visible: list[ast.RoleMember] = []
+    for member in members:
+        if not (isinstance(member, PER_NODE) and member.name):
+            continue
+        is_replacement = procedures(member) and space.find(member.name.text, procedures)
+        if is_replacement or member.name.text not in space.entries:
+            visible.append(member)
+    return tuple(visible)
 
 
 def _copy_overloaded(space: Namespace) -> Iterator[ast.Function]:

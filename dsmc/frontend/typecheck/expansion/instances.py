@@ -29,6 +29,8 @@ _JOINT = ast.Const | ast.Variable | ast.Function
 #: The global declarations that record their instance.
 _OWNED = ast.Variable | ast.Message
 _NAMED_TYPES = ast.TypeName | ast.GenericType
+#: The members that have no effect unless other code names them, which is an error if they are missing.
+_PASSIVE = ast.Variable | ast.Function | ast.Procedure
 _HANDLED = "handled"
 _CALLBACKS = kinds(ast.Callback)
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
@@ -198,12 +200,24 @@ class RoleExpander:
                 if self._placed[name]:
                     continue
                 is_role = target in roles
-                is_meant = (is_role and inner in self._outside) or target in self._list_aliases()
+                is_out_of_reach = (
+                    inner in self._outside if is_role else self._may_alias_role(target)
+                )
+                is_meant = is_out_of_reach and _has_steps(inner.component, parameter)
                 if is_meant and not self._problems:
                     message = f"`{argument.span.text}` cannot get the code of `{use.name.text}`"
                     help = "pass a role by its own name, and not one of a named import"
                     self._problems.add("D217", argument.span, message, help=help)
                 yield IdleBlock(use, target if is_role else argument.span.text, is_role)
+
+    def _may_alias_role(self, name: str) -> bool:
+        """Is it an alias that can stand for a role, unlike `type Maybe<T> = option<T>`?"""
+        aliases = self._list_aliases()
+        while alias := aliases.pop(name, None):  # removing each alias ends a cycle
+            if not isinstance(alias.type, ast.GenericType):
+                return True
+            name = alias.type.name
+        return False
 
     def _instantiate(
         self, use: ast.Use, user: Renamer, handlers: dict[str, ast.Handler]
@@ -442,6 +456,13 @@ class RoleExpander:
             self._problems.add("D507", node.span, "the component has no buffered variable")
         syncs = tuple(ast.Sync(name).at(node.span) for name in buffered)
         return syncs[0] if len(syncs) == 1 else ast.Atomic(ast.Block(syncs)).at(node.span)
+
+
+def _has_steps(component: ast.Component, parameter: ast.Ident) -> bool:
+    """Do the `role` blocks of a type parameter have anything that acts without being named by other code?"""
+    sides = (side for side in component.members if isinstance(side, ast.Side))
+    members = (member for side in sides if side.role == parameter for member in side.members)
+    return not all(isinstance(member, _PASSIVE) for member in members)
 
 
 def _copy_renamed_functions(role: ast.Role, renamer: Renamer) -> Iterator[ast.Function]:

@@ -361,7 +361,7 @@ class Renamer:
         if entry:
             if rival and entry.name == name:
                 self._report_hidden(name, span, rival)
-            elif rival and rival.name == entry.name:
+            elif entry.name != name and self._is_replaced_in_host(name, entry):
                 return self._project.name_copy(entry.name)
             return entry.name
         if "." not in name and is_prelude(span.source):
@@ -377,6 +377,11 @@ class Renamer:
             help = _suggest_member(inner, qualifier, member, is_message=accepts is _MESSAGES)
             self._project.report_missing(member, span, f"`{qualifier}` has no `{member}`", help)
         return name
+
+    def _is_replaced_in_host(self, name: str, entry: Entry) -> bool:
+        """Has a function or procedure of the role got the expanded name of this top-level one?"""
+        members = self._host.entries.get(name, ())
+        return _PROCEDURES(entry.node) and any(member.name == entry.name for member in members)
 
     def _report_hidden(self, name: str, span: Span, rival: Entry) -> None:
         message = f"another `{name}` hides the one that this code means"
