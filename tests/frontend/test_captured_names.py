@@ -97,6 +97,26 @@ def test_a_member_of_the_role_stays_visible_where_it_is_meant(spec, declaration,
     assert check(job).result("claim").word == "holds"
 
 
+def list_namesake_warnings(job):
+    return [warning for warning in check(job).warnings if warning.code == "D894"]
+
+
+@pytest.mark.parametrize(
+    ("name", "member"),
+    [("a write in a procedure", "y"), ("a field's default", "K"), ("a call in a procedure", "k")],
+)
+def test_a_name_with_two_readings_gets_a_warning(spec, name, member):
+    (job,) = load(spec(CAPTURES[name]))
+    (warning,) = list_namesake_warnings(job)
+    assert f"`{member}`" in warning.message
+
+
+@pytest.mark.parametrize("declaration", ["proc p() { y := self.K }", "proc p() { y := 1 }"])
+def test_a_namesake_that_no_bare_name_could_mean_gets_no_warning(spec, declaration):
+    (job,) = load(spec(write_caller(declaration, "p(); y := K")))
+    assert not list_namesake_warnings(job)
+
+
 def test_saved_work_stays_if_only_the_role_has_the_name(spec):
     (job,) = load(spec(write_caller("proc p() { y := own }", "p()", "var own: 0..1 = 0")))
     assert "captured-name" not in list_correction_names(job)

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dsmc.base.diagnostics import Diagnostic, Note, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import NOWHERE, Source, Span
-from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.prelude.library import is_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
@@ -163,7 +163,7 @@ class Scope:
         self.looking: set[str] = set()  # the functions that look at the state
         #: For each name in a pattern: whether it compares rather than binds.
         self.compares: dict[Span, bool] = {}
-        #: The warnings about names in patterns that could be meant either way.
+        #: The warnings about names and notation that could be meant either way.
         self.ambiguities: list[Diagnostic] = []
         #: The constructs of this spec to which earlier releases gave a wrong meaning.
         self.corrected: set[Corrected] = set()
@@ -252,6 +252,8 @@ class Scope:
             rivals = [rival for rival in rivals if rival.span.source is env.top_level_file]
         if rivals:
             self.corrected.add(Corrected.CAPTURED_NAME)
+            if not is_library(env.top_level_file):
+                self.ambiguities.append(_report_namesake(name, member.node.span))
         return not rivals
 
     def _is_assigned(self, name: str, file: Source) -> bool:
@@ -353,3 +355,12 @@ def locate_name(node: Node) -> Span:
     """Where the name of a declaration stands."""
     name = getattr(node, "name", None)
     return name.span if isinstance(name, ast.Ident) else node.span
+
+
+def _report_namesake(name: str, member: Span) -> Diagnostic:
+    """Return the warning that code outside the roles may have been meant to use this member of a role."""
+    message = (
+        f"a top-level procedure or default prefers the top-level `{written(name)}` to this one"
+    )
+    help = "rename one of them, or write `self.` before the name where you mean the role's"
+    return Diagnostic("D894", message, member, help=help)
