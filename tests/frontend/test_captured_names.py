@@ -111,6 +111,34 @@ def test_a_name_with_two_readings_gets_a_warning(spec, name, member):
     assert f"`{member}`" in warning.message
 
 
+def test_an_assignment_that_hides_a_constant_gets_a_warning(spec):
+    procedures = "proc p() { y := K }\nproc unused() { K := 0 }"
+    (job,) = load(spec(write_caller(procedures, "p()")))
+    (warning,) = list_namesake_warnings(job)
+    assert "prefer this `K` to the constant" in warning.message
+
+
+def test_an_assignment_hides_no_constant_from_a_default(spec):
+    declarations = "fun f(a: 0..1 = K): 0..1 = a\nproc reset() { K := 0 }"
+    (job,) = load(spec(write_caller(declarations, "reset(); y := f()")))
+    assert check(job).result("claim").word == "violated"
+    assert "captured-name" in list_correction_names(job)
+
+
+@pytest.mark.parametrize(
+    ("value", "member"),
+    [
+        ("K", "action K { skip }"),
+        ("self.k()", "fun k(): 0..1 = 0"),
+        ("k(0)", "fun k(n: 0..1): 0..1 = n"),
+        ("k()", "fun k(n: 0..1): 0..1 = n"),
+    ],
+)
+def test_a_name_with_one_reading_gets_no_warning(spec, value, member):
+    (job,) = load(spec(write_caller(f"proc p() {{ y := {value} }}", "p()", member)))
+    assert not list_namesake_warnings(job)
+
+
 @pytest.mark.parametrize("declaration", ["proc p() { y := self.K }", "proc p() { y := 1 }"])
 def test_a_namesake_that_no_bare_name_could_mean_gets_no_warning(spec, declaration):
     (job,) = load(spec(write_caller(declaration, "p(); y := K")))

@@ -96,6 +96,7 @@ def call(
         with scope.with_generics({}):
             bindings = fits(scope, option.node, args)
         if bindings is not None:
+            _warn_if_passed_over(scope, options, option, args, at)
             return _applied(scope, option, bindings, args, written, at, span)
     shown = ", ".join(f"`{t.show(a.type)}`" for a in args)
     wanted = " or ".join(_signature(o.node) for o in options)
@@ -106,6 +107,21 @@ def call(
         help=f"it is declared as {wanted}",
     )
     return POISON
+
+
+def _warn_if_passed_over(
+    scope: Scope, options: list[Candidate], chosen: Candidate, args: list[x.Expr], env: Env
+) -> None:
+    """Warn if a call takes a top-level function, although the role's namesake fits its arguments too."""
+    from dsmc.frontend.typecheck.generics import fits
+
+    last = options[-1]  # the role's function comes last where it gives way
+    if not last.role or last is chosen:
+        return
+    with scope.with_generics({}):
+        has_fitting_parameters = fits(scope, last.node, args) is not None
+    if has_fitting_parameters:
+        scope.warn_of_namesake(last.node.name.text, last.node, env, means_member=False)
 
 
 def _hint(scope: Scope, options: list[Candidate], place: int) -> Type | None:

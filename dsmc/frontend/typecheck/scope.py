@@ -62,6 +62,8 @@ class Env(Frozen):
     quorum_bags: tuple[tuple[t.Bag, str], ...] = ()
     #: The file of the code, if that is declared outside the roles and only runs in `role`.
     top_level_file: Source | None = None
+    #: Whether it is the default of a parameter or a field.
+    is_default: bool = False
 
     def bind(self, name: str, value: x.Expr) -> Env:
         """The environment with one more local name."""
@@ -77,7 +79,8 @@ class Env(Frozen):
         """Where the value of what was left out is found: it was written elsewhere, and knows `self` alone of
         the names here.
         """
-        return replace(self, names={"self": self.me} if self.me is not None else {})
+        names = {"self": self.me} if self.me is not None else {}
+        return replace(self, names=names, is_default=True)
 
 
 CONSTANT = Env({}, Mode.CONSTANT)
@@ -229,7 +232,8 @@ class Scope:
         """Return whether a bare name may mean a member of the role in which code runs.
 
         Code that is declared outside the roles prefers a top-level name, unless the code and the member
-        share a file that does not declare it. `rival_name` is that top-level name, if expansion changed it.
+        share a file that does not declare it, or the procedures of its file assign to a constant's name.
+        `rival_name` is that top-level name, if expansion changed it.
         """
         rival_name = rival_name or name
         member = self.role_members.get(env.role.name, {}).get(name) if env.role else None
@@ -240,24 +244,40 @@ class Scope:
 
         rivals: list[Node] = []
         declared = self.declared.get(rival_name)
+        is_variable = isinstance(member.node, ast.Variable | ast.Clock)
         if isinstance(member.node, ast.Function | ast.Procedure):
             functions = self.functions_named.get(name, ())
             rivals += (function for function in functions if not is_prelude(function.span.source))
-        elif declared is not None and isinstance(declared.node, ast.Const):
-            if not self._is_assigned(rival_name, env.top_level_file):
-                rivals.append(declared.node)
-        elif declared is not None and isinstance(declared.node, ast.Variable):
+        elif is_variable and declared and isinstance(declared.node, ast.Const | ast.Variable):
             rivals.append(declared.node)
         if member.node.span.source is env.top_level_file:
             rivals = [rival for rival in rivals if rival.span.source is env.top_level_file]
-        if rivals:
+        if not rivals:
+            return True
+
+        may_give_way = isinstance(rivals[0], ast.Const) and not env.is_default
+        means_member = may_give_way and self._is_assigned(rival_name, env.top_level_file)
+        if not means_member:
             self.corrected.add(Corrected.CAPTURED_NAME)
-            if not is_library(env.top_level_file):
-                self.ambiguities.append(_report_namesake(name, member.node.span))
-        return not rivals
+        if not isinstance(member.node, ast.Function):  # there, the arguments of the call decide
+            self.warn_of_namesake(name, member.node, env, means_member=means_member)
+        return means_member
+
+    def warn_of_namesake(self, name: str, member: Node, env: Env, *, means_member: bool) -> None:
+        """Warn that a name in code outside the roles could mean both this member and a top-level one."""
+        if env.top_level_file is None or is_library(env.top_level_file):
+            return
+        name = written(name)
+        if means_member:
+            message = f"top-level procedures prefer this `{name}` to the constant, because one assigns to it"
+            help = "rename one of them"
+        else:
+            message = f"a top-level procedure or default prefers the top-level `{name}` to this one"
+            help = "rename one of them, or write `self.` before the name where you mean the role's"
+        self.ambiguities.append(Diagnostic("D894", message, member.span, help=help))
 
     def _is_assigned(self, name: str, file: Source) -> bool:
-        """Does a top-level procedure of the file assign to the name? Then it means no constant by it."""
+        """Does a top-level procedure of the file assign to the name, as it cannot to a constant?"""
         declarations = (declared.node for declared in self.declared.values())
         procedures = (node for node in declarations if isinstance(node, ast.Procedure))
         nodes = (node for own in procedures if own.span.source is file for node in inside(own))
@@ -355,12 +375,3 @@ def locate_name(node: Node) -> Span:
     """Where the name of a declaration stands."""
     name = getattr(node, "name", None)
     return name.span if isinstance(name, ast.Ident) else node.span
-
-
-def _report_namesake(name: str, member: Span) -> Diagnostic:
-    """Return the warning that code outside the roles may have been meant to use this member of a role."""
-    message = (
-        f"a top-level procedure or default prefers the top-level `{written(name)}` to this one"
-    )
-    help = "rename one of them, or write `self.` before the name where you mean the role's"
-    return Diagnostic("D894", message, member, help=help)
