@@ -17,7 +17,8 @@ _COLUMNS = ("design", "what grows", "largest size", "CPU seconds", "next size")
 _NOTES = """\
 * One constant of the model `base` in `bench/growth` is raised by one at a time. The others keep their values.
 * The saga's orders share only their fault budgets, so dsmc checks them one at a time. They grow in fives.
-* A size counts if a default check on one thread verifies every property within {limit} CPU seconds."""
+* A size counts if a default check on one thread verifies every property within {limit} CPU seconds.
+* At most {sizes} sizes are tried for each row. Where the next size is *not tried*, a larger one may still be verified."""
 
 
 class Dimension(NamedTuple):
@@ -98,7 +99,7 @@ def main() -> int:
         print("  ".join(cells[-1]), flush=True)
 
     body = table(_COLUMNS, cells, texts=2)
-    notes = _NOTES.format(limit=args.limit)
+    notes = _NOTES.format(limit=args.limit, sizes=args.sizes)
     title = "Sizes that textbook designs reach"
     put(args.output, render_section(title, [*conditions, str(others)], body, notes))
     return 1 if is_any_wrong else 0
