@@ -18,7 +18,7 @@ _NOTES = """\
 * One constant of the model `base` in `bench/growth` is raised by one at a time. The others keep their values.
 * The saga's orders share only their fault budgets, so dsmc checks them one at a time. They grow in fives.
 * A size counts if a default check on one thread verifies every property within {limit} CPU seconds.
-* At most {sizes} sizes are tried for each row. Where the next size is *not tried*, a larger one may still be verified."""
+* At most {sizes} sizes are tried for each row. Where the next size is *not tried*, dsmc may reach further."""
 
 
 class Dimension(NamedTuple):
