@@ -132,7 +132,7 @@ CORRECTED = {
     ),
     "0.13.0: the calling role hides a top-level name": Fault(
         f"{_CAPTURED}[a function's default]",
-        Edit("frontend.typecheck.scope", "return means_member", "return True"),
+        Edit("frontend.typecheck.scope", "return reading is not Reading.TOP_LEVEL", "return True"),
     ),
     "0.13.0: a standard component calls the user's function": Fault(
         f"{_CAPTURED}[a built-in method]",

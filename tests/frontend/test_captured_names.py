@@ -86,6 +86,10 @@ def test_a_name_keeps_its_meaning(spec, name):
         ("", "var K: 0..1 = 0; fun f(a: 0..1 = K): 0..1 = a"),
         ("fun f(a: 0..1 = own): 0..1 = a", "var own: 0..1 = 0"),
         ("proc f(): 0..1 { K := 0; return k2() }\nproc k2(): 0..1 { return K }", "var K: 0..1 = 1"),
+        (
+            "fun zero(n: 0..1): 0..1 = 0\nproc f(): 0..1 { K.zero(); return K }",
+            "var K: 0..1 = 1",
+        ),
         ("proc f(): 0..1 { return self.K }", "var K: 0..1 = 0"),
         ("proc f(): 0..1 { return self.k() }", "var K: 0..1 = 0; fun k(): 0..1 = K"),
         ("proc f(): 0..1 { return k(0) }", "proc k(n: 0..1): 0..1 { return n }"),
@@ -109,6 +113,61 @@ def test_a_name_with_two_readings_gets_a_warning(spec, name, member):
     (job,) = load(spec(CAPTURES[name]))
     (warning,) = list_namesake_warnings(job)
     assert f"`{member}`" in warning.message
+
+
+def check_file(spec, text, *, is_named_import):
+    """Return the verdict of `claim` and the number of warnings about namesakes."""
+    if is_named_import:
+        spec(text, "design.dsm")
+        text = 'import "design.dsm" as m'
+    (job,) = load(spec(text))
+    claim = "m.claim" if is_named_import else "claim"
+    return check(job).result(claim).word, len(list_namesake_warnings(job))
+
+
+@pytest.mark.parametrize("is_named_import", [False, True])
+@pytest.mark.parametrize("imported", ["", "names.dsm", "between.dsm"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "a function's default",
+        "a procedure's default",
+        "a field's default",
+        "a read in a procedure",
+        "a write in a procedure",
+        "a call in a procedure",
+    ],
+)
+def test_a_namesake_from_any_file_gets_a_warning(spec, name, imported, is_named_import):
+    text = CAPTURES[name]
+    if imported:
+        moved = ["const K = 1\n", "fun k(): 0..1 = 1\n", "var y: 0..1 = 0\n"]
+        spec("".join(moved), "names.dsm")
+        spec('import "names.dsm"', "between.dsm")
+        kept = [line for line in text.splitlines(keepends=True) if line not in moved]
+        text = f'import "{imported}"\n' + "".join(kept)
+    verdict = "holds" if imported else "violated"  # the member wins only against another file
+    assert check_file(spec, text, is_named_import=is_named_import) == (verdict, 1)
+
+
+@pytest.mark.parametrize(("suffix", "warnings"), [("", 1), (" as m", 0)])
+@pytest.mark.parametrize(
+    ("name", "moved"),
+    [("a read in a procedure", "const K = 1"), ("a call in a procedure", "fun k(): 0..1 = 1")],
+)
+def test_the_importer_is_a_rival_only_without_a_name(spec, name, moved, suffix, warnings):
+    spec(CAPTURES[name].replace(moved, ""), "design.dsm")
+    (job,) = load(spec(f'import "design.dsm"{suffix}\n{moved}'))
+    assert check(job).result("m.claim" if suffix else "claim").word == "holds"
+    assert len(list_namesake_warnings(job)) == warnings
+
+
+@pytest.mark.parametrize("is_named_import", [False, True])
+def test_a_default_prefers_the_roles_variable_to_an_enum_member(spec, is_named_import):
+    declarations = "enum Phase { busy, idle }\nfun f(a: Phase = idle): Phase = a"
+    text = write_caller(declarations, "if f() == busy { y := 1 }", "var idle: Phase = busy")
+    verdict, _ = check_file(spec, text, is_named_import=is_named_import)
+    assert verdict == "violated"
 
 
 def test_an_assignment_that_hides_a_constant_gets_a_warning(spec):

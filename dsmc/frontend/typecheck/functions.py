@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.prelude.library import is_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
 from dsmc.frontend.typecheck.conversion import POISON, convert
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import Env, Mode, Reading, Scope, belongs_to_importer
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.system import Function
@@ -112,16 +112,23 @@ def call(
 def _warn_if_passed_over(
     scope: Scope, options: list[Candidate], chosen: Candidate, args: list[x.Expr], env: Env
 ) -> None:
-    """Warn if a call takes a top-level function, although the role's namesake fits its arguments too."""
+    """Warn if a call in code outside the roles fits both a top-level function and the role's."""
     from dsmc.frontend.typecheck.generics import fits
 
-    last = options[-1]  # the role's function comes last where it gives way
-    if not last.role or last is chosen:
+    name = chosen.node.name.text
+    if env.top_level_file is None or belongs_to_importer(name, env):
         return
-    with scope.with_generics({}):
-        has_fitting_parameters = fits(scope, last.node, args) is not None
-    if has_fitting_parameters:
-        scope.warn_of_namesake(last.node.name.text, last.node, env, means_member=False)
+    for other in options:
+        if other.role == chosen.role or (chosen.role and is_library(other.node.span.source)):
+            continue
+        with scope.with_generics({}):
+            if fits(scope, other.node, args) is None:
+                continue
+        if chosen.role:
+            scope.warn_of_namesake(name, chosen.node, env, Reading.MEMBER_OF_SAME_FILE)
+        else:
+            scope.warn_of_namesake(name, other.node, env, Reading.TOP_LEVEL)
+        return
 
 
 def _hint(scope: Scope, options: list[Candidate], place: int) -> Type | None:

@@ -47,6 +47,18 @@ class Corrected(enum.Enum):
     ABSTRACT_COMPONENT = enum.auto()
 
 
+class Reading(enum.Enum):
+    """What code outside the roles means by a name that is also a member's. The values are the warnings."""
+
+    TOP_LEVEL = "a top-level procedure or default prefers the top-level `{}` to this one"
+    ASSIGNED_MEMBER = (
+        "top-level procedures prefer this `{}` to the constant, because one assigns to it"
+    )
+    MEMBER_OF_SAME_FILE = (
+        "the top-level code of this file prefers this `{}` to that of another file"
+    )
+
+
 class Env(Frozen):
     """Where an expression stands: the local names (written name to typed local) and the rest."""
 
@@ -239,8 +251,8 @@ class Scope:
         member = self.role_members.get(env.role.name, {}).get(name) if env.role else None
         if member is None or env.top_level_file is None:
             return member is not None
-        if env.role and "." in env.role.name and "." not in rival_name:
-            return True  # in a named import, a top-level name without a prefix is the importer's
+        if belongs_to_importer(rival_name, env):
+            return True
 
         rivals: list[Node] = []
         declared = self.declared.get(rival_name)
@@ -250,30 +262,35 @@ class Scope:
             rivals += (function for function in functions if not is_prelude(function.span.source))
         elif is_variable and declared and isinstance(declared.node, ast.Const | ast.Variable):
             rivals.append(declared.node)
-        if member.node.span.source is env.top_level_file:
-            rivals = [rival for rival in rivals if rival.span.source is env.top_level_file]
-        if not rivals:
-            return True
 
-        may_give_way = isinstance(rivals[0], ast.Const) and not env.is_default
-        means_member = may_give_way and self._is_assigned(rival_name, env.top_level_file)
-        if not means_member:
+        file = env.top_level_file
+        homes = [rival.span.source for rival in rivals]
+        if member.node.span.source is file and file not in homes:
+            if all(map(is_library, homes)):
+                return True
+            reading = Reading.MEMBER_OF_SAME_FILE
+        elif not rivals:
+            return True
+        else:
+            may_give_way = isinstance(rivals[0], ast.Const) and not env.is_default
+            is_assigned = may_give_way and self._is_assigned(rival_name, file)
+            reading = Reading.ASSIGNED_MEMBER if is_assigned else Reading.TOP_LEVEL
+
+        if reading is Reading.TOP_LEVEL:
             self.corrected.add(Corrected.CAPTURED_NAME)
         if not isinstance(member.node, ast.Function):  # there, the arguments of the call decide
-            self.warn_of_namesake(name, member.node, env, means_member=means_member)
-        return means_member
+            self.warn_of_namesake(name, member.node, env, reading)
+        return reading is not Reading.TOP_LEVEL
 
-    def warn_of_namesake(self, name: str, member: Node, env: Env, *, means_member: bool) -> None:
+    def warn_of_namesake(self, name: str, member: Node, env: Env, reading: Reading) -> None:
         """Warn that a name in code outside the roles could mean both this member and a top-level one."""
         if env.top_level_file is None or is_library(env.top_level_file):
             return
-        name = written(name)
-        if means_member:
-            message = f"top-level procedures prefer this `{name}` to the constant, because one assigns to it"
-            help = "rename one of them"
-        else:
-            message = f"a top-level procedure or default prefers the top-level `{name}` to this one"
-            help = "rename one of them, or write `self.` before the name where you mean the role's"
+        _, plain_name = split_qualified(written(name))
+        message = reading.value.format(plain_name)
+        help = "rename one of them"
+        if reading is not Reading.ASSIGNED_MEMBER:
+            help += ", or write `self.` before the name where you mean the role's"
         self.ambiguities.append(Diagnostic("D894", message, member.span, help=help))
 
     def _is_assigned(self, name: str, file: Source) -> bool:
@@ -281,8 +298,8 @@ class Scope:
         declarations = (declared.node for declared in self.declared.values())
         procedures = (node for node in declarations if isinstance(node, ast.Procedure))
         nodes = (node for own in procedures if own.span.source is file for node in inside(own))
-        for target in (node.target for node in nodes if isinstance(node, ast.Assign)):
-            variable = target
+        for node in nodes:
+            variable = _find_target(node)
             while isinstance(variable, ast.Member | ast.Index):
                 variable = variable.of
             if isinstance(variable, ast.Name) and variable.ident.text == name:
@@ -369,6 +386,19 @@ class Scope:
             help=help,
             notes=notes,
         )
+
+
+def belongs_to_importer(name: str, env: Env) -> bool:
+    """Does the code run in a role of a named import, where a top-level name without a prefix is foreign?"""
+    return env.role is not None and "." in env.role.name and "." not in name
+
+
+def _find_target(statement: Node) -> ast.Expr | None:
+    """Return what an assignment changes, or an update such as `clock.tick()`."""
+    match statement:
+        case ast.Assign(target) | ast.CallStatement(ast.Call(ast.Member(target))):
+            return target
+    return None
 
 
 def locate_name(node: Node) -> Span:
