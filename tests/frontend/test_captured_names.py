@@ -125,27 +125,28 @@ def check_file(spec, text, *, is_named_import):
     return check(job).result(claim).word, len(list_namesake_warnings(job))
 
 
-@pytest.mark.parametrize("is_named_import", [False, True])
+def move_names(spec, text, imported):
+    """Move the top-level values of a caller to a file that it reaches through `imported`, if given."""
+    if not imported:
+        return text
+    moved = ["const K = 1\n", "fun k(): 0..1 = 1\n", "var y: 0..1 = 0\n"]
+    spec("".join(moved), "names.dsm")
+    spec('import "names.dsm"', "between.dsm")
+    kept = [line for line in text.splitlines(keepends=True) if line not in moved]
+    return f'import "{imported}"\n' + "".join(kept)
+
+
+DEFAULTS = ["a function's default", "a procedure's default", "a field's default"]
+PROCEDURES = ["a read in a procedure", "a write in a procedure", "a call in a procedure"]
+
+
 @pytest.mark.parametrize("imported", ["", "names.dsm", "between.dsm"])
 @pytest.mark.parametrize(
-    "name",
-    [
-        "a function's default",
-        "a procedure's default",
-        "a field's default",
-        "a read in a procedure",
-        "a write in a procedure",
-        "a call in a procedure",
-    ],
+    ("name", "is_named_import"),
+    [*((name, False) for name in DEFAULTS + PROCEDURES), *((name, True) for name in PROCEDURES)],
 )
 def test_a_namesake_from_any_file_gets_a_warning(spec, name, imported, is_named_import):
-    text = CAPTURES[name]
-    if imported:
-        moved = ["const K = 1\n", "fun k(): 0..1 = 1\n", "var y: 0..1 = 0\n"]
-        spec("".join(moved), "names.dsm")
-        spec('import "names.dsm"', "between.dsm")
-        kept = [line for line in text.splitlines(keepends=True) if line not in moved]
-        text = f'import "{imported}"\n' + "".join(kept)
+    text = move_names(spec, CAPTURES[name], imported)
     verdict = "holds" if imported else "violated"  # the member wins only against another file
     assert check_file(spec, text, is_named_import=is_named_import) == (verdict, 1)
 
@@ -162,12 +163,30 @@ def test_the_importer_is_a_rival_only_without_a_name(spec, name, moved, suffix, 
     assert len(list_namesake_warnings(job)) == warnings
 
 
-@pytest.mark.parametrize("is_named_import", [False, True])
-def test_a_default_prefers_the_roles_variable_to_an_enum_member(spec, is_named_import):
-    declarations = "enum Phase { busy, idle }\nfun f(a: Phase = idle): Phase = a"
-    text = write_caller(declarations, "if f() == busy { y := 1 }", "var idle: Phase = busy")
-    verdict, _ = check_file(spec, text, is_named_import=is_named_import)
-    assert verdict == "violated"
+@pytest.mark.parametrize("imported", ["", "names.dsm"])
+@pytest.mark.parametrize("name", DEFAULTS)
+def test_a_default_of_a_named_import_keeps_its_constant(spec, name, imported):
+    text = move_names(spec, CAPTURES[name], imported)
+    assert check_file(spec, text, is_named_import=True) == ("violated", 0)
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize(
+    ("declaration", "value"),
+    [
+        ("fun f(a: Phase = idle): Phase = a", "l.f()"),
+        ("proc f(a: Phase = idle): Phase { return a }", "l.f()"),
+        ("proc f(): Phase { return idle }", "l.f()"),
+        ("proc f(): Phase { return FIRST }", "l.f()"),
+        ("record Q { a: Phase = idle }", "l.Q().a"),
+    ],
+)
+def test_the_importers_role_hides_no_name_of_an_import(spec, declaration, value, is_nested):
+    spec(f"enum Phase {{ busy, idle }}\nconst FIRST = idle\n{declaration}", "phases.dsm")
+    members = "var idle: l.Phase = l.busy; var FIRST: l.Phase = l.busy"
+    statement = f"let phase = {value}; if phase == l.idle {{ y := 1 }}"
+    text = write_caller('import "phases.dsm" as l', statement, members)
+    assert check_file(spec, text, is_named_import=is_nested) == ("violated", 0)
 
 
 def test_an_assignment_that_hides_a_constant_gets_a_warning(spec):

@@ -14,7 +14,7 @@ from dsmc.frontend.typecheck.expansion.renaming import UndecidedName
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.names import is_own, shown, written
+from dsmc.ir.names import is_own, is_within, shown, split_qualified, written
 from dsmc.ir.ops import Op
 from dsmc.ir.signatures import join
 from dsmc.ir.system import Storage, Variable
@@ -84,10 +84,23 @@ def _is_of_target(scope: Scope, ident: UndecidedName, env: Env, hint: Type | Non
         return False
     if ident.written in env.names:
         return True
+    if _is_bound_to_import(ident, env):
+        return False
     variable = variables.of_role(scope, env.role, ident.written) if env.role else None
     if variable is None or _fits_only_as_case(ident.text, variable.type, hint):
         return False
     return scope.sees_member(ident.written, env, rival_name=ident.text)
+
+
+def _is_bound_to_import(ident: UndecidedName, env: Env) -> bool:
+    """Is it a name that a named import declares, in a default or in code that a foreign role runs?
+
+    A variable of the role never hides such a name.
+    """
+    home, _ = split_qualified(ident.text)
+    if not home or env.role is None or env.top_level_file is None:
+        return False
+    return env.is_default or not is_within(env.role.name, home)
 
 
 def _fits_only_as_case(name: str, variable_type: Type, hint: Type | None) -> bool:

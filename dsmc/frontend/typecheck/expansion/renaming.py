@@ -240,8 +240,6 @@ class Renamer:
                 return {"fields": self._rewrite_field_types(fields), "options": options}
             case ast.Record() | ast.Variant() | ast.EventDeclaration():
                 return {"fields": self._rewrite_field_types(node.fields)}
-            case ast.Param():
-                return {"default": self._rewrite_default(node)}
             case ast.AssertStatement() if self.space.component:
                 return {"component": f"{self.space.component.name.text} {self.space.name}"}
             case ast.Procedure() if self.space.group:
@@ -325,16 +323,7 @@ class Renamer:
         return {"function": function, "arguments": (argument,)}
 
     def _rewrite_field_types(self, fields: tuple[ast.Param, ...]) -> tuple[ast.Param, ...]:
-        return tuple(
-            self.rewrite_fields(field, name=field.name, default=self._rewrite_default(field))
-            for field in fields
-        )
-
-    def _rewrite_default(self, param: ast.Param) -> Any:
-        """Rewrite a default. In a named import, as in the file alone, it may use the caller's variables."""
-        if self.space.component or not self.space.prefix:
-            return self.rewrite(param.default)
-        return UndecidedRenamer(self._project, self.space, self.scope).rewrite(param.default)
+        return tuple(self.rewrite_fields(field, name=field.name) for field in fields)
 
     def _rewrite_statement_call(self, call: ast.Call, span: Span) -> Any:
         """Rewrite a call that is a statement. Those that are built in for components get special nodes."""
@@ -673,7 +662,7 @@ class Renamer:
 class UndecidedRenamer(Renamer):
     """Renames code that runs for several nodes or messages, whose names only the type checker knows.
 
-    That is a top-level procedure, a default or the condition of a fault.
+    That is a top-level procedure or the condition of a fault.
     """
 
     def _rename(self, name: ast.Ident, accepts: Filter) -> ast.Ident:
