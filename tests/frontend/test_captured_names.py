@@ -189,6 +189,22 @@ def test_the_importers_role_hides_no_name_of_an_import(spec, declaration, value,
     assert check_file(spec, text, is_named_import=is_nested) == ("violated", 0)
 
 
+@pytest.mark.parametrize("namesake", ["var n: 0..1 = 0", "const n = 0"])
+@pytest.mark.parametrize(
+    "procedure",
+    [
+        "proc p(): 0..1 { return n }",
+        "proc p(a: 0..1 = n): 0..1 { return a }",
+        "proc p(): 0..1 { n := 0; return 1 - self.n }",
+    ],
+)
+def test_a_procedure_of_an_import_sees_the_role_and_not_the_importer(spec, procedure, namesake):
+    spec(procedure, "procedures.dsm")
+    declarations = f'import "procedures.dsm" as l\n{namesake}'
+    text = write_caller(declarations, "y := l.p()", "var n: 0..1 = 1")
+    assert check_file(spec, text, is_named_import=False) == ("violated", 0)
+
+
 def test_an_assignment_that_hides_a_constant_gets_a_warning(spec):
     procedures = "proc p() { y := K }\nproc unused() { K := 0 }"
     (job,) = load(spec(write_caller(procedures, "p()")))

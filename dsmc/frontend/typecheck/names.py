@@ -57,11 +57,12 @@ def no_single(scope: Scope, role: str, name: ast.Ident) -> x.Expr:
 
 def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr | None:
     """The value of a name, or None if it means nothing."""
+    rival_name = ident.text
     ident = decide(scope, ident, env, hint)
     name = ident.text
     if name in env.names:
         return env.names[name]
-    if env.role is not None and env.me is not None and scope.sees_member(name, env):
+    if env.role is not None and env.me is not None and scope.sees_member(name, env, rival_name):
         variable = variables.of_role(scope, env.role, name)
         if variable is not None:
             return read_own(scope, variable, env.me, env, ident.span)
