@@ -189,7 +189,9 @@ def test_the_importers_role_hides_no_name_of_an_import(spec, declaration, value,
     assert check_file(spec, text, is_named_import=is_nested) == ("violated", 0)
 
 
-@pytest.mark.parametrize("namesake", ["var n: 0..1 = 0", "const n = 0"])
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize("has_role", [False, True])
+@pytest.mark.parametrize("namesake", ["var n: 0..1 = 0", "ghost n: 0..1 = 0", "const n = 0"])
 @pytest.mark.parametrize(
     "procedure",
     [
@@ -198,11 +200,36 @@ def test_the_importers_role_hides_no_name_of_an_import(spec, declaration, value,
         "proc p(): 0..1 { n := 0; return 1 - self.n }",
     ],
 )
-def test_a_procedure_of_an_import_sees_the_role_and_not_the_importer(spec, procedure, namesake):
-    spec(procedure, "procedures.dsm")
+def test_a_procedure_of_an_import_sees_the_role_and_not_the_importer(
+    spec, procedure, namesake, has_role, is_nested
+):
+    role = "role Other[1] { var n: 0..1 = 0 }" if has_role else ""
+    spec(f"{procedure}\n{role}", "procedures.dsm")
     declarations = f'import "procedures.dsm" as l\n{namesake}'
     text = write_caller(declarations, "y := l.p()", "var n: 0..1 = 1")
+    assert check_file(spec, text, is_named_import=is_nested) == ("violated", 0)
+
+
+@pytest.mark.parametrize("member", ["fun n(): 0..1 = 1", "proc n(): 0..1 { return 1 }"])
+def test_a_procedure_of_an_import_calls_the_role_and_not_the_importer(spec, member):
+    spec(f"proc p(): 0..1 {{ return n() }}\nrole Other[1] {{ {member} }}", "procedures.dsm")
+    declarations = 'import "procedures.dsm" as l\nfun n(): 0..1 = 0'
+    text = write_caller(declarations, "y := l.p()", member)
     assert check_file(spec, text, is_named_import=False) == ("violated", 0)
+
+
+@pytest.mark.parametrize("role", ["", "role Other[1] { var n: bool }"])
+@pytest.mark.parametrize("namesake", ["const n = 0", "role n[1] {}"])
+@pytest.mark.parametrize(("senders", "verdict"), [("{R.1}", "violated"), ("{}", "holds")])
+def test_a_procedure_of_an_import_receives_from_the_roles_variable(
+    spec, senders, verdict, namesake, role
+):
+    procedure = "proc p(): 0..1 { receive { M from n { return 1 } } }"
+    spec(f"message M\n{procedure}\n{role}", "procedures.dsm")
+    declarations = f'import "procedures.dsm" as l\n{namesake}'
+    members = f"var n: set<R> = {senders}\nprocess {{ send l.M to self; y := l.p() }}"
+    text = write_caller(declarations, "skip", members)
+    assert check_file(spec, text, is_named_import=False) == (verdict, 0)
 
 
 def test_an_assignment_that_hides_a_constant_gets_a_warning(spec):

@@ -8,7 +8,15 @@ from dsmc.base.budget import spend
 from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, expressions, traffic
-from dsmc.frontend.typecheck.scope import CONSTANT, NO_FIELDS, Env, Fields, Mode, Scope
+from dsmc.frontend.typecheck.scope import (
+    CONSTANT,
+    NO_FIELDS,
+    Env,
+    Fields,
+    Mode,
+    Scope,
+    TopLevelCode,
+)
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.types import Type
@@ -19,7 +27,7 @@ def field(scope: Scope, of: Fields, name: str, env: Env) -> x.Expr | None:
     if name not in of.defaults:
         return None
     default = of.defaults[name]
-    where = replace(env.left_out, top_level_file=default.span.source)
+    where = replace(env.left_out, top_level=TopLevelCode(default.span.source))
     with scope.with_generics(of.given):
         return expressions.check(scope, default, where, of.types[name], f"`{name}`")
 

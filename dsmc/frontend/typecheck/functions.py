@@ -12,7 +12,14 @@ from dsmc.frontend.prelude.library import is_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
 from dsmc.frontend.typecheck.conversion import POISON, convert
-from dsmc.frontend.typecheck.scope import Env, Mode, Reading, Scope, belongs_to_importer
+from dsmc.frontend.typecheck.scope import (
+    Env,
+    Mode,
+    Reading,
+    Scope,
+    TopLevelCode,
+    belongs_to_importer,
+)
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.system import Function
@@ -49,7 +56,7 @@ def of_node(
     """A function of a node's role, as that node would call it."""
     assert isinstance(node.type, t.Role)
     if isinstance(node, x.Local | x.Lit):
-        at = replace(env, names={**env.names, "self": node}, role=node.type, top_level_file=None)
+        at = replace(env, names={**env.names, "self": node}, role=node.type, top_level=None)
         return call(scope, name, arguments, env, span, at=at)
     one = x.Local(scope.fresh("it"), node.type)
     found = of_node(scope, one, name, arguments, env, span)
@@ -116,7 +123,7 @@ def _warn_if_passed_over(
     from dsmc.frontend.typecheck.generics import fits
 
     name = chosen.node.name.text
-    if env.top_level_file is None or belongs_to_importer(name, env):
+    if env.top_level is None or belongs_to_importer(name, env):
         return
     for other in options:
         if other.role == chosen.role or (chosen.role and is_library(other.node.span.source)):
@@ -157,7 +164,8 @@ def _applied(
         len(args) :
     ]:
         assert param.default is not None
-        where = replace(env.left_out, top_level_file=None if option.role else param.span.source)
+        top_level = None if option.role else TopLevelCode(param.span.source)
+        where = replace(env.left_out, top_level=top_level)
         with scope.with_generics(bindings):
             args.append(expressions.check(scope, param.default, where, of))
         spans.append(span)
@@ -186,7 +194,7 @@ def _written_in(
         if not isinstance(arg, x.Local | x.Lit):
             lets.append((scope.fresh(param.name.text), arg))
             names[param.name.text] = x.Local(lets[-1][0], arg.type)
-    inner = replace(env, names=names, role=env.role if option.role else None, top_level_file=None)
+    inner = replace(env, names=names, role=env.role if option.role else None, top_level=None)
     with scope.with_generics(bindings), scope.checking(function.name):
         result = _body(scope, option.node, inner)
     for name, value in reversed(lets):

@@ -22,6 +22,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import a_message, a_type
+from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -180,10 +181,11 @@ def _sender(
     name, written = receiver.sender.name, receiver.sender.domain
     place, code = patterns.Place.SENDER, (*receiver.pattern.arguments, receiver.when, receiver.body)
     if name and not written and patterns.is_compared(scope, name, raw.type, env, place, code):
-        named = None if name.text in env.names else types.lookup(scope, name.text, name.span)
+        is_value = name.text in env.names or isinstance(name, MemberName)
+        named = None if is_value else types.lookup(scope, name.text, name.span)
         if isinstance(named, t.Role | t.NodeId):
             return env, _among(scope, raw, x.whole(named), name.span)
-        if not names.is_taken(scope, name.text, env):
+        if not names.is_taken(scope, names.decide(scope, name, env).text, env):
             known = [role.name for role in scope.roles]
             scope.unknown(name.text, name.span, "role", known, few=True)
             return env, x.TRUE

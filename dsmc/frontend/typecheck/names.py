@@ -57,12 +57,11 @@ def no_single(scope: Scope, role: str, name: ast.Ident) -> x.Expr:
 
 def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr | None:
     """The value of a name, or None if it means nothing."""
-    rival_name = ident.text
     ident = decide(scope, ident, env, hint)
     name = ident.text
     if name in env.names:
         return env.names[name]
-    if env.role is not None and env.me is not None and scope.sees_member(name, env, rival_name):
+    if env.role is not None and env.me is not None and scope.sees_member(name, env):
         variable = variables.of_role(scope, env.role, name)
         if variable is not None:
             return read_own(scope, variable, env.me, env, ident.span)
@@ -99,7 +98,7 @@ def _is_bound_to_import(ident: UndecidedName, env: Env) -> bool:
     A variable of the role never hides such a name.
     """
     home, _ = split_qualified(ident.text)
-    if not home or env.role is None or env.top_level_file is None:
+    if not home or env.role is None or env.top_level is None:
         return False
     return env.is_default or not is_within(env.role.name, home)
 

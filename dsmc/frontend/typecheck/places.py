@@ -39,7 +39,6 @@ def resolve(scope: Scope, target: ast.Expr, env: Env) -> x.Expr | None:
 
 
 def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
-    rival_name = ident.text
     ident = names.decide(scope, ident, env)
     if ident.text in env.mutable:
         return replace(env.names[ident.text]).at(ident.span)
@@ -52,7 +51,7 @@ def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
         )
         return None
     is_member = env.role is not None and variables.of_role(scope, env.role, ident.text) is not None
-    if is_member and scope.sees_member(ident.text, env, rival_name):
+    if is_member and scope.sees_member(ident.text, env):
         return _of_own_node(scope, ident, env)
     declared = scope.declared.get(ident.text)
     match declared.node if declared else None:

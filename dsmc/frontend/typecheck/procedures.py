@@ -19,7 +19,7 @@ from dsmc.frontend.typecheck import (
     variables,
 )
 from dsmc.frontend.typecheck.conversion import convert
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import Env, Mode, Scope, TopLevelCode
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -91,7 +91,8 @@ def call(
 def _enter(scope: Scope, node: ast.Procedure, env: Env) -> Env:
     """Return the environment for the code of a procedure, which may be declared outside the roles."""
     is_top_level = find(scope, node.name.text, replace(env, role=None)) is node
-    return replace(env, top_level_file=node.span.source if is_top_level else None)
+    code = TopLevelCode(node.span.source, is_imported_procedure="." in node.name.text)
+    return replace(env, top_level=code if is_top_level else None)
 
 
 def _instance(scope: Scope, node: ast.Procedure, frame: Frame, span: Span) -> str | None:

@@ -59,6 +59,14 @@ class Reading(enum.Enum):
     )
 
 
+class TopLevelCode(Frozen):
+    """A procedure or a default that is declared outside the roles, and runs in the role that uses it."""
+
+    file: Source
+    #: Whether it is a procedure of a named import. In other code, expansion hides the importer's names.
+    is_imported_procedure: bool = False
+
+
 class Env(Frozen):
     """Where an expression stands: the local names (written name to typed local) and the rest."""
 
@@ -72,8 +80,8 @@ class Env(Frozen):
     mutable: frozenset[str] = frozenset()
     #: For each enclosing quorum with `as`, innermost first: its bag's type, and a hint on the elements.
     quorum_bags: tuple[tuple[t.Bag, str], ...] = ()
-    #: The file of the code, if that is declared outside the roles and only runs in `role`.
-    top_level_file: Source | None = None
+    #: Set if the code is declared outside the roles and only runs in `role`.
+    top_level: TopLevelCode | None = None
     #: Whether it is the default of a parameter or a field.
     is_default: bool = False
 
@@ -249,7 +257,7 @@ class Scope:
         """
         rival_name = rival_name or name
         member = self.role_members.get(env.role.name, {}).get(name) if env.role else None
-        if member is None or env.top_level_file is None:
+        if member is None or env.top_level is None:
             return member is not None
         if belongs_to_importer(rival_name, env):
             return True
@@ -263,7 +271,7 @@ class Scope:
         elif is_variable and declared and isinstance(declared.node, ast.Const | ast.Variable):
             rivals.append(declared.node)
 
-        file = env.top_level_file
+        file = env.top_level.file
         homes = [rival.span.source for rival in rivals]
         if member.node.span.source is file and file not in homes:
             if all(map(is_library, homes)):
@@ -284,7 +292,7 @@ class Scope:
 
     def warn_of_namesake(self, name: str, member: Node, env: Env, reading: Reading) -> None:
         """Warn that a name in code outside the roles could mean both this member and a top-level one."""
-        if env.top_level_file is None or is_library(env.top_level_file):
+        if env.top_level is None or is_library(env.top_level.file):
             return
         _, plain_name = split_qualified(written(name))
         message = reading.value.format(plain_name)
@@ -389,8 +397,8 @@ class Scope:
 
 
 def belongs_to_importer(name: str, env: Env) -> bool:
-    """Does the code run in a role of a named import, where a top-level name without a prefix is foreign?"""
-    return env.role is not None and "." in env.role.name and "." not in name
+    """Is the code a procedure of a named import, to which a top-level name without a prefix is foreign?"""
+    return env.top_level is not None and env.top_level.is_imported_procedure and "." not in name
 
 
 def _find_target(statement: Node) -> ast.Expr | None:
