@@ -232,6 +232,54 @@ def test_a_procedure_of_an_import_receives_from_the_roles_variable(
     assert check_file(spec, text, is_named_import=False) == (verdict, 0)
 
 
+@pytest.mark.parametrize(
+    "namesake", ["const n = 0", "var n: set<l.R> = {}", "role n[1] {}", "type n = 0..0"]
+)
+@pytest.mark.parametrize(
+    "members",
+    [
+        "process n { send M(1) to self }; on M(n) { y := n }",
+        "process n { send M(1) to self }; on M from n { y := 1 }",
+        "var n: set<R> = {R.1}; process { broadcast M(1) to n }; on M { y := 1 }",
+        "var n: set<0..1> = {1}; process { for i in n { y := i } }",
+        "var n: set<0..1> = {1}; process { if 1 in n { y := 1 } }",
+    ],
+)
+def test_an_imported_role_does_not_see_the_importer(spec, members, namesake):
+    spec(f"var y: 0..1 = 0\nmessage M(v: 0..1)\nrole R[1] {{ {members} }}", "roles.dsm")
+    text = f'import "roles.dsm" as l\n{namesake}\ninvariant claim {{ l.y == 0 }}'
+    assert check_file(spec, text, is_named_import=False) == ("violated", 0)
+
+
+@pytest.mark.parametrize(("owner", "result"), [("", ("holds", 1)), ("self.", ("violated", 0))])
+@pytest.mark.parametrize(
+    ("declaration", "members"),
+    [
+        ("type n = 0..0", "var n: set<0..1> = {1}; process { for i in OWNER_n { y := i } }"),
+        (
+            "role n[1] { process { send M to self } }",
+            "var n: set<R> = {R.1}; process { send M to self }; on M from q in OWNER_n { y := 1 }",
+        ),
+    ],
+)
+def test_a_type_that_comes_before_a_variable_gets_a_warning(
+    spec, declaration, members, owner, result
+):
+    members = members.replace("OWNER_", owner)
+    text = write_caller(f"message M\n{declaration}", "skip", members)
+    assert check_file(spec, text, is_named_import=False) == result
+
+
+def test_an_imported_role_hides_no_constant_from_the_importers_default(spec):
+    spec("role R[1] { var K: 0..1 = 0 }", "roles.dsm")
+    text = """import "roles.dsm" as l
+    const K = 1
+    fun f(a: 0..1 = K): bool = a == 1
+    faults { crash l.R when f() }
+    invariant claim { l.R.1.up }"""
+    assert check_file(spec, text, is_named_import=False) == ("violated", 1)
+
+
 def test_an_assignment_that_hides_a_constant_gets_a_warning(spec):
     procedures = "proc p() { y := K }\nproc unused() { K := 0 }"
     (job,) = load(spec(write_caller(procedures, "p()")))

@@ -99,8 +99,8 @@ def _all_of_type(scope: Scope, written: ast.Expr, env: Env, allows_wide: bool) -
     match written:
         case ast.GenericType():
             of = types.resolve(scope, written)
-        case ast.Name(ident) if ident.text not in env.names:
-            found = types.lookup(scope, ident.text, ident.span)
+        case ast.Name(ident):
+            found = names.find_type(scope, ident, env)
             if found is None:
                 return None
             of = found

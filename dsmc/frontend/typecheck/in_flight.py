@@ -63,7 +63,8 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
     case = next((i for i, kind in enumerate(scope.messages) if kind.name == name), None)
     if case is None or name in env.names or ir_names.written(container) != "network":
         return None
-    if names.is_taken(scope, container, env) or functions.candidates(scope, container, env):
+    is_hidden = names.is_taken(scope, ast.Ident(container), env)
+    if is_hidden or functions.candidates(scope, container, env):
         return None
     bag = expressions.infer(scope, e.right, env)
     if not isinstance(bag.type, t.Bag):

@@ -22,7 +22,6 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import a_message, a_type
-from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -181,11 +180,10 @@ def _sender(
     name, written = receiver.sender.name, receiver.sender.domain
     place, code = patterns.Place.SENDER, (*receiver.pattern.arguments, receiver.when, receiver.body)
     if name and not written and patterns.is_compared(scope, name, raw.type, env, place, code):
-        is_value = name.text in env.names or isinstance(name, MemberName)
-        named = None if is_value else types.lookup(scope, name.text, name.span)
+        named = names.find_type(scope, name, env)
         if isinstance(named, t.Role | t.NodeId):
             return env, _among(scope, raw, x.whole(named), name.span)
-        if not names.is_taken(scope, names.decide(scope, name, env).text, env):
+        if not names.is_taken(scope, names.decide(scope, name, env), env):
             known = [role.name for role in scope.roles]
             scope.unknown(name.text, name.span, "role", known, few=True)
             return env, x.TRUE
@@ -348,7 +346,7 @@ def quorum(
     voters = _voters(found)
     size = t.names_count(voters)
     if count.number is None or _is_majority(scope, count, env):
-        found.pattern = _restrict_to_senders(scope, found.pattern, written.sender)
+        found.pattern = _restrict_to_senders(scope, found.pattern, written.sender, env)
     wanted = _threshold(scope, count, found.pattern, size, env)
     if count.is_lowered and isinstance(wanted.type, t.Int):
         bounds = t.Int(wanted.type.low - 1, wanted.type.high - 1)
@@ -411,10 +409,12 @@ def _check_alternatives(
     return {name.text: POISON for name in wrong}
 
 
-def _restrict_to_senders(scope: Scope, pattern: s.Pattern, sender: ast.Sender | None) -> s.Pattern:
+def _restrict_to_senders(
+    scope: Scope, pattern: s.Pattern, sender: ast.Sender | None, env: Env
+) -> s.Pattern:
     """Unless `from` names its voters, count only the roles whose code sends the message."""
     name = sender and sender.name
-    is_type = name and isinstance(types.lookup(scope, name.text, name.span), t.Role | t.NodeId)
+    is_type = name and isinstance(names.find_type(scope, name, env), t.Role | t.NodeId)
     if pattern.senders != x.TRUE or is_type or (sender and sender.domain):
         return pattern
     sending = scope.sending_roles[pattern.kind]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.diagnostics import Diagnostic, did_you_mean
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import can_see, is_library, is_prelude
 from dsmc.frontend.syntax import ast
@@ -10,7 +10,7 @@ from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, vari
 from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
-from dsmc.frontend.typecheck.expansion.renaming import UndecidedName
+from dsmc.frontend.typecheck.expansion.renaming import MemberName, UndecidedName
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -245,10 +245,27 @@ def own(scope: Scope, written: ast.OwnNode | ast.OtherNodes, env: Env) -> x.Expr
     return x.Apply(Op.MINUS, (x.whole(env.role), mine), t.Set(env.role))
 
 
-def is_taken(scope: Scope, name: str, env: Env) -> bool:
-    """Is it the name of a local, a variable or a constant?"""
+def find_type(scope: Scope, ident: ast.Ident, env: Env) -> Type | None:
+    """Return the type that a name means where a type or a collection may stand, as after `in`.
+
+    The type comes before a variable of the role, which gets a warning.
+    """
+    if ident.text in env.names or isinstance(ident, MemberName):
+        return None
+    found = types.lookup(scope, ident.text, ident.span)
+    name = decide(scope, ident, env).text
+    if found is not None and env.role and variables.of_role(scope, env.role, name):
+        message = f"here `{name}` means the type, and not the role's variable"
+        help = f"rename one of them, or write `self.{name}` where you mean the variable"
+        scope.ambiguities.append(Diagnostic("D894", message, ident.span, help=help))
+    return found
+
+
+def is_taken(scope: Scope, ident: ast.Ident, env: Env) -> bool:
+    """Is it the name of a local, a variable or a constant that the code can see?"""
+    name = ident.text
     hides = name in env.names or name in scope.generics
-    declared = scope.declared.get(name)
+    declared = None if isinstance(ident, MemberName) else scope.declared.get(name)
     hides = hides or (declared is not None and isinstance(declared.node, ast.Const | ast.Variable))
     if env.role is not None and env.me is not None:
         hides = hides or variables.of_role(scope, env.role, name) is not None
@@ -271,7 +288,7 @@ def check_unused(scope: Scope, ident: ast.Ident, env: Env) -> None:
     name = ident.text
     if name == "_":
         return
-    if not is_taken(scope, name, env) or name in scope.forgiven or is_in_prelude(ident):
+    if not is_taken(scope, ident, env) or name in scope.forgiven or is_in_prelude(ident):
         return
     if name in env.names or name not in scope.declared or _is_alike(scope, name, ident):
         scope.problems.add(

@@ -16,7 +16,8 @@ from dsmc.base.frozen import Node
 from dsmc.frontend.prelude.library import can_see, is_library
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.typecheck import constructors, names, types, variables
+from dsmc.frontend.typecheck import constructors, names, variables
+from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.frontend.typecheck.traffic import children, inside, is_capitalised
 from dsmc.ir import types as t
@@ -93,7 +94,7 @@ def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place
     node = declared.node if declared else None
     is_own = text in env.names or (env.role and variables.of_role(scope, env.role, text))
     is_visible = is_own or node is None or can_see(name.span.source, node.span.source)
-    is_taken = bool(is_visible) and names.is_taken(scope, text, env)
+    is_taken = bool(is_visible) and names.is_taken(scope, name, env)
     members = _list_members(of)
 
     match place:
@@ -107,7 +108,7 @@ def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place
                 return True
             if _is_foreign(scope, name) and not is_capitalised(text):
                 return False
-            return isinstance(types.lookup(scope, text, name.span), t.Role | t.NodeId)
+            return isinstance(names.find_type(scope, name, env), t.Role | t.NodeId)
         case Place.PARAMETER if text in env.names:  # a repeated name has a warning of its own
             return False
         case Place.PARAMETER:
@@ -132,7 +133,12 @@ def _list_members(of: Type) -> dict[str, bool]:
 
 
 def _is_foreign(scope: Scope, name: ast.Ident) -> bool:
-    """Is the name in the user's code and only the library declares it, or the other way round?"""
+    """Is the name's top-level declaration someone else's?
+
+    It is the importer's for imported code, the library's for the user's code, or the other way round.
+    """
+    if isinstance(name, MemberName):
+        return True
     owners = [name.text, *(enum_name for enum_name, _ in scope.members.get(name.text, ()))]
     nodes: list[Node] = [scope.declared[owner].node for owner in owners if owner in scope.declared]
     nodes += scope.functions_named.get(name.text, ())

@@ -21,7 +21,6 @@ from dsmc.frontend.typecheck import (
     variables,
 )
 from dsmc.frontend.typecheck.expansion import Expanded
-from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.frontend.typecheck.statements import Frame, Style
@@ -226,8 +225,7 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
     spend(count)  # lowering makes a value for each thread
     thread = scope.fresh("thread" if isinstance(member, Task) else name or "thread")
     if member.name is not None and not isinstance(member, Task):
-        if not isinstance(member.name, MemberName):
-            names.check_unused(scope, member.name, env)
+        names.check_unused(scope, member.name, env)
         env = env.bind(name, x.Local(thread, t.Int(0, count - 1)))
     which = _thread(x.Local(thread, t.Int(0, count - 1)), before, count)
     frame = Frame(env.bind(THREAD, which), Style.PROCESS, thread=which)

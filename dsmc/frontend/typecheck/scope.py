@@ -63,7 +63,7 @@ class TopLevelCode(Frozen):
     """A procedure or a default that is declared outside the roles, and runs in the role that uses it."""
 
     file: Source
-    #: Whether it is a procedure of a named import. In other code, expansion hides the importer's names.
+    #: Whether it is a procedure of a named import. The importer's names are no rivals there.
     is_imported_procedure: bool = False
 
 
