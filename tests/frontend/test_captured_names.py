@@ -270,6 +270,53 @@ def test_a_type_that_comes_before_a_variable_gets_a_warning(
     assert check_file(spec, text, is_named_import=False) == result
 
 
+@pytest.mark.parametrize(
+    "members",
+    [
+        "var n: R = R.1; process { send M to self }; on M from n { y := 1 }",
+        "var n: n = 0; process { for i in n { y := i } }",
+    ],
+)
+def test_a_type_and_a_variable_with_one_reading_get_no_warning(spec, members):
+    text = write_caller("message M\ntype n = 0..1", "skip", members)
+    assert check_file(spec, text, is_named_import=False) == ("violated", 0)
+
+
+@pytest.mark.parametrize("is_named_import", [False, True])
+@pytest.mark.parametrize("namesake", ["type v = 0..0", "symbols v[1]"])
+@pytest.mark.parametrize(
+    ("field", "value", "condition"),
+    [("set<0..1>", "{1}", "1 in v"), ("(0..1, 0..1)", "(0, 1)", "v.1 == 1")],
+)
+def test_a_field_comes_before_a_type_in_the_condition_of_a_fault(
+    spec, field, value, condition, namesake, is_named_import
+):
+    faults = f"faults {{ duplicate M at most 1 when {condition} }}"
+    handler = "on M { if seen { y := 1 }; seen := true }"
+    members = f"var seen: bool; process {{ send M({value}) to self }}; {handler}"
+    text = write_caller(f"{namesake}\nmessage M(v: {field})\n{faults}", "skip", members)
+    assert check_file(spec, text, is_named_import=is_named_import) == ("violated", 0)
+
+
+@pytest.mark.parametrize("namesake", ["", "const n = 0", "type n = 0..0"])
+@pytest.mark.parametrize(
+    ("declarations", "member"),
+    [
+        ("type n = 0..1", "action a(i in n) { y := i }"),
+        (
+            "role n[1] { process { send M to R.1 } }\nrole Z[2] { on M { send M to R.1 } }",
+            "on quorum of M from n { y := 1 }",
+        ),
+    ],
+)
+def test_an_imported_process_hides_no_name_outside_its_body(spec, declarations, member, namesake):
+    role = f"role R[1] {{ process n {{ assert n == 0 }}; {member} }}"
+    spec(f"var y: 0..1 = 0\nmessage M\n{declarations}\n{role}", "roles.dsm")
+    (job,) = load(spec(f'import "roles.dsm" as l\n{namesake}\ninvariant claim {{ l.y == 0 }}'))
+    assert check(job).result("claim").word == "violated"
+    assert "imported-name" in list_correction_names(job)
+
+
 def test_an_imported_role_hides_no_constant_from_the_importers_default(spec):
     spec("role R[1] { var K: 0..1 = 0 }", "roles.dsm")
     text = """import "roles.dsm" as l

@@ -183,7 +183,7 @@ def may_capture_imported_name(job: Job, _: System) -> bool:
     """Return whether a name in an imported file could mean something else than in the file alone.
 
     That needs a named import or a component. It also needs a fault line in the import, or a shared name:
-    of a role's variable and a top-level or built-in one, of two callees, or of two instances or imports.
+    of a role's member and a top-level or built-in one, of two callees, or of two instances or imports.
     """
     own_files = list(list_own_files(job))
     nodes = [node for parsed in own_files for node in inside(parsed.file)]
@@ -201,12 +201,14 @@ def may_capture_imported_name(job: Job, _: System) -> bool:
         return True
 
     top_level = [item for parsed in own_files for item in parsed.file.items]
-    members = (
+    members = [
         member for item in top_level if isinstance(item, ast.Role) for member in item.members
-    )
+    ]
     variables = _list_names(members, ast.Variable)
+    processes = {one.name.text for one in members if isinstance(one, ast.Process) and one.name}
     variants = (node for node in nodes if isinstance(node, ast.Variant))
-    if has_named_import and variables & _list_names((*top_level, *variants), _VALUES):
+    values = _list_names((*top_level, *variants), _VALUES)
+    if has_named_import and values & (variables | processes):
         return True
     if has_component and variables & {"finished", "index"}:
         return True

@@ -103,6 +103,7 @@ def _all_of_type(scope: Scope, written: ast.Expr, env: Env, allows_wide: bool) -
             found = names.find_type(scope, ident, env)
             if found is None:
                 return None
+            names.warn_of_hidden_variable(scope, ident, env)
             of = found
         case _:
             return None

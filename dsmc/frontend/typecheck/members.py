@@ -15,7 +15,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import written
-from dsmc.frontend.typecheck.expansion.renaming import FieldOrVariable, MemberName
+from dsmc.frontend.typecheck.expansion.renaming import FieldOrVariable
 from dsmc.frontend.typecheck.scope import Corrected, Env, Mode, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
@@ -88,18 +88,18 @@ def _own_thread(scope: Scope, e: ast.Member, env: Env) -> x.Expr:
 
 def find_enum(scope: Scope, of: ast.Expr, env: Env) -> Type | None:
     """The enum that an expression names."""
-    name = _read_type_name(of, env)
+    name = _read_type_name(scope, of, env)
     declared = scope.declared.get(name)
     if declared is None or not isinstance(declared.node, ast.Enum):
         return None
     return types.lookup(scope, name, of.span)
 
 
-def _read_type_name(e: ast.Expr, env: Env) -> str:
+def _read_type_name(scope: Scope, e: ast.Expr, env: Env) -> str:
     """Return the name before a dot if it may be that of a type, and else nothing."""
-    if not isinstance(e, ast.Name) or isinstance(e.ident, MemberName):
-        return ""
-    return "" if e.ident.text in env.names else e.ident.text
+    if isinstance(e, ast.Name) and names.may_be_type(scope, e.ident, env):
+        return e.ident.text
+    return ""
 
 
 def finished(scope: Scope, node: x.Expr, word: ast.Ident, env: Env, process: str = "") -> x.Expr:
@@ -198,7 +198,7 @@ def may_read(scope: Scope, node: x.Expr, name: ast.Ident, env: Env) -> bool:
 
 def numbered(scope: Scope, e: ast.Numbered, env: Env) -> x.Expr:
     """`t.0`, `Value.1`, `Replica.2`"""
-    named = types.lookup(scope, _read_type_name(e.of, env), e.of.span)
+    named = types.lookup(scope, _read_type_name(scope, e.of, env), e.of.span)
     if isinstance(named, t.Symbols | t.Role):
         if 1 <= e.number <= named.size:
             return x.Lit(e.number - 1, named)

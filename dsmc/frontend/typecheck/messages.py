@@ -182,6 +182,7 @@ def _sender(
     if name and not written and patterns.is_compared(scope, name, raw.type, env, place, code):
         named = names.find_type(scope, name, env)
         if isinstance(named, t.Role | t.NodeId):
+            names.warn_of_hidden_variable(scope, name, env)
             return env, _among(scope, raw, x.whole(named), name.span)
         if not names.is_taken(scope, names.decide(scope, name, env), env):
             known = [role.name for role in scope.roles]

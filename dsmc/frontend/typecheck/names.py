@@ -245,20 +245,28 @@ def own(scope: Scope, written: ast.OwnNode | ast.OtherNodes, env: Env) -> x.Expr
     return x.Apply(Op.MINUS, (x.whole(env.role), mine), t.Set(env.role))
 
 
-def find_type(scope: Scope, ident: ast.Ident, env: Env) -> Type | None:
-    """Return the type that a name means where a type or a collection may stand, as after `in`.
+def may_be_type(scope: Scope, ident: ast.Ident, env: Env) -> bool:
+    """Can it name a type? A local, a field of a message and a member of an imported role cannot."""
+    return not isinstance(ident, MemberName) and decide(scope, ident, env).text not in env.names
 
-    The type comes before a variable of the role, which gets a warning.
-    """
-    if ident.text in env.names or isinstance(ident, MemberName):
-        return None
-    found = types.lookup(scope, ident.text, ident.span)
+
+def find_type(scope: Scope, ident: ast.Ident, env: Env) -> Type | None:
+    """Return the type that a name means where a type or a collection may stand, as after `in`."""
+    return types.lookup(scope, ident.text, ident.span) if may_be_type(scope, ident, env) else None
+
+
+def warn_of_hidden_variable(scope: Scope, ident: ast.Ident, env: Env) -> None:
+    """Warn if a name was taken for a type, although a variable of the role could stand there too."""
     name = decide(scope, ident, env).text
-    if found is not None and env.role and variables.of_role(scope, env.role, name):
-        message = f"here `{name}` means the type, and not the role's variable"
-        help = f"rename one of them, or write `self.{name}` where you mean the variable"
-        scope.ambiguities.append(Diagnostic("D894", message, ident.span, help=help))
-    return found
+    variable = variables.of_role(scope, env.role, name) if env.role else None
+    if variable is None:
+        return
+    assert isinstance(variable.type, t.Map)
+    if isinstance(variable.type.value, t.Bool | t.Int | t.Enum | t.Symbols):
+        return
+    message = f"here `{name}` means the type, and not the role's variable"
+    help = f"rename one of them, or write `self.{name}` where you mean the variable"
+    scope.ambiguities.append(Diagnostic("D894", message, ident.span, help=help))
 
 
 def is_taken(scope: Scope, ident: ast.Ident, env: Env) -> bool:

@@ -135,7 +135,7 @@ def _list_members(of: Type) -> dict[str, bool]:
 def _is_foreign(scope: Scope, name: ast.Ident) -> bool:
     """Is the name's top-level declaration someone else's?
 
-    It is the importer's for imported code, the library's for the user's code, or the other way round.
+    The importer's is foreign to imported code. The library and the user's code are foreign to each other.
     """
     if isinstance(name, MemberName):
         return True

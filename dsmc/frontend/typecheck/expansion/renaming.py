@@ -402,6 +402,8 @@ class Renamer:
         if text == written(THREAD_TYPE) and accepts is _VALUES and self._lacks(text):
             return replace(name, text=THREAD_TYPE)
 
+        if accepts is _VALUES and (outer := self._find_scope_beyond_process(name)):
+            return Renamer(self._project, self.space, outer)._rename(name, accepts)
         if accepts is _VALUES and self._is_contested_member(text):
             return MemberName(text).at(name.span)
 
@@ -409,6 +411,17 @@ class Renamer:
         if self.space is root or not is_taken or self.scope.find(text, accepts):
             return self._qualify(name, accepts)
         return replace(name, text=numbered(text, 1))
+
+    def _find_scope_beyond_process(self, name: ast.Ident) -> Namespace | None:
+        """Return the scope around an imported role, if the name is that of a process and stands outside it.
+
+        Only in its own body is the name of a process a value, the number of the thread.
+        """
+        entry = self.scope.find(name.text, _VALUES)
+        if self.space.component or not self.space.prefix or entry is None:
+            return None
+        is_beyond = isinstance(entry.node, ast.Process) and not entry.node.span.contains(name.span)
+        return entry.home.outer if is_beyond else None
 
     def _is_contested_member(self, name: str) -> bool:
         """Is it a variable or a process of an imported role, whose name the importer declares too?"""
