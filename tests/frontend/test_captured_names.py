@@ -283,10 +283,14 @@ def test_a_type_and_a_variable_with_one_reading_get_no_warning(spec, members):
 
 
 @pytest.mark.parametrize("is_named_import", [False, True])
-@pytest.mark.parametrize("namesake", ["type v = 0..0", "symbols v[1]"])
+@pytest.mark.parametrize("namesake", ["type v = 0..0", "symbols v[1]", "enum v { a, b }"])
 @pytest.mark.parametrize(
     ("field", "value", "condition"),
-    [("set<0..1>", "{1}", "1 in v"), ("(0..1, 0..1)", "(0, 1)", "v.1 == 1")],
+    [
+        ("set<0..1>", "{1}", "1 in v"),
+        ("set<0..1>", "{1}", "v.len == 1"),
+        ("(0..1, 0..1)", "(0, 1)", "v.1 == 1"),
+    ],
 )
 def test_a_field_comes_before_a_type_in_the_condition_of_a_fault(
     spec, field, value, condition, namesake, is_named_import
@@ -315,6 +319,20 @@ def test_an_imported_process_hides_no_name_outside_its_body(spec, declarations, 
     (job,) = load(spec(f'import "roles.dsm" as l\n{namesake}\ninvariant claim {{ l.y == 0 }}'))
     assert check(job).result("claim").word == "violated"
     assert "imported-name" in list_correction_names(job)
+
+
+@pytest.mark.parametrize(
+    ("declaration", "members"),
+    [
+        ("message M(v: 0..1)", "process { send M(1) to self }; on M(p) { y := p }"),
+        ("const p = 1", "action a { y := p }"),
+    ],
+)
+def test_a_process_outside_the_roles_does_not_reveal_the_importer(spec, declaration, members):
+    role = f"role R[1] {{ {members} }}"
+    spec(f"var y: 0..1 = 0\nprocess p {{ skip }}\n{declaration}\n{role}", "roles.dsm")
+    text = 'import "roles.dsm" as l\nconst p = 0\ninvariant claim { l.y == 0 }'
+    assert check_file(spec, text, is_named_import=False) == ("violated", 0)
 
 
 def test_an_imported_role_hides_no_constant_from_the_importers_default(spec):

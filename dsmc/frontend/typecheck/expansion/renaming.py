@@ -133,6 +133,10 @@ def _suggest_member(inner: Namespace, qualifier: str, member: str, *, is_message
     return ""
 
 
+def _has_variant(enum: ast.Enum, name: str) -> bool:
+    return any(member.name.text == name for member in enum.members)
+
+
 def _name_variant(enum: ast.Enum, home: Namespace, name: str) -> str:
     """Return the expanded name of an enum's member. Other enums may have one with the same name."""
     for entry in home.entries.get(name, ()):
@@ -420,8 +424,10 @@ class Renamer:
         entry = self.scope.find(name.text, _VALUES)
         if self.space.component or not self.space.prefix or entry is None:
             return None
-        is_beyond = isinstance(entry.node, ast.Process) and not entry.node.span.contains(name.span)
-        return entry.home.outer if is_beyond else None
+        is_process_of_role = isinstance(entry.node, ast.Process) and not entry.home.prefix
+        if is_process_of_role and not entry.node.span.contains(name.span):
+            return entry.home.outer
+        return None
 
     def _is_contested_member(self, name: str) -> bool:
         """Is it a variable or a process of an imported role, whose name the importer declares too?"""
@@ -504,7 +510,7 @@ class Renamer:
             return ast.Name(self._qualify(whole, accepts)).at(e.span)
 
         enum = self.scope.find(qualifier, _VALUES)
-        if enum and isinstance(enum.node, ast.Enum):
+        if enum and isinstance(enum.node, ast.Enum) and _has_variant(enum.node, name.text):
             text = _name_variant(enum.node, enum.home, name.text)
             return replace(e, of=self.rewrite(e.of), name=replace(name, text=text))
 
