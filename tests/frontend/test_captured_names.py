@@ -335,6 +335,14 @@ def test_a_process_outside_the_roles_does_not_reveal_the_importer(spec, declarat
     assert check_file(spec, text, is_named_import=False) == ("violated", 0)
 
 
+def test_a_method_of_a_qualified_enum_is_that_of_its_import(spec):
+    spec("enum E { a, b }\nfun size(s: set<E>) = s.len", "enums.dsm")
+    text = """import "enums.dsm" as l
+    fun size(s: set<l.E>) = 0
+    invariant claim { l.E.size() == 0 }"""
+    assert check_file(spec, text, is_named_import=False) == ("violated", 0)
+
+
 def test_an_imported_role_hides_no_constant_from_the_importers_default(spec):
     spec("role R[1] { var K: 0..1 = 0 }", "roles.dsm")
     text = """import "roles.dsm" as l

@@ -510,9 +510,12 @@ class Renamer:
             return ast.Name(self._qualify(whole, accepts)).at(e.span)
 
         enum = self.scope.find(qualifier, _VALUES)
-        if enum and isinstance(enum.node, ast.Enum) and _has_variant(enum.node, name.text):
-            text = _name_variant(enum.node, enum.home, name.text)
-            return replace(e, of=self.rewrite(e.of), name=replace(name, text=text))
+        if enum and isinstance(enum.node, ast.Enum):
+            # A plain name without this member may be a field's. After `l.E`, a method is that of `l`.
+            is_qualified = "." in qualifier
+            if is_qualified or _has_variant(enum.node, name.text):
+                text = _name_variant(enum.node, enum.home, name.text)
+                return replace(e, of=self.rewrite(e.of), name=replace(name, text=text))
 
         is_thread = isinstance(e.of, ast.OwnNode) and name.text == written(THREAD)
         if is_thread and accepts is _VALUES and self._lacks(name.text):
