@@ -66,6 +66,11 @@ CAPTURES = {
         "proc p() { y := k() }", "p()", member="proc k(): 0..1 { return 0 }"
     ),
     "a built-in method": QUEUE,
+    "a method of an enum in a component": """enum E { a, b }
+        var y: 0..2 = 0
+        component C { fun size(s: set<E>) = s.len; process { y := E.size() } }
+        role R[1] { fun size(s: set<E>) = 0; use c: C }
+        invariant claim { y == 0 }""",
 }
 
 
@@ -389,6 +394,21 @@ def test_a_namesake_that_no_bare_name_could_mean_gets_no_warning(spec, declarati
 
 def test_saved_work_stays_if_only_the_role_has_the_name(spec):
     (job,) = load(spec(write_caller("proc p() { y := own }", "p()", "var own: 0..1 = 0")))
+    assert "captured-name" not in list_correction_names(job)
+
+
+def test_a_component_reads_its_own_variable_of_a_node_named_like_an_enum(spec):
+    text = """enum v { a, b }
+    component C { var k: 0..1 = 1; invariant claim { forall v in Node: v.k == 0 } }
+    role R[1] { var k: 0..1 = 0; use c: C }"""
+    (job,) = load(spec(text))
+    assert check(job).result("c.claim").word == "violated"
+    assert "captured-name" in list_correction_names(job)
+
+
+def test_saved_work_stays_if_a_component_names_a_member_of_an_enum(spec):
+    text = CAPTURES["a method of an enum in a component"].replace("E.size()", "size({E.a})")
+    (job,) = load(spec(text))
     assert "captured-name" not in list_correction_names(job)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Any
 
@@ -171,12 +171,30 @@ def may_capture_name(job: Job, _: System) -> bool:
     procedure. A default, a constant or a type also saw the type parameters of the code that used it.
     """
     nodes = [node for parsed in list_own_files(job) for node in inside(parsed.file)]
+    if _selects_beyond_enum(nodes):
+        return True
     parameters = {name.text for node in nodes for name in _list_type_parameters(node)}
     declared = {node.name.text for node in nodes if isinstance(node, _CONSTANTS_AND_TYPES)}
     defaults = (node.default for node in nodes if isinstance(node, ast.Param) and node.default)
     in_defaults = (part for default in defaults for part in inside(default))
     used = {part.text for part in in_defaults if isinstance(part, ast.Ident)}
     return bool(parameters & (declared | used)) or _has(job, Corrected.CAPTURED_NAME)
+
+
+def _selects_beyond_enum(nodes: list[Node]) -> bool:
+    """Does a component write `E.x`, where `E` names an enum that has no member `x`?
+
+    Earlier releases could take that for the function or variable `x` of the role.
+    """
+    components = (node for node in nodes if isinstance(node, ast.Component))
+    parts = (part for component in components for part in inside(component))
+    selected: defaultdict[str, set[str]] = defaultdict(set)
+    for part in parts:
+        if isinstance(part, ast.Member) and isinstance(part.of, ast.Name):
+            selected[part.of.ident.text].add(part.name.text)
+
+    enums = (node for node in nodes if isinstance(node, ast.Enum))
+    return any(selected[enum.name.text] - _list_names(enum.members, ast.Variant) for enum in enums)
 
 
 def may_capture_imported_name(job: Job, _: System) -> bool:
