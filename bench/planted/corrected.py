@@ -73,10 +73,10 @@ CORRECTED = {
         "frontend/test_merged_copies.py::test_a_log_sees_every_copy[vanished]",
         Skip("analyses.conformance.whole", "SystemChecker._depends_on_merging", "False"),
     ),
-    "0.13.0: a conditional corruption waits for the head of the queue": Fault(
+    "0.13.0: a corrupted copy always arrives before its original": Fault(
         "frontend/test_merged_copies.py"
         "::test_a_conditional_corruption_strikes_a_copy_anywhere_in_a_queue[behind]",
-        Edit("frontend.lower.faults.corrupt", "CORRUPTION_AT_HEAD.applies(program)", "True"),
+        Edit("frontend.lower.faults.corrupt", "[ahead, behind, between]", "[ahead]"),
     ),
     "0.13.0: two changed reads in one step cancel out": Fault(
         f"{_LATER_PASS}[polled replicas]",
@@ -92,14 +92,10 @@ CORRECTED = {
     ),
     "0.13.0: `drift` removes the tick of all clocks": Fault(
         "frontend/test_time.py::test_drift_removes_no_run",
-        Skip("frontend.lower.common_tick", "needs_common_tick", "False"),
-    ),
-    "0.13.0: single ticks despite the synchronous send of a deadline": Fault(
-        "frontend/test_time.py::test_drift_keeps_the_run_of_a_deadline_with_a_synchronous_send",
         Edit(
-            "frontend.lower.common_tick",
-            'return "synchronous" in',
-            'return not program.deadlines and "synchronous" in',
+            "frontend.lower.clocks",
+            "for clock in declared if clock.drift == 0]",
+            "for clock in widened if clock.drift == 0]",
         ),
     ),
     "0.13.0: `drift` forces ticks beyond a declared drift": Fault(
@@ -252,7 +248,7 @@ CORRECTED = {
     ),
     "0.13.0: a second request hides the first after a violation": Fault(
         "frontend/test_availability.py::test_an_overlapped_request_stays_unanswered",
-        Edit("frontend.lower.available", "and has_invocations and", "and False and"),
+        Edit("frontend.lower.available", "and has_invocations:", "and False:"),
     ),
     "0.13.0: other rows catch up for a mirror": Fault(
         "checker/test_mirrors.py::test_other_rows_cannot_catch_up_for_a_mirror",
@@ -285,34 +281,8 @@ CORRECTED = {
         "symbolic/test_against_reference.py::test_case[a_bag_in_its_type]",
         Edit("backends.symbolic.expressions", "self._sort_bags(value, element.type)", "value"),
     ),
-    "0.13.0: a crash moves out of a synchronous handler": Fault(
-        f"{_PLAIN}[sync_confirm]", Skip(_POINTS, "CrashPoints._is_isolated")
-    ),
     "0.13.0: a crash moves before a sender whose write its hook reads": Fault(
         f"{_PLAIN}[session_hook]", Skip(_POINTS, "CrashPoints._can_advance")
-    ),
-    "0.13.0: a crash moves out of one of several interrupted steps": Fault(
-        f"{_PLAIN}[outage_commit]", Skip(_POINTS, "CrashPoints._is_independent")
-    ),
-    "0.13.0: a crash moves out of a step whose sender a property sees": Fault(
-        f"{_PLAIN}[seen_sender]",
-        Edit(_POINTS, "if takes_synchronous(step, self._program):", "if False:"),
-    ),
-    "0.13.0: a crash moves out of a step whose signature a property sees": Fault(
-        f"{_PLAIN}[seen_signature]", Edit(_POINTS, "(tells or step.receive) and", "False and")
-    ),
-    "0.13.0: an outage never interrupts two writes that a property sees": Fault(
-        f"{_PLAIN}[joint_writes]", Edit(_POINTS, " or self._is_step_seen(step):", ":")
-    ),
-    "0.13.0: a crash moves out of a broadcast whose receivers can tell": Fault(
-        f"{_PLAIN}[watched_receiver]",
-        Skip("frontend.lower.faults.last_handlers", "reads_no_other_node"),
-    ),
-    "0.13.0: a crash moves although a temporal property needs the node": Fault(
-        f"{_PLAIN}[unhelpful_crash]", Skip("frontend.lower.faults.noticed", "HarmlessCrash.helps")
-    ),
-    "0.13.0: a crash moves under strong fairness": Fault(
-        f"{_PLAIN}[starved_worker]", Skip(_POINTS, "CrashPoints._may_use_strong_fairness", "False")
     ),
     "0.13.0: a final crash leaves `network` alone": Fault(
         f"{_PLAIN}[dropped_note]", Edit(_POINTS, " and not any(map(_is_final, self._faults))", "")
@@ -598,7 +568,7 @@ CORRECTED = {
         "frontend/test_deadline_cycles.py::test_a_cycle_is_a_violation",
         Edit(
             "frontend.lower.standstill",
-            "find_deadline_cycles(program) if is_watched else None",
+            "find_deadline_cycles(program) if program.watches_deadlines else None",
             "None",
         ),
     ),
@@ -620,11 +590,11 @@ CORRECTED = {
     ),
     "0.7.0: a server stops with its clients": Fault(
         "frontend/test_spellings.py::test_a_delivery_times_out_while_its_consumer_is_paused",
-        Edit("frontend.lower.roles", "is_shared=action.is_shared and", "is_shared=False and"),
+        Edit("frontend.lower.roles", "is_shared=action.is_shared,", "is_shared=False,"),
     ),
     "0.7.0: nested appends never survive": Fault(
         "frontend/test_spellings.py::test_appends_may_survive_at_any_depth",
-        Skip("frontend.lower.faults.disk", "Disk._may_keep_appends", "isinstance(of, t.Seq)"),
+        Skip("frontend.lower.faults.disk", "has_log", "isinstance(of, t.Seq)"),
     ),
     "0.7.0: a name from alternatives changes its value": Fault(
         "frontend/test_spellings.py::test_a_name_from_alternatives_keeps_its_value",

@@ -14,7 +14,11 @@ HISTORICAL = {
     ),
     "a nested operation may choose another server": Fault(
         "frontend/test_kept_links.py::test_availability[bad_nested_operations]",
-        Edit("frontend.lower.contacts", "others and self._sees_nesting", "False"),
+        Edit(
+            "frontend.lower.contacts",
+            "self._joins_operations or others:",
+            "self._joins_operations:",
+        ),
     ),
     "only the first worker keeps self-loops": Fault(
         "search/test_machines.py::test_hidden_loops",

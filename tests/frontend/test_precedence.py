@@ -10,7 +10,7 @@ from dsmc.ir.ops import WRITTEN
 from dsmc.ir.text import RESERVED
 from tests.support.agreement import by_reference
 from tests.support.common import ROOT, words
-from tests.support.released_names import list_names
+from tests.support.declared_names import list_names
 
 pytestmark = pytest.mark.verdicts
 

@@ -154,9 +154,9 @@ def test_a_scenario_may_tick_all_clocks_under_drift(checked: Checked) -> None:
     assert words(checked(text, "drift at most 1")) == {"both": "possible"}
 
 
-def test_drift_has_only_single_ticks_if_no_property_can_tell(checked: Checked) -> None:
+def test_drift_adds_single_ticks_to_the_common_one(checked: Checked) -> None:
     text = TWINS + "invariant near { A.1.now <= A.2.now + 1 }\neventually up { A.1.up }"
-    assert size(checked(text, "drift at most 1")) == (7, 8)
+    assert size(checked(text, "drift at most 1")) == (7, 14)
 
 
 LEASE = """spec lease

@@ -10,7 +10,6 @@ from dsmc.frontend.prelude.components import COMPONENTS
 from dsmc.reduce.nonblocking import prove_no_deadlock
 from dsmc.reduce.plan import only
 from tests.support.generator import load_text
-from tests.support.library_names import read_library
 from tests.support.rewritten import get_rewriting, reduce_whole
 
 #: For each component: its file, its type arguments, and the callbacks of the user and of the server.
@@ -105,11 +104,10 @@ def assert_reduced(system):
 
 
 def test_every_documented_operation_is_listed():
-    declared = set().union(*read_library(Path(library.__file__).parent).values())
     for component, row in COMPONENTS.items():
-        operations = {
-            name for name in row.documented.split() if f"{component}.{name}:Procedure" in declared
-        }
+        text = (Path(library.__file__).parent / "std" / f"{SETUPS[component][0]}.dsm").read_text()
+        body = text.partition(f"component {component}<")[2].partition("\n}")[0]
+        operations = {name for name in row.documented.split() if f" proc {name}(" in body}
         assert operations == {call.partition("(")[0] for call in CALLS[component]}
 
 

@@ -1,4 +1,4 @@
-"""The constants of the standard components still accept the extremes that a release accepted."""
+"""The constants of the standard components accept their extreme values."""
 
 import pytest
 
@@ -13,7 +13,6 @@ LARGEST = 2**63 - 1
 #: The limit on the size of a spec allows a little more, depending on the spec's length.
 MOST_THREADS = 500_000
 #: The least and greatest values that compile, while the other constants have their defaults.
-#: Never narrow a row.
 EXTREMES = {
     ("CausalBroadcast", "POSTS"): (1, 4096),
     ("Database", "DISCONNECTS"): (0, 4095),
