@@ -5,34 +5,38 @@ Tarjan: Depth-first search and linear graph algorithms, SIAM J. Comput. 1972.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
-from typing import TypeAlias
+from collections.abc import Callable, Hashable, Iterable, Iterator
+from typing import Generic, TypeVar
 
 from dsmc.base.limits import poll
 
-#: The edges from a node, each as its target and a label.
-Successors: TypeAlias = Callable[[int], Iterable[tuple[int, int]]]
+N = TypeVar("N", bound=Hashable)
 
 
-def find_components(nodes: Collection[int], successors: Successors) -> Iterator[list[int]]:
-    """Yield the strongly connected components of the subgraph that some nodes induce."""
-    search = _Tarjan(set(nodes), successors)
-    for node in nodes:
-        if node not in search.index:
-            yield from search.search_from(node)
+def find_components(
+    roots: Iterable[N], successors: Callable[[N], Iterable[N]]
+) -> Iterator[list[N]]:
+    """Yield the strongly connected components that can be reached from some nodes.
+
+    A component comes after all that it leads to, so no edge leaves the first one. Its nodes are listed from
+    the last visited to the first. The graph is explored only as far as the next component needs.
+    """
+    search = _Tarjan(successors)
+    for root in roots:
+        if root not in search.index:
+            yield from search.search_from(root)
 
 
-class _Tarjan:
-    def __init__(self, nodes: set[int], successors: Successors) -> None:
-        self._nodes = nodes
+class _Tarjan(Generic[N]):
+    def __init__(self, successors: Callable[[N], Iterable[N]]) -> None:
         self._successors = successors
         #: The preorder number of each visited node.
-        self.index: dict[int, int] = {}
+        self.index: dict[N, int] = {}
         #: The nodes whose component is not complete yet, and their low-link values.
-        self._stack: list[int] = []
-        self._lowlink: dict[int, int] = {}
+        self._stack: list[N] = []
+        self._lowlink: dict[N, int] = {}
 
-    def search_from(self, root: int) -> Iterator[list[int]]:
+    def search_from(self, root: N) -> Iterator[list[N]]:
         """Search depth-first from an unvisited node, and yield each component as it is completed."""
         path = [(root, self._visit(root))]
         while path:
@@ -49,14 +53,14 @@ class _Tarjan:
             if lowlink == self.index[node]:
                 yield self._pop_component(node)
 
-    def _visit(self, node: int) -> Iterator[int]:
-        """Number a node and push it on the stack. Return its successors within the subgraph."""
+    def _visit(self, node: N) -> Iterator[N]:
+        """Number a node and push it on the stack. Return its successors."""
         poll()
         self.index[node] = self._lowlink[node] = len(self.index)
         self._stack.append(node)
-        return iter([target for target, _ in self._successors(node) if target in self._nodes])
+        return iter(self._successors(node))
 
-    def _find_unvisited(self, node: int, targets: Iterator[int]) -> int | None:
+    def _find_unvisited(self, node: N, targets: Iterator[N]) -> N | None:
         """Advance to a node's next unvisited successor. Those on the stack lower its low-link."""
         for target in targets:
             if target not in self.index:
@@ -65,7 +69,7 @@ class _Tarjan:
                 self._lowlink[node] = min(self._lowlink[node], self.index[target])
         return None
 
-    def _pop_component(self, root: int) -> list[int]:
+    def _pop_component(self, root: N) -> list[N]:
         """Remove the component with this root from the stack, and return its nodes."""
         component = [self._stack.pop()]
         while component[-1] != root:

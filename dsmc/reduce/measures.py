@@ -153,14 +153,15 @@ def list_progress(counter: y.Variable, steps: Iterable[Step]) -> Iterator[Measur
     keys = _list_keys(counter)
     position = read(counter, *keys)
     successors = _build_control_graph(counter, steps)
+    points = set(successors)
 
-    def list_edges(point: int) -> Iterator[tuple[int, int]]:
-        return ((target, 0) for target in sorted(successors[point]))  # the label is not used
+    def list_targets(point: int) -> list[int]:
+        return sorted(successors[point] & points)
 
     # Each component comes after those that it leads to, so this goes backwards through the thread.
     at_later_point: list[x.Expr] = []
     has_later_loop = False
-    for component in find_components(sorted(successors), list_edges):
+    for component in find_components(sorted(points), list_targets):
         # If a component has any edge within it, each of its points has one.
         is_loop = not successors[component[0]].isdisjoint(component)
         if is_loop:

@@ -222,7 +222,7 @@ def test_components(made: tuple[Edges, list[bool], list[tuple[bool, bool]]]) -> 
     edges, _, facts = made
     nodes = range(len(facts))
     plain = [(s, target, None) for s, steps in edges.items() for target, _ in steps]
-    found = list(find_components(nodes, lambda n: edges.get(n, [])))
+    found = list(find_components(nodes, lambda n: [target for target, _ in edges.get(n, [])]))
     assert sorted(n for component in found for n in component) == list(nodes)
     place = {n: i for i, component in enumerate(found) for n in component}
     reaches = {n: lassos._backwards({n}, plain) for n in nodes}  # who reaches n
@@ -230,6 +230,13 @@ def test_components(made: tuple[Edges, list[bool], list[tuple[bool, bool]]]) -> 
         for b in nodes:
             together = a in reaches[b] and b in reaches[a]
             assert (place[a] == place[b]) == together
+
+
+def test_the_first_component_needs_only_a_part_of_the_graph() -> None:
+    """The graph is infinite, and its first branch ends in a cycle."""
+    cycle = {"a": "b", "b": "a"}
+    components = find_components([""], lambda node: cycle.get(node, ["a", node + "x"]))
+    assert next(components) == ["b", "a"]
 
 
 def test_many_obligations_copy_no_state() -> None:

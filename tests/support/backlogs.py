@@ -231,8 +231,8 @@ def _split(edges):
     """Return the edges within each strongly connected component that has some."""
     successors = {}
     for edge in edges:
-        successors.setdefault(edge.source, []).append((edge.target, 0))
-    components = find_components(list(successors), successors.__getitem__)
+        successors.setdefault(edge.source, []).append(edge.target)
+    components = find_components(successors, lambda state: successors.get(state, ()))
     numbers = {state: n for n, component in enumerate(components) for state in component}
 
     inner = {}

@@ -178,7 +178,7 @@ def find_fair_components(
     while subgraphs:
         subgraph, removed = subgraphs.pop()
         edges = _remove_drains(successors, removed, fairness)
-        for component in find_components(subgraph, edges):
+        for component in _split_subgraph(subgraph, edges):
             members = set(component)
             labels = {label for n in component for to, label in edges(n) if to in members}
             is_accepting = all(any(map(accepts, component)) for accepts in fairness.acceptance)
@@ -194,6 +194,16 @@ def find_fair_components(
                 subgraphs.append((rest, removed | exhausted))
             else:
                 yield FairComponent(members, edges, fairness)
+
+
+def _split_subgraph(nodes: Collection[int], successors: Successors) -> Iterator[list[int]]:
+    """Return the strongly connected components of the subgraph that some nodes induce."""
+    members = set(nodes)
+
+    def list_targets(node: int) -> list[int]:
+        return [target for target, _ in successors(node) if target in members]
+
+    return find_components(nodes, list_targets)
 
 
 def _remove_drains(successors: Successors, supplies: set[int], fairness: Fairness) -> Successors:

@@ -18,7 +18,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from itertools import count, product
+from graphlib import CycleError, TopologicalSorter
+from itertools import count
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
@@ -173,22 +174,20 @@ def _find_receipts(action: Action, counter: Variable, steps: list[Action]) -> li
 
 def _has_cycle(moves: Mapping[Action, list[s.Assign]]) -> bool:
     """Might these moves alone lead from a control point back to it?"""
-    edges: set[tuple[t.Value, t.Value]] = set()
+    graph = TopologicalSorter[t.Value]()
     for action, writes in moves.items():
         point_type = writes[0].place.type
         tests = (st.condition for st in s.walk(action.body) if isinstance(st, s.Require))
         parts = (part for test in (action.guard, *tests) for part in x.walk(test))
         sources = {e.value for e in parts if isinstance(e, x.Lit) and e.type == point_type}
         targets = {write.value.value for write in writes if isinstance(write.value, x.Lit)}
-        edges.update(product(sources, targets))
+        for target in targets:
+            graph.add(target, *sources)
 
-    # Only a cycle survives the repeated removal of dead ends.
-    while edges:
-        sources = {source for source, _ in edges}
-        dead_ends = {(source, target) for source, target in edges if target not in sources}
-        if not dead_ends:
-            return True
-        edges -= dead_ends
+    try:
+        graph.prepare()
+    except CycleError:
+        return True
     return False
 
 

@@ -9,7 +9,9 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Collection, Iterator
 from heapq import heappop, heappush
+from operator import itemgetter
 
+from dsmc.base.scc import find_components
 from dsmc.histories.model import Value
 
 Edge = tuple[int, str, Value]
@@ -87,58 +89,15 @@ def topological(graph: Graph, happen: Happen = lambda _: (True, ())) -> list[int
 
 
 def components(graph: Graph) -> Iterator[list[int]]:
-    """The strongly connected components of more than one node (Tarjan 1972)."""
+    """The strongly connected components of more than one node."""
     unordered = set(range(len(graph.out))).difference(topological(graph))
-    number: dict[int, int] = {}
-    for root in sorted(unordered):
-        if root not in number:
-            yield from _tree(graph, root, number)
 
+    def list_targets(node: int) -> Iterator[int]:
+        return map(itemgetter(0), graph.out[node])
 
-def _tree(graph: Graph, root: int, number: dict[int, int]) -> Iterator[list[int]]:
-    open_: list[int] = []
-    least: dict[int, int] = {}
-
-    def enter(node: int) -> tuple[int, Iterator[Edge]]:
-        number[node] = least[node] = len(number)
-        open_.append(node)
-        return node, iter(graph.out[node])
-
-    path = [enter(root)]
-    while path:
-        node, rest = path[-1]
-        new = _next_new(node, rest, number, least)
-        if new is not None:
-            path.append(enter(new))
-            continue
-        path.pop()
-        if path:
-            least[path[-1][0]] = min(least[path[-1][0]], least[node])
-        if least[node] == number[node]:
-            found = _close(node, open_, least)
-            if len(found) > 1:
-                yield found
-
-
-def _next_new(
-    node: int, rest: Iterator[Edge], number: dict[int, int], least: dict[int, int]
-) -> int | None:
-    for target, _, _ in rest:
-        if target not in number:
-            return target
-        if target in least:
-            least[node] = min(least[node], number[target])
-    return None
-
-
-def _close(node: int, open_: list[int], least: dict[int, int]) -> list[int]:
-    found = []
-    while True:
-        member = open_.pop()
-        del least[member]
-        found.append(member)
-        if member == node:
-            return found
+    for members in find_components(sorted(unordered), list_targets):
+        if len(members) > 1:
+            yield members
 
 
 def path(

@@ -202,8 +202,8 @@ def _list_opposed(edge: Edge, other: Edge) -> list[x.Expr]:
 def _list_cycles(steps: _Steps) -> Iterator[_Steps]:
     """Yield each strongly connected component that has a cycle, with the steps inside it."""
 
-    def list_successors(point: int) -> list[tuple[int, int]]:
-        return [(target, 0) for edge in steps[point] for target in edge.targets]
+    def list_successors(point: int) -> list[int]:
+        return [target for edge in steps[point] for target in edge.targets if target in steps]
 
     for points in find_components(steps, list_successors):
         members = set(points)
