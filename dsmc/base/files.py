@@ -1,6 +1,6 @@
 """Safe file writes, the search for specs in a folder, and the location of the cache.
 
-dsmc replaces a file only if an option names it (`write_named_file`) or `may_replace` allows it.
+dsmc replaces a file only if the user names it (`write_named_file`) or `may_replace` allows it.
 """
 
 from __future__ import annotations
@@ -69,8 +69,11 @@ def make_folder(folder: Path, *, for_file: Path | None = None) -> None:
         raise OSError(error.errno, reason, str(for_file or folder)) from error
 
 
-def write_file(path: Path, text: str | bytes) -> None:
-    """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it."""
+def write_file(path: Path, text: str | bytes, *, durable: bool = False) -> None:
+    """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it.
+
+    A `durable` write has reached the disk when this returns, so it survives a power failure.
+    """
     temporary = path.parent / f".{path.name[:80]}.{os.urandom(4).hex()}"
     data = _encode(text)
     announce(Temporary(temporary))
@@ -80,27 +83,52 @@ def write_file(path: Path, text: str | bytes) -> None:
             with os.fdopen(os.open(temporary, _CREATE, 0o666), "wb") as file:
                 _copy_permissions(path, temporary)
                 file.write(data)
+                if durable:
+                    file.flush()
+                    os.fsync(file.fileno())
             temporary.replace(path)
+            if durable:
+                _sync_folder(path.parent)
     finally:
         with suppress(OSError):
             temporary.unlink()
 
 
+def _sync_folder(folder: Path) -> None:
+    """Wait until the renaming of a file in a folder has reached the disk."""
+    if os.name == "nt":
+        return  # Windows cannot open a folder this way
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
 def write_named_file(path: Path, text: str | bytes) -> None:
-    """Write a file that an option names, through a link and to a device too.
+    """Write a file that the user names, keeping its symbolic and hard links. It may be a device.
 
     Raises `OSError`, which names the file. A full disk leaves its old content whole.
     """
     data = _encode(text)
     with name_failures(path):
-        if not os.path.lexists(path):
-            write_file(path, data)
-        elif not path.is_file():
+        if os.path.lexists(path) and not path.is_file():
             path.write_bytes(data)  # a device, a pipe, or a link to a new file
-        elif path.is_symlink() and path.as_posix().startswith(("/dev/", "/proc/")):
-            _overwrite(path, data)  # such as `/dev/stdout`, whose open file a rename would detach
+        elif _is_shared(path):
+            _overwrite(path, data)
         else:
-            rewrite_file(path, data)
+            try:
+                write_file(Path(os.path.realpath(path)), data)
+            except OSError as error:
+                if error.errno not in _CANNOT_RENAME or not path.exists():
+                    raise
+                _overwrite(path, data)
+
+
+def _is_shared(path: Path) -> bool:
+    """Whether replacing a file would detach it from a hard link, or from a stream like `/dev/stdout`."""
+    is_stream = path.is_symlink() and path.as_posix().startswith(("/dev/", "/proc/"))
+    return is_stream or (path.exists() and path.stat().st_nlink > 1)
 
 
 def append_to_file(path: Path, text: str | bytes) -> None:
@@ -180,19 +208,6 @@ def format_json(data: object) -> str:
     write(data, "\n")
     text.write("\n")
     return text.getvalue()
-
-
-def rewrite_file(path: Path, data: bytes) -> None:
-    """Replace the content of a user's file, keeping its symbolic and hard links."""
-    if path.stat().st_nlink > 1:
-        _overwrite(path, data)  # a rename would detach the other hard links
-        return
-    try:
-        write_file(path.resolve(), data)
-    except OSError as error:
-        if error.errno not in _CANNOT_RENAME:
-            raise
-        _overwrite(path, data)
 
 
 def _overwrite(path: Path, data: bytes) -> None:

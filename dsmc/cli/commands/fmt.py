@@ -43,7 +43,7 @@ def fmt(paths: tuple[Path, ...], only_check: bool) -> None:
 
 def _format_file(path: Path, *, only_check: bool) -> int:
     """Format one file, keeping its line ends and byte order mark. Raises `Mistakes`."""
-    from dsmc.base.files import rewrite_file
+    from dsmc.base.files import write_named_file
     from dsmc.frontend.syntax.format import format_source
 
     is_stdin = str(path) == "-"
@@ -62,7 +62,7 @@ def _format_file(path: Path, *, only_check: bool) -> int:
         with print_verbatim():
             click.echo(result, nl=False)
     elif changed:
-        rewrite_file(path, result)
+        write_named_file(path, result)
         click.echo(f"changed {name}")
     return OK
 

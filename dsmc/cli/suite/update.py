@@ -7,7 +7,7 @@ import errno
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from dsmc.base.files import rewrite_file
+from dsmc.base.files import write_named_file
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source, decode
 from dsmc.checker.expectations import describe_count, surprises_in
@@ -59,7 +59,7 @@ def apply_updates(path: Path, updates: Sequence[Update]) -> str:
         start = byte_order_mark + column - 1
         lines[row - 1] = line[:start] + text + line[start + length :]
     updated = "".join(lines).encode()
-    rewrite_file(path, updated)
+    write_named_file(path, updated)
     before, after = (text.removesuffix("\n").split("\n") for text in (source.text, decode(updated)))
     return "\n".join(difflib.unified_diff(before, after, str(path), str(path), lineterm=""))
 

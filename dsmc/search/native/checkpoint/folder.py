@@ -24,7 +24,7 @@ from dsmc.search.native.checkpoint.manifest import (
     write_manifest,
 )
 
-#: The next manifest. It is created before the first data, which shows that the data is dsmc's.
+#: A marker that exists during a save. It shows that data without a manifest is dsmc's.
 _PENDING = f".{MANIFEST}.new"
 _CHUNK_BYTES = 1 << 20
 
@@ -84,6 +84,7 @@ class Folder:
         # Only the new manifest has made the appended parts valid.
         self._sizes = sizes
         self._hashes = hashes
+        (self.path / _PENDING).unlink(missing_ok=True)
 
     def _append(self, name: str, data: memoryview) -> hashlib._Hash:
         """Write the part of an array that its file lacks, and return the hash of the whole array."""
