@@ -312,8 +312,11 @@ role Store {{ on start {{ undecided.begin; undecided.write(1, 1) }} }}
 guarantee {guarantee}(undecided, [1: 1])"""
     (job,) = load(spec(text))
     result = check(job, Options(reductions=reductions)).result(guarantee)
-    assert result.word == "unknown"
-    assert "use fewer transactions" in result.note
+    if guarantee == "serializable_effects" and reductions.monitors:
+        assert result.word == "holds"  # its monitor finds a serial order without the checker
+    else:
+        assert result.word == "unknown"
+        assert "use fewer transactions" in result.note
 
 
 @pytest.mark.parametrize("reductions", [NO_REDUCTIONS, Reductions(after=0)])

@@ -11,6 +11,7 @@ _SEQUENTIAL = (
 _BROADCAST = "reduce.monitors.broadcast"
 _COMMITMENT = "reduce.monitors.commitment"
 _DEPENDENCIES = "reduce.monitors.dependencies"
+_EFFECTS = "histories.observing.effect_monitor"
 _MONITOR = "reduce.monitors.monitor"
 _OUTCOMES = "histories.observing.outcome_monitors"
 _REPLICAS = "reduce.monitors.replicas"
@@ -19,6 +20,8 @@ _SAGAS = "reduce.monitors.sagas"
 _SESSIONS = "reduce.monitors.sessions"
 _TRANSACTIONS = "reduce.monitors.transactions"
 _STRICTER = "checker/test_stricter_forms.py::test_only_a_broken_design_gets_a_line_that_exposes_it"
+_OF_EFFECTS = "histories/test_effect_monitor.py::test_"
+_EXACT = f"{_OF_EFFECTS}the_alarm_rings_exactly_for_a_violation"
 _OF_OUTCOMES = "histories/test_outcome_monitors.py::test_"
 
 FAULTS = {
@@ -33,6 +36,32 @@ FAULTS = {
     "monitors: a store runs no transaction": Fault(
         f"{_OF_OUTCOMES}a_single_store_rings_where_recoveries_must_be_compared",
         Edit(_OUTCOMES, "node in state.nodes", "False"),
+    ),
+    "monitors: a serial order explains every read": Fault(
+        f"{_EXACT}[stale read]", Edit(_EFFECTS, "visible[key] != value", "False")
+    ),
+    "monitors: no write comes too late for its place": Fault(
+        f"{_EXACT}[lost update]", Edit(_EFFECTS, "key in place.touched", "False")
+    ),
+    "monitors: only reads keep a key from earlier writers": Fault(
+        f"{_EXACT}[crossed writes]", Edit(_EFFECTS, "writer.touched | {key}", "writer.touched")
+    ),
+    "monitors: merged places forget their reads": Fault(
+        f"{_EXACT}[two ended neighbours]",
+        Edit(_EFFECTS, "previous.touched | place.touched", "previous.touched"),
+    ),
+    "monitors: any guess fits a commit or an abort": Fault(
+        f"{_EXACT}[aborted read]", Edit(_EFFECTS, "(client in guess.counted) == counts", "True")
+    ),
+    "monitors: keys are serialized one by one": Fault(
+        f"{_EXACT}[write skew]", Edit(_EFFECTS, "guarantee == NO_LOST_EFFECT", "True")
+    ),
+    "monitors: any guess explains the rows": Fault(
+        f"{_EXACT}[lost update]", Edit(_EFFECTS, "event.value <= _list_rows(guess)", "True")
+    ),
+    "monitors: no event of a transaction is misplaced": Fault(
+        f"{_OF_EFFECTS}too_many_running_transactions_raise_the_alarm_at_the_next_recovery",
+        Edit(_EFFECTS, "reject_out_of_turn(event, is_open=client in state.running)", "pass"),
     ),
     "monitors: every history is well-formed": Fault(
         f"{_NOTICED}[sent twice]", Skip(_MONITOR, "Monitor.reject_if", "when(x.FALSE)")

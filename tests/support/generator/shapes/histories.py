@@ -27,6 +27,7 @@ def write_history(rng):
         transactions,
         served,
         logged,
+        replayed,
         sharded,
         impatient,
         abandoning,
@@ -391,6 +392,44 @@ role Store {{
         [f"atomicity(h{rows})", f"durability(h{rows})", "read_committed"],
     )
     return text, names, ["restart Store at most 1", "restart Store at most 2"]
+
+
+def replayed(either):
+    """A store applies the updates of clients that may never learn of it, and may not validate their reads."""
+    writer = either("h", "h[c]")
+    write = "h.write(own, self.index + 1)" if writer == "h" else "skip"
+    late_write = "skip" if writer == "h" else "h[c].write(k, c.index + 1)"
+    own, other = either(("1", "1"), ("self.index + 1", "2 - self.index"), ("1", "self.index + 1"))
+    is_valid = either("rows[j] == seen", "rows[j] == seen", "j != k or rows[j] == seen", "true")
+    recover = either("h.recover(rows)", "pick k in 1..2; h.recover([k: rows[k]])", "skip")
+    rows = ", Store.1.rows" if recover == "skip" else either("", ", Store.1.rows")
+    text = f"""message Put(k: 1..2, j: 1..2, seen: 0..2)
+message Done(ok: bool)
+history h: transactions<1..2, 0..2> = 0
+var copy: map<1..2, 0..2>
+role Tx[2] {{
+  process {{
+    atomic {{
+      let own = {own}
+      let other = {other}
+      h.begin; h.read(other, copy[other]); {write}; send Put(own, other, copy[other]) to Store.1
+    }}
+    {either("receive { Done(ok) { if ok { h.commit } else { h.abort } } }", "h.unknown", "skip")}
+  }}
+}}
+role Store {{
+  stable rows: map<1..2, 0..2>
+  on Put(k, j, seen) from c {{
+    atomic {{
+      let ok = {is_valid}
+      if ok {{ rows[k] := c.index + 1; copy := rows; {late_write} }}
+      reply Done(ok)
+    }}
+  }}
+  on restart {{ {recover} }}
+}}"""
+    names = [f"serializable_effects(h{rows})", f"no_lost_effect(h{rows})"]
+    return text, names, ["restart Store at most 1", "restart Store at most 1; crash Tx at most 1"]
 
 
 def sharded(either):
