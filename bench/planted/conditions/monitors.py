@@ -51,7 +51,7 @@ FAULTS = {
         Edit(_EFFECTS, "previous.touched | place.touched", "previous.touched"),
     ),
     "monitors: any guess fits a commit or an abort": Fault(
-        f"{_EXACT}[aborted read]", Edit(_EFFECTS, "(client in guess.counted) == counts", "True")
+        f"{_EXACT}[committed reader]", Edit(_EFFECTS, "(client in guess.counted) == counts", "True")
     ),
     "monitors: keys are serialized one by one": Fault(
         f"{_EXACT}[write skew]", Edit(_EFFECTS, "guarantee == NO_LOST_EFFECT", "True")
