@@ -6,7 +6,6 @@ A file is recognised by its name and its content, so no list of files has to be 
 from __future__ import annotations
 
 import json
-import os
 import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -54,18 +53,10 @@ class Settled(Frozen):
     names: frozenset[str]
     assertions: bool
     kept: frozenset[str]
-    #: Older releases gave every spec without a `spec` line the same name, also for its folder.
-    is_unnamed: bool = False
     #: Every old trace in the folder is stale, whatever its name.
     is_whole_folder: bool = False
     #: The file of the model. The traces of other files are never stale.
     source: Path | None = None
-
-    def list_folders(self) -> list[str]:
-        """Return the names that the folder has had."""
-        is_renamed = self.is_unnamed and self.folder in (self.spec, f"{self.spec}-smaller")
-        former = self.folder.replace(self.spec, y.UNNAMED, 1) if is_renamed else self.folder
-        return list(dict.fromkeys([self.folder, former]))
 
 
 def find_settled(
@@ -86,14 +77,12 @@ def find_settled(
     if not unknown:  # a report omits `no_range_error` if that holds
         names |= {prop.name for prop in system.properties if isinstance(prop, y.NoError)}
 
-    namesake = Path(system.file).parent / f"{y.UNNAMED}.dsm"  # it still has the old name
     return Settled(
         folder=model or system.title,
         spec=system.title,
         names=names - kept,
         assertions=not unknown,
         kept=kept,
-        is_unnamed=system.name == y.UNNAMED and not os.path.lexists(namesake),
         source=source,
     )
 
@@ -145,7 +134,7 @@ def _settle_folder(report: Report, folder: str) -> Settled:
     )
 
 
-def is_trace_of(path: Path, spec: str, *, is_unnamed: bool = False) -> bool:
+def is_trace_of(path: Path, spec: str) -> bool:
     """Whether a JSON trace is absent, or from an earlier command on the same spec."""
     if not path.is_file():
         return True
@@ -153,7 +142,7 @@ def is_trace_of(path: Path, spec: str, *, is_unnamed: bool = False) -> bool:
         owner = json.loads(path.read_bytes())["spec"]
     except (KeyError, TypeError, ValueError):
         return False
-    return bool(owner == spec or (is_unnamed and owner == y.UNNAMED))
+    return bool(owner == spec)
 
 
 def strip_extension(path: Path) -> str:

@@ -40,19 +40,6 @@ def run(run_dsmc):
     return run
 
 
-@pytest.mark.parametrize("model", ["", "model m { expect dark holds }"])
-@pytest.mark.parametrize("has_namesake", [False, True])
-def test_the_old_traces_of_an_unnamed_spec_are_removed(run, model, has_namesake, spec):
-    old = spec(LAMP + model, "spec.dsm")  # older releases gave this name to every unnamed spec
-    run("check spec.dsm --out traces")
-    assert list(Path("traces").glob("*/dark.json"))
-    spec(LAMP + model, "lamp.dsm")
-    if not has_namesake:
-        old.unlink()
-    assert run("check lamp.dsm -D FIXED=true --out traces").exit_code == 0
-    assert bool(list(Path("traces").glob("*/dark.*"))) == has_namesake
-
-
 @pytest.mark.parametrize("broken", ["out", "html", "save-scenarios"])
 def test_a_failed_output_costs_no_other(run, broken, spec):
     spec(LAMP, "lamp.dsm")

@@ -96,11 +96,6 @@ class Message(Frozen):
     renumbered_label: str = ""
 
     @property
-    def last_label(self) -> str:
-        """Another name for `label`."""
-        return self.label
-
-    @property
     def forgery(self) -> str:
         """`forged` or `replayed` in another node's name, or `arbitrary` in the Byzantine node's own;
         empty for a genuine message.
