@@ -624,14 +624,6 @@ CORRECTED = {
         "frontend/test_requests.py::test_an_abort_that_fairness_forces_is_a_refusal",
         Skip("frontend.lower.requests.blocking", "Readiness.of_branch", "x.TRUE"),
     ),
-    "0.6.0: a budget decides punctuality": Fault(
-        "laws/test_assumptions.py::test_a_wait_after_a_fault_counts_with_any_budget",
-        Edit(
-            "frontend.lower.flow.punctual",
-            "procs(remove_fault_guards(program), keeps_interrupts=True)",
-            "procs(program)",
-        ),
-    ),
     "0.13.0: a design has a class although time stops": Fault(
         "checker/test_expected_class.py::test_there_is_no_class_if_a_partition_stops_time",
         Skip("checker.verdicts", "doubt_if_time_stops", "result"),
@@ -678,10 +670,6 @@ CORRECTED = {
         f"{_RECORDED}a_bad_line_is_named",
         Skip("histories.formats.events", "_lacks_year", "False"),
     ),
-    "0.6.0: a misconfiguration decides punctuality": Fault(
-        "frontend/test_punctual.py::test_a_misconfiguration_in_a_function_makes_no_thread_punctual",
-        Skip("frontend.lower.flow.punctual", "_undo_misconfiguration", "program"),
-    ),
     "0.6.0: failed calls stay counted": Fault(
         "backends/test_failed_calls.py::test_a_later_call_succeeds[many_successors]",
         Edit("backends.c.codegen.deciders", "in forget_calls(self._system))", "in ())"),
@@ -697,10 +685,6 @@ CORRECTED = {
     "0.5.0: a mapping may be undefined at the start": Fault(
         "checker/test_refinement.py::test_a_mapping_that_is_undefined_at_the_start_cuts_off_no_run",
         Skip("backends.assertions", "is_initial_check", "False"),
-    ),
-    "0.5.0: an unreachable wait makes a thread punctual": Fault(
-        "frontend/test_constant_conditions.py::test_a_wait_counts_only_if_the_constants_let_it_be_reached",
-        Skip("frontend.lower.flow.reachable", "can_reach_timed_wait"),
     ),
     "0.5.0: time waits for a fault": Fault(
         "frontend/test_time_and_faults.py::test_time_waits_only_for_a_path_without_a_fault",

@@ -24,7 +24,6 @@ from dsmc.checker.details.configuration import (
 from dsmc.checker.options import Report
 from dsmc.checker.results import SKIPPED_REVIEWS, Result
 from dsmc.checker.review.loop import INTERNAL_ERROR, describe_missing_review
-from dsmc.checker.review.punctuality import list_unexamined_waits
 from dsmc.checker.review.unseen_rows import list_unseen_rows
 from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.stop import stop_of
@@ -194,9 +193,8 @@ def find_basis(
     missing = describe_missing_review("warnings", reason)
     click.echo(f"{job.path}: {missing}", err=True)
     with hurry():
-        waits = list_unexamined_waits(job, reason)
         configuration = configuration or read_configuration(job)
-    return Basis(configuration, (*waits, *reported), (*caveats, missing))
+    return Basis(configuration, tuple(reported), (*caveats, missing))
 
 
 def name_warning(warning: Diagnostic) -> str:

@@ -142,7 +142,8 @@ def render_violation(
     excerpt = violation.place.render_excerpt() if violation.place else []
     if detail is Detail.BRIEF:
         story = text.cite_repeated_anomaly(trace, printed) or text.render(trace, detail)
-        return "\n".join(filter(None, [story, _join([*excerpt, *violation.advice])]))
+        notes = [*_list_time_rules(trace), *violation.advice]
+        return "\n".join(filter(None, [story, _join([*excerpt, *notes])]))
 
     causes = list_cause_lines(trace, detail)
     earlier = text.find_same_run(trace, printed) if detail is Detail.NORMAL else None
@@ -173,9 +174,15 @@ def list_cause_lines(trace: TraceData, detail: Detail = Detail.NORMAL) -> list[s
     else:
         claims = causes.list_main_claims(trace)
         needs = [causes.summarise_needs(trace)] if trace.needs else []
-    rules = [f"note: {rule}" for rule in causes.TIME_RULES if rule in trace.causes]
     labelled = [causes.label_claim(trace, claim) for claim in claims]
-    return shorten([*labelled, *needs, *rules], detail)
+    return shorten([*labelled, *needs, *_list_time_rules(trace)], detail)
+
+
+def _list_time_rules(trace: TraceData) -> list[str]:
+    """Return a note for each kind of code that must be late in a run, with the word that rules this out."""
+    from dsmc.traces.wording.causes import TIME_RULES
+
+    return [f"note: {rule}" for rule in TIME_RULES if rule in trace.causes]
 
 
 def _list_headlines(violation: Violation, *, has_heading: bool) -> list[str]:

@@ -149,7 +149,9 @@ def test_advice_on_durations_proposes_no_values(spec):
 
 
 def test_a_sleep_gets_the_advice_on_durations(spec):
-    assert list(advise_on_durations(*load(spec("spec s\nrole A { process { sleep 30 } }"))))
+    assert list(
+        advise_on_durations(*load(spec("spec s\nrole A { punctual process { sleep 30 } }")))
+    )
 
 
 @pytest.mark.parametrize("has_database", [True, False])

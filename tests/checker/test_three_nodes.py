@@ -102,7 +102,7 @@ def test_durations_keep_their_ratios(spec):
     text = """const BEAT = 500\nconst LEASE = 2_000\nconst SLACK = 1_000\nconst ROUNDS = 3
     role A {
       timer left: 0..LEASE = 0
-      process { for i in 1..ROUNDS { if left < SLACK { left := LEASE }; sleep BEAT } }
+      punctual process { for i in 1..ROUNDS { if left < SLACK { left := LEASE }; sleep BEAT } }
     }"""
     (job,) = load(spec(text))
     rounds, time = list_dimensions(job)

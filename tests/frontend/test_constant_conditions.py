@@ -11,7 +11,6 @@ from tests.support.meaning.assertions import assert_interpreter_agrees
 
 HEADER = """enum Mode { plain, backoff, jitter }
 const MODE = %s
-const ROUNDS = if MODE == plain then 0 else 1
 fun waits(mode: Mode): bool = mode != plain
 fun both(a: bool, b: bool): bool = a and b
 fun depth(n: 0..3): 0..3 = if n == 0 then 0 else min(depth(n - 1) + 1, 3)
@@ -41,33 +40,13 @@ WAITS = (
     "rest({0})",
     "receive {{ timeout after 1 when {0} {{ skip }} timeout {{ skip }} }}",
 )
-#: The constants make each `sleep` unreachable for `plain`, but not for `backoff`.
-SWITCHED = (
-    "match MODE { plain => { skip } else => { sleep 1 } }",
-    "while waits(MODE) { sleep 1; break }",
-    "for n in 1..ROUNDS { sleep 1 }",
-    "for n in 0..ROUNDS { if n > 0 { sleep 1 } }",
-    "for m in Mode where m == MODE and waits(m) { sleep 1 }",
-    "pick n in 0..ROUNDS; if n > 0 { sleep n }",
-    "either { pick n in 1..ROUNDS; sleep 1 } or { skip }",
-    "either { require waits(MODE); sleep 1 } or { skip }",
-    "either { atomic { require waits(MODE) }; sleep 1 } or { skip }",
-    "either { await waits(MODE) and not writing; sleep 1 } or { skip }",
-    "loop { if not waits(MODE) { break }; sleep 1; break }",
-    "rest_unless(MODE == plain)",
-    "try { if MODE == plain { throw }; sleep 1 } catch { skip }",
-    "try { if waits(MODE) { throw } } catch { sleep 1 }",
-    "if writing { while MODE == plain { writing := false }; sleep 1 }",
-    "if others.len + ROUNDS > 0 { sleep 1 }",
-)
 HOLDER = """role Holder {
   timer lease: 0..2 = 2
   var writing: bool = false
   proc rest(is_needed: bool) { if is_needed { sleep 1 } }
-  proc rest_unless(is_hurried: bool) { if is_hurried { return }; sleep 1 }
-  process { %s; if lease > 0 { writing := true }; writing := false }
+  punctual process { %s; writing := true; writing := false }
 }
-invariant within_lease { Holder.writing implies Holder.lease > 0 }
+invariant within_lease { Holder.writing implies Holder.lease == 2 }
 """
 
 
@@ -83,39 +62,10 @@ def write_holder(mode, wait):
 )
 @pytest.mark.parametrize("wait", WAITS)
 @pytest.mark.parametrize("condition", [*CONSTANT, *MIXED])
-def test_a_wait_that_constants_turn_off_makes_no_thread_punctual(checked, condition, wait):
+def test_a_wait_that_constants_turn_off_takes_no_time(checked, condition, wait):
     text = write_holder("plain", wait.format(condition))
-    assert words(checked(text))["within_lease"] == "violated"
-    assert_interpreter_agrees(text)
-
-
-@pytest.mark.not_in_ci(but=["depth(if MODE == plain then 0 else 2) > 1", "m == MODE and waits"])
-@pytest.mark.parametrize("condition", [*CONSTANT, *MIXED])
-def test_a_wait_that_constants_turn_on_makes_its_thread_punctual(checked, condition):
-    text = write_holder("backoff", WAITS[0].format(condition))
-    assert words(checked(text))["within_lease"] == "holds"
-    assert_interpreter_agrees(text)
-
-
-@pytest.mark.parametrize(("mode", "verdict"), [("plain", "violated"), ("backoff", "holds")])
-@pytest.mark.parametrize("wait", SWITCHED)
-def test_a_wait_counts_only_if_the_constants_let_it_be_reached(checked, wait, mode, verdict):
-    text = write_holder(mode, wait)
-    assert words(checked(text))["within_lease"] == verdict
-    assert_interpreter_agrees(text)
-
-
-@pytest.mark.parametrize(
-    "wait",
-    [
-        "try { work: skip } catch { sleep 1 }",
-        "while true { try { work: skip; break } catch { skip }; sleep 1 }",
-        "pick n in 0..1000 where n < 1; if n > 0 { sleep 1 }",
-    ],
-)
-def test_a_wait_counts_if_a_fault_or_one_of_many_values_may_lead_to_it(checked, wait):
-    text = write_holder("plain", wait)
-    assert words(checked(text))["within_lease"] == "holds"
+    may_be_late = "receive" in wait  # time does not wait for its plain `timeout` arm
+    assert words(checked(text))["within_lease"] == ("violated" if may_be_late else "holds")
     assert_interpreter_agrees(text)
 
 
@@ -186,9 +136,7 @@ def test_an_undefined_constant_condition_is_still_a_range_error(checked):
     [
         (WAITS[0].format(CONSTANT[0]), []),
         (WAITS[0].format(CONSTANT[2]), ["constant-condition"]),
-        (WAITS[0].format(MIXED[3]), ["constant-condition", "unreachable-sleep"]),
-        ("for n in 1..ROUNDS { sleep 1 }", ["unreachable-sleep"]),
-        ("for n in 0..ROUNDS { sleep 1 }", []),
+        (WAITS[0].format(MIXED[3]), ["constant-condition"]),
     ],
 )
 def test_saved_work_is_discarded_only_if_it_may_be_wrong(spec, wait, names):

@@ -39,7 +39,7 @@ message Pong counted
 role A { timer left: 0..1 = 1; var rounds: 0..2; start { send Pong to B }
   on 1 of Ping { if rounds < 2 { %s; send Pong to B } } }
 role B { on 1 of Pong { send Ping to A } }"""
-LOOP = "\nrole B { var n: 0..1; process { sleep 1; while n < 1 { n += 1 } } }"
+LOOP = "\nrole B { var n: 0..1; punctual process { sleep 1; while n < 1 { n += 1 } } }"
 
 CYCLES = [
     RETRY % "skip",

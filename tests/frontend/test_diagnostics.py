@@ -28,7 +28,6 @@ NO_EXAMPLE = {
     "D410",
     *(f"D61{n}" for n in range(7)),
     "D818",
-    "D846",
     "D847",
     *(f"D82{n}" for n in range(7)),
     *(code for code in CODES if code.startswith("D7")),

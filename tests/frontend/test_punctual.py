@@ -1,15 +1,11 @@
-"""`punctual` and `not punctual`, and the warnings about threads that are only inferred to be punctual."""
+"""Time waits for a thread only if it is declared `punctual`."""
 
 import pytest
 
-from dsmc import Limits, Mistakes, Options, check, load
+from dsmc import Mistakes, load
 from dsmc.checker.api import compile_job
-from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.checker.review import punctuality
-from dsmc.engine.stop import Cause, Stop, raise_stop
 from dsmc.frontend.syntax.format import format_source
-from dsmc.reports.basis import find_basis
 from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -66,7 +62,7 @@ def test_a_declaration_decides(kind, declared, wait, verdict, checked):
     report = checked(text)
     assert words(report)["within_lease"] == verdict
     assert bool(report.configuration.punctual) == (declared == "punctual")
-    assert not {"D840", "D845", "D846"} & {*list_codes(report)}
+    assert "D840" not in list_codes(report)
     with open_text(text) as job:
         assert compare(job).agrees
 
@@ -134,81 +130,40 @@ def test_the_formatter_keeps_the_declaration():
     assert format_source("a.dsm", text.replace(" p", "   p").replace("    when", "when")) == text
 
 
-UNREACHED = [
+WAITS = [
+    "sleep 0",
     "if never { sleep 1 }",
-    "while tries < RETRIES { sleep 1; tries += 1 }",
-    "match (RETRIES, never) { (1, true) => { sleep 1 } else => { skip } }",
-    "for n in 0..1 where never { sleep 1 }",
-    "try { push: never := false } catch { sleep 1 }",
-    "receive { timeout after 1 when tries < RETRIES { skip } timeout { skip } }",
+    "receive { timeout after 0 { skip } }",
+    "rest()",
 ]
 
 
-@pytest.mark.parametrize("wait", UNREACHED)
-def test_a_wait_that_no_run_reaches_is_reported(wait, explained):
-    report = explained(write(f"process writer {{ {wait}; RACE }}"))
-    assert words(report)["within_lease"] == "holds"
-    assert list_codes(report) == ["D845"]
-    assert any("`Holder.writer` is taken to be punctual" in w.message for w in report.warnings)
+@pytest.mark.parametrize("wait", WAITS)
+def test_a_wait_does_not_make_a_thread_punctual(wait, explained):
+    text = write(f"proc rest() {{ sleep 0 }}\nprocess {{ {wait}; RACE }}")
+    report = explained(text)
+    assert words(report)["within_lease"] == "violated"
+    assert report.configuration.punctual == ()
+    with open_text(text) as job:
+        assert compare(job).agrees
+
+
+@pytest.mark.parametrize("detail", ["brief", "normal"])
+def test_a_run_that_needs_a_late_thread_names_the_word(detail, run_dsmc, spec):
+    result = run_dsmc("check", spec(write("process { sleep 0; RACE }")), "--detail", detail)
+    assert "unless it is declared `punctual`" in " ".join(result.stdout.split())
 
 
 @pytest.mark.parametrize(
-    ("code", "rest"),
+    ("code", "is_outdated"),
     [
-        ("process { if never { sleep 1 }; sleep 0; RACE }", ""),
-        ("process w[2] { if w == 1 and not never { sleep 1 } }", ""),
-        ("process { try { push: never := false } catch { sleep 1 } }", "faults { fail push }"),
-        (
-            "process { receive { timeout after 9 { skip } timeout after 0 when never { skip } } }",
-            "",
-        ),
-        ("punctual process { if never { sleep 1 }; RACE }", ""),
+        ("process { sleep 1 }", True),
+        ("process { rest() }", True),
+        ("punctual process { rest() }\nprocess { RACE }", False),
+        ("not punctual process { sleep 1 }", False),
     ],
 )
-def test_one_reached_wait_or_a_declaration_is_enough(code, rest, explained):
-    assert list_codes(explained(write(code, rest))) == []
-
-
-#: Random walks are too short to reach the `sleep`.
-DEEP = "var n: 0..400 = 0\nprocess { while n < 400 { n += 1 }; if not never { sleep 1 } }"
-
-
-def test_a_search_finds_the_wait_that_walks_miss(explained):
-    assert list_codes(explained(write(DEEP))) == []
-
-
-def test_an_inconclusive_search_is_reported(spec, monkeypatch):
-    monkeypatch.setattr("dsmc.checker.nested.purposes.WARNING_STATES", 10)
-    (job,) = load(spec(write(DEEP)))
-    report = check(job)
-    assert words(report)["within_lease"] == "holds"
-    assert "D846" in [one.code for one in find_basis(job).warnings]
-    undecided = check(job, Options(limits=Limits(states=10)))
-    assert list_codes(undecided) == []
-
-
-def test_a_limit_does_not_hide_the_inference(explained, monkeypatch):
-    monkeypatch.setattr(
-        punctuality, "examine_waits", lambda *_, **__: raise_stop(Stop(Cause.TIME_LIMIT))
-    )
-    assert list_codes(explained(write("process { sleep 0; RACE }"))) == ["D846"]
-
-
-def test_a_cached_check_warns_again(spec, tmp_path):
-    (job,) = load(spec(write("process { if never { sleep 1 }; RACE }")))
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
-    assert [list_codes(check(job, cache=cache)) for _ in range(2)] == [["D845"]] * 2
-
-
-@pytest.mark.parametrize(("switch", "is_outdated"), [("is_on()", True), ("never", False)])
-def test_saved_work_is_outdated_only_if_the_inference_has_changed(spec, switch, is_outdated):
-    code = f"fun is_on(): bool = RETRIES > 0\nprocess {{ if {switch} {{ sleep 1 }}; never := is_on() }}"
-    (job,) = load(spec(write(code, "faults { misconfigure RETRIES in {1} at most 1 }")))
+def test_saved_work_is_outdated_if_a_wait_made_its_thread_punctual(spec, code, is_outdated):
+    (job,) = load(spec(write(f"proc rest() {{ sleep 1 }}\n{code}")))
     names = [one.name for one in list_corrections(job, compile_job(job))]
-    assert ("punctual-by-budget" in names) == is_outdated
-
-
-def test_a_misconfiguration_in_a_function_makes_no_thread_punctual(checked):
-    code = "fun is_on(): bool = RETRIES > 0\nprocess { if is_on() { sleep 1 }; RACE }"
-    text = write(code, "faults { misconfigure RETRIES in {1} at most 1 }")
-    assert words(checked(text))["within_lease"] == "violated"
+    assert ("inferred-punctuality" in names) == is_outdated

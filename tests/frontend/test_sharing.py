@@ -10,7 +10,6 @@ from dsmc.base.budget import count_steps, get_steps_left
 from dsmc.base.frozen import replace
 from dsmc.checker.api import program_of
 from dsmc.frontend import lower
-from dsmc.frontend.lower.flow.punctual import map_processes
 from dsmc.frontend.lower.procs import inline_procs, procs
 
 TEXT = """message Ping
@@ -49,18 +48,18 @@ def test_a_check_and_its_warnings_inline_and_lower_once(job):
 
 def test_programs_that_share_code_keep_their_other_parts(job):
     program = program_of(job)
-    punctual = map_processes(program, lambda _role, _n, process: replace(process, is_punctual=True))
-    first, second = procs(program), procs(replace(punctual, properties=()))
+    first, second = procs(program), procs(replace(program, properties=()))
 
     assert get_process(first).body is get_process(second).body
-    assert (get_process(first).is_punctual, first.properties) == (None, program.properties)
-    assert (get_process(second).is_punctual, second.properties) == (True, ())
+    assert (first.properties, second.properties) == (program.properties, ())
 
 
 def test_equal_code_at_another_position_is_not_shared(job):
     program = program_of(job)
     elsewhere = program.properties[0].span
-    moved = map_processes(program, lambda _role, _n, process: replace(process).at(elsewhere))
+    (code,) = program.codes
+    processes = tuple(replace(process).at(elsewhere) for process in code.processes)
+    moved = replace(program, codes=(replace(code, processes=processes),))
 
     assert get_process(procs(program)).span != elsewhere
     assert get_process(procs(moved)).span == elsewhere

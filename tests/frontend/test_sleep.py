@@ -27,17 +27,21 @@ SENDER = "role B { on start { send M to A } }\n"
 @pytest.mark.parametrize(
     ("members", "rest", "times"),
     [
-        ("process { sleep 2; finish() }", "", {2}),
-        ("process { sleep 0; finish() }", "", {0}),
-        ("process { sleep 1; sleep left - 2; finish() }", "", {3}),
-        ("process { either { sleep 1 } or { sleep 3 }; finish() }", "", {1, 3}),
-        ("process w[2] { sleep w + 1; finish() }", "", {1, 2}),
-        ("proc nap(): 0..2 { sleep 1; return 2 }; process { sleep nap(); finish() }", "", {3}),
-        ("process { sleep 2; finish() }", "faults { pause A at most 1 }", LATE),
-        ("process { sleep 2; finish() }", "faults { slow A at most 1 }", LATE),
-        ("process { sleep 2; finish() }", "faults { restart A at most 1 }", LATE),
-        ("process { sleep 2; finish() }", "faults { crash A at most 1 }", {2}),
-        ("process { sleep 2; finish() }; on start { open := true }", "", {2}),
+        ("punctual process { sleep 2; finish() }", "", {2}),
+        ("punctual process { sleep 0; finish() }", "", {0}),
+        ("punctual process { sleep 1; sleep left - 2; finish() }", "", {3}),
+        ("punctual process { either { sleep 1 } or { sleep 3 }; finish() }", "", {1, 3}),
+        ("punctual process w[2] { sleep w + 1; finish() }", "", {1, 2}),
+        (
+            "proc nap(): 0..2 { sleep 1; return 2 }; punctual process { sleep nap(); finish() }",
+            "",
+            {3},
+        ),
+        ("punctual process { sleep 2; finish() }", "faults { pause A at most 1 }", LATE),
+        ("punctual process { sleep 2; finish() }", "faults { slow A at most 1 }", LATE),
+        ("punctual process { sleep 2; finish() }", "faults { restart A at most 1 }", LATE),
+        ("punctual process { sleep 2; finish() }", "faults { crash A at most 1 }", {2}),
+        ("punctual process { sleep 2; finish() }; on start { open := true }", "", {2}),
         ("on start { sleep 2; finish() }", "", {2}),
         ("action go when done == none { sleep 2; finish() }", "", LATE),
         ("timeout go when done == none { sleep 2; finish() }", "", LATE),
@@ -49,47 +53,55 @@ SENDER = "role B { on start { send M to A } }\n"
         ),
         # A handler with a mutable local and an early exit still receives a due message in time.
         (
-            "start { send M to A }; process { sleep 1 };"
+            "start { send M to A }; punctual process { sleep 1 };"
             " on M { finish(); var n = left; n -= 1; if n > 2 { throw }; open := true }",
             "network unordered delay at most 1",
             {0, 1},
         ),
         # A step that is blocked does not hold time back.
-        ("process { sleep 1; await left == 2; finish() }", "", {3}),
-        ("process { sleep 1; atomic { var n = left; n += 1; require n == 3 }; finish() }", "", {3}),
-        ("process { sleep 1; pick n in 2..2 where n == left; finish() }", "", {3}),
+        ("punctual process { sleep 1; await left == 2; finish() }", "", {3}),
         (
-            "process { sleep 1; send M to A; finish() }; on M when left == 2 {}",
+            "punctual process { sleep 1; atomic { var n = left; n += 1; require n == 3 }; finish() }",
+            "",
+            {3},
+        ),
+        ("punctual process { sleep 1; pick n in 2..2 where n == left; finish() }", "", {3}),
+        (
+            "punctual process { sleep 1; send M to A; finish() }; on M when left == 2 {}",
             "network synchronous",
             {3},
         ),
-        ("process { sleep 1; l: await left == 2; finish() }", "faults { fail l }", {3}),
+        ("punctual process { sleep 1; l: await left == 2; finish() }", "faults { fail l }", {3}),
         # Nor does a message in flight, a plain timeout or an interrupt.
-        ("process { receive { M { finish() } timeout after 2 {} } }", SENDER, {0, 1, 2}),
-        ("process { receive { M {} timeout after 2 { finish() } } }", SENDER, {2}),
-        ("process { sleep 2; receive { timeout { finish() } } }", "", LATE),
-        ("process { try { try { sleep 2 } or { skip } } catch { finish() } }", "", {0, 1, 2}),
-        ("process { receive { timeout after 1 when left < 3 { finish() } } }", "", {3}),
+        ("punctual process { receive { M { finish() } timeout after 2 {} } }", SENDER, {0, 1, 2}),
+        ("punctual process { receive { M {} timeout after 2 { finish() } } }", SENDER, {2}),
+        ("punctual process { sleep 2; receive { timeout { finish() } } }", "", LATE),
         (
-            "process { receive { timeout after 1 when open {} timeout after 2 { finish() } } }",
+            "punctual process { try { try { sleep 2 } or { skip } } catch { finish() } }",
+            "",
+            {0, 1, 2},
+        ),
+        ("punctual process { receive { timeout after 1 when left < 3 { finish() } } }", "", {3}),
+        (
+            "punctual process { receive { timeout after 1 when open {} timeout after 2 { finish() } } }",
             "",
             {2},
         ),
         (
-            "process { receive { 2 of M {} timeout after 2 { finish() } } }",
+            "punctual process { receive { 2 of M {} timeout after 2 { finish() } } }",
             SENDER.replace("B", "B[2]"),
             {2},
         ),
         # Constants turn the forms off, but code that no run reaches still counts.
-        ("process { if N > 0 { sleep N }; finish() }", "const N = 0", {0, 1, *LATE}),
+        ("punctual process { if N > 0 { sleep N }; finish() }", "const N = 0", {0, 1, *LATE}),
         (
             "proc nap(n: 0..1) { if n > 0 { sleep n } }; process { nap(0); finish() }",
             "",
             {0, 1, *LATE},
         ),
-        ("process { try { work: skip } catch { sleep 1 }; finish() }", "", {0}),
+        ("punctual process { try { work: skip } catch { sleep 1 }; finish() }", "", {0}),
         (
-            "process { if N > 0 { sleep N }; finish() }",
+            "punctual process { if N > 0 { sleep N }; finish() }",
             "const N = 0; faults { misconfigure N in 0..1 at most 1 }",
             {0, 1, *LATE},
         ),
@@ -105,7 +117,7 @@ def test_when_a_thread_goes_on(checked, members, rest, times):
 
 
 def test_drift_shortens_and_lengthens_a_sleep(checked):
-    text = """role A { var awake: bool; process { sleep 2; awake := true } }
+    text = """role A { var awake: bool; punctual process { sleep 2; awake := true } }
     role B { ghost timer real: 0..4 = 4 }
     reachable early { A.1.awake and B.1.real == 3 }
     reachable late { not A.1.awake and B.1.real == 1 }"""
@@ -124,7 +136,7 @@ def test_the_budget_of_drift_is_shared_by_all_nodes(checked):
 
 
 def test_a_thread_stays_at_its_label_while_it_waits(checked):
-    text = """role A { timer left: 0..2 = 2; process { resting: sleep 2 } }
+    text = """role A { timer left: 0..2 = 2; punctual process { resting: sleep 2 } }
     invariant rests { A.1.left > 0 implies A.1.at(resting) }
     eventually ends { A.1.finished }"""
     assert set(words(checked(text)).values()) == {"holds"}
@@ -133,7 +145,7 @@ def test_a_thread_stays_at_its_label_while_it_waits(checked):
 def test_a_timer_that_is_not_needed_adds_no_states(checked):
     """The thread starts to wait, and then 0 to 9 ticks pass, before or after the receipt."""
     text = """message M
-    role A { start { send M to A }; process { receive { M {} timeout after 9 {} } } }"""
+    role A { start { send M to A }; punctual process { receive { M {} timeout after 9 {} } } }"""
     assert checked(text).statistics.states == 1 + 10 + 2
 
 
@@ -149,14 +161,18 @@ def test_an_arm_that_is_turned_off_leaves_no_trace(checked):
 
 
 def test_the_report_states_the_assumption(checked):
-    basis = get_basis(checked("role A { process beat { sleep 1 }; process other { skip } }"))
+    basis = get_basis(
+        checked("role A { punctual process beat { sleep 1 }; process other { skip } }")
+    )
     assert basis.as_data()["punctual_threads"] == ["A.beat"]
     assert "allow `pause A`" in basis.configuration.describe()["punctual"]
 
 
 def test_the_report_does_not_advise_a_pause_that_is_declared(checked):
-    basis = get_basis(checked("role A { process { sleep 1 } }\nfaults { pause A at most 1 }"))
-    assert "this assumption, write `not punctual`" in basis.configuration.describe()["punctual"]
+    basis = get_basis(
+        checked("role A { punctual process { sleep 1 } }\nfaults { pause A at most 1 }")
+    )
+    assert "this assumption, remove `punctual`" in basis.configuration.describe()["punctual"]
 
 
 @pytest.mark.parametrize(
@@ -185,24 +201,24 @@ def test_the_words_are_still_names(checked, text):
 @pytest.mark.parametrize(
     ("members", "code"),
     [
-        ("process { atomic { sleep 1 } }", "D505"),
+        ("punctual process { atomic { sleep 1 } }", "D505"),
         ("atomic proc p() { sleep 1 }; process { p() }", "D505"),
         ("deadline d when x { x := false; sleep 1 }", "D505"),
         ("on crash { sleep 1 }", "D505"),
         ("start { sleep 1 }", "D505"),
-        ("process { sleep 1 - 2 }", "D524"),
-        ("process { receive { timeout after -1 {} } }", "D524"),
-        ("var q: seq<bool>; process { sleep q.len }", "D524"),
-        ("process { sleep x }", "D301"),
-        ("process { sleep(1) }", "D201"),
-        ("clock now: 0..2 drift at most 1; process { sleep 1 }", "D523"),
-        ("process { loop { sleep 0 } }", "D525"),
-        ("process { sleep 1; loop {} }", "D525"),
-        ("process { sleep 1; loop { x := not x; for n in 0..1 { y := n } } }", "D525"),
-        ("process { loop { if x and y == 1 { sleep 1 } } }", "D525"),
-        ("process { sleep 1; loop { let v = x; await v; y := 1 } }", "D525"),
-        ("process { loop { receive { M { stop } timeout after 0 {} } } }", "D525"),
-        ("timer t: 0..2 = 2; process { sleep 1; while t > 0 {} }", "D525"),
+        ("punctual process { sleep 1 - 2 }", "D524"),
+        ("punctual process { receive { timeout after -1 {} } }", "D524"),
+        ("var q: seq<bool>; punctual process { sleep q.len }", "D524"),
+        ("punctual process { sleep x }", "D301"),
+        ("punctual process { sleep(1) }", "D201"),
+        ("clock now: 0..2 drift at most 1; punctual process { sleep 1 }", "D523"),
+        ("punctual process { loop { sleep 0 } }", "D525"),
+        ("punctual process { sleep 1; loop {} }", "D525"),
+        ("punctual process { sleep 1; loop { x := not x; for n in 0..1 { y := n } } }", "D525"),
+        ("punctual process { loop { if x and y == 1 { sleep 1 } } }", "D525"),
+        ("punctual process { sleep 1; loop { let v = x; await v; y := 1 } }", "D525"),
+        ("punctual process { loop { receive { M { stop } timeout after 0 {} } } }", "D525"),
+        ("timer t: 0..2 = 2; punctual process { sleep 1; while t > 0 {} }", "D525"),
     ],
 )
 def test_misuse(checked, members, code):
@@ -213,11 +229,11 @@ def test_misuse(checked, members, code):
 
 def test_drift_needs_a_form_that_counts(checked):
     with pytest.raises(Mistakes, match="requires a role with a clock or a timer"):
-        checked("role A { process { if false { sleep 1 } } }", "drift at most 1")
+        checked("role A { punctual process { if false { sleep 1 } } }", "drift at most 1")
 
 
 def test_a_duration_that_becomes_negative_is_a_range_error(checked):
-    found = words(checked("role A { var x: 0..1; process { sleep x - 1 } }"))
+    found = words(checked("role A { var x: 0..1; punctual process { sleep x - 1 } }"))
     assert found["no_range_error"] == "violated"
 
 
@@ -227,7 +243,7 @@ def render(report):
 
 def test_traces_use_the_words_of_the_spec(checked):
     text = """const NAP = 2; const PATIENCE = 3
-    role A { var x: bool; process { sleep NAP; receive { timeout after PATIENCE { x := true } } } }
+    role A { var x: bool; punctual process { sleep NAP; receive { timeout after PATIENCE { x := true } } } }
     invariant never { not A.1.x }"""
     shown = render(checked(text))
     assert "sleeps 2" in shown
@@ -246,7 +262,7 @@ invariant kept { Store.ttl > 0 }"""
 def test_a_trace_names_the_thread_that_time_did_not_wait_for(checked):
     shown = render(checked(RENEWAL % "nap := 2; await nap == 0"))
     assert "although Holder could run `send Renew to Store`" in shown
-    assert "`sleep n`" in shown
+    assert "declared `punctual`" in shown
     assert words(checked(RENEWAL % "sleep 2"))["kept"] == "holds"
 
 
@@ -298,7 +314,7 @@ def test_a_partial_map_of_timers(checked):
         assert compare(sample).agrees
 
 
-@pytest.mark.parametrize("text", ["const TTL = 30s", "role A { process { sleep 10 ms } }"])
+@pytest.mark.parametrize("text", ["const TTL = 30s", "role A { punctual process { sleep 10 ms } }"])
 def test_a_duration_has_no_unit(checked, text):
     with pytest.raises(Mistakes) as raised:
         checked(text)
@@ -319,6 +335,6 @@ def test_help_for_other_ways_to_write_a_duration(checked, code, help):
 
 
 def test_formatting():
-    text = "role A {\n  process {\n    sleep -N + 1\n"
+    text = "role A {\n  punctual process {\n    sleep -N + 1\n"
     text += "    receive { timeout after (N + 1) * 2 when x {} }\n  }\n}\n"
     assert format_source("a", text.replace("sleep ", "sleep   ").replace("after ", "after")) == text

@@ -16,14 +16,14 @@ THREAD = """role A {
   process { %s }
 }"""
 SYNCHRONOUS = """message Try synchronous; message No synchronous
-role A { process { loop { send Try to B; receive { No {} timeout after 2 {} } } } }
+role A { punctual process { loop { send Try to B; receive { No {} timeout after 2 {} } } } }
 role B { var tries: 0..2; %s }"""
 TURNS = """var turn: 0..1
-role A[2] { process { sleep 1; loop { await turn == self.index; turn := 1 - turn%s } } }"""
+role A[2] { punctual process { sleep 1; loop { await turn == self.index; turn := 1 - turn%s } } }"""
 WOKEN = """role A { var x: bool; timer left: 0..1; %s
-process { sleep 1; loop { await x; x := false } } }"""
+punctual process { sleep 1; loop { await x; x := false } } }"""
 RETRY = """role A { var done: bool
-process { sleep 1; while not done { try { l: done := true } catch {} } } }
+punctual process { sleep 1; while not done { try { l: done := true } catch {} } } }
 faults { fail l }"""
 
 
@@ -52,7 +52,7 @@ faults { fail l }"""
         (TURNS % "", "violated"),
         (TURNS % "; if self.index == 0 { sleep 1 }", "holds"),
         (
-            SYNCHRONOUS % "process { sleep 0; loop { receive { Try { send No to A } } } }",
+            SYNCHRONOUS % "punctual process { sleep 0; loop { receive { Try { send No to A } } } }",
             "violated",
         ),
         (SYNCHRONOUS % "process { loop { receive { Try { send No to A } } } }", "holds"),
@@ -62,7 +62,7 @@ faults { fail l }"""
         (RETRY, "holds"),
         (
             "role B[2] {}; role A { var to: option<B>; timer left: 0..1 = 1\n"
-            "process { loop { pick p in B; to := some(p); await to != none; sleep left } } }",
+            "punctual process { loop { pick p in B; to := some(p); await to != none; sleep left } } }",
             "violated",
         ),
     ],
@@ -76,13 +76,13 @@ def test_loops_that_may_take_no_time(checked, text, verdict):
 
 def test_a_loop_that_fills_the_network_is_found(checked):
     text = """message M
-    role A { timer left: 0..1 = 1; process { loop { send M to A; sleep left } }; on M {} }"""
+    role A { timer left: 0..1 = 1; punctual process { loop { send M to A; sleep left } }; on M {} }"""
     assert words(checked(text))["time_passes"] == "violated"
 
 
 #: `covered` is violated if time passes.
 WATCHDOG = """const FLOOR: 0..1 = 0
-role H { timer mine: 0..2 = 2; process { loop { sleep max(mine, FLOOR) } } }
+role H { timer mine: 0..2 = 2; punctual process { loop { sleep max(mine, FLOOR) } } }
 role S { timer lease: 0..4 = 4 }
 faults { crash S at most 1 }
 invariant covered { S.lease > 0 }
@@ -112,13 +112,13 @@ def test_no_command_hides_stopped_time(run_dsmc, spec, command, code):
 
 def test_a_variant_with_another_first_loop_has_the_same_property(checked):
     text = """const BOTH = %s
-    role A { var y: 0..1; process { sleep 1; if BOTH { while y == 0 { y := 1 } } } }
-    role B { var n: 0..1; process { loop { sleep n } } }"""
+    role A { var y: 0..1; punctual process { sleep 1; if BOTH { while y == 0 { y := 1 } } } }
+    role B { var n: 0..1; punctual process { loop { sleep n } } }"""
     (prop,) = filter(is_time_passes, checked(text % "true").system.properties)
     assert find_result(checked(text % "false"), prop).word == "violated"
 
 
 def test_classify_claims_no_guarantee_while_time_stops(run_dsmc, spec):
     history = "history k: commit<C>\nrole C { on start { k.vote(true); k.decide(true) } }\n"
-    text = history + "role H { timer mine: 0..1 = 1; process { loop { sleep mine } } }"
+    text = history + "role H { timer mine: 0..1 = 1; punctual process { loop { sleep mine } } }"
     assert "time_passes is violated" in run_dsmc("classify", spec(text)).output

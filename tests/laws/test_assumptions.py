@@ -5,26 +5,15 @@ from random import Random
 
 import pytest
 
-from dsmc.checker.details.configuration import evaluate_configuration
-from dsmc.frontend.syntax import ast
 from tests.support.common import ROOT
-from tests.support.laws.assumptions import (
-    FAILURES,
-    declare_punctuality,
-    reproduce_constants,
-    vary_budgets,
-    write_failure,
-)
+from tests.support.laws.assumptions import drop_punctuality, reproduce_constants
 from tests.support.laws.subject import Spec, open_subject
-from tests.support.meaning.compare import compare
-from tests.support.meaning.rewrites import find_nodes
-from tests.support.meaning.sample import open_text
 from tests.support.specs.components import USES
 
 HOLDER = """role Holder {
   timer lease: 0..2 = 2
   var writing: bool = false
-  process { sleep 0; if lease > 0 { writing := true }; writing := false }
+  punctual process { sleep 0; if lease > 0 { writing := true }; writing := false }
 }
 invariant within_lease { Holder.writing implies Holder.lease > 0 }
 reachable writes { Holder.writing }
@@ -51,23 +40,5 @@ def test_the_printed_constants_give_the_same_system(name):
     apply_law(reproduce_constants, 'import "inner.dsm" as inner', {"inner.dsm": text})
 
 
-@pytest.mark.not_in_ci(but=["RemoteCall"])
-@pytest.mark.parametrize("name", ["RemoteCall", "Queue", "Topic", "Database", "Store"])
-def test_no_budget_of_a_standard_component_changes_punctuality(name):
-    body = "try { seen := true } catch { sleep 1 }"
-    apply_law(vary_budgets, "var seen: bool\n" + USES[name].replace("BODY", body))
-
-
-@pytest.mark.parametrize("failure", FAILURES)
-def test_a_wait_after_a_fault_counts_with_any_budget(failure):
-    with open_subject(Spec("one", "role A { timer t: 0..1 = 1 }")) as subject:
-        text = write_failure(subject.text, find_nodes(subject.syntax, ast.Role)[0], failure)
-        for budget in (0, 1):
-            job = subject.load(text, constants=[f"law_link.DROPS={budget}"])
-            assert evaluate_configuration(job).punctual == (("A", "law_user"),)
-    with open_text(text) as job:
-        assert compare(job).agrees
-
-
-def test_a_declaration_can_replace_the_inference():
-    apply_law(declare_punctuality, HOLDER)
+def test_a_late_thread_has_the_runs_of_a_punctual_one():
+    apply_law(drop_punctuality, HOLDER)

@@ -48,12 +48,12 @@ DISAGREEMENTS = [
 ]
 #: The laws that use the example of another law.
 BORROWED = {
-    "capped-steps": "declared-punctuality",
+    "capped-steps": "late-threads",
     "clauses": "saga-starts",
-    "component-budget": "declared-punctuality",
+    "component-budget": "late-threads",
     "excuses": "saga-starts",
     "guessed-repeats": "endless-retries",
-    "merged-steps": "declared-punctuality",
+    "merged-steps": "late-threads",
     "merged-work": "availability",
     "nonblocking": "marked-ghosts",
     "respelled-warnings": "marked-ghosts",

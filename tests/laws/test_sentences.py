@@ -43,7 +43,7 @@ SPECS = {
     "old": """role W { var n: 0..2 = 1; action forget when n == 1 { n := 0 } }
         transition p { let was = old(W.n); W.n >= was }""",
     "timeout": """message Ack\nrole W { var n: 0..1 = 0
-        process { receive { Ack { n := 1 } timeout after 2 when n > 0 { n := 0 } } } }""",
+        punctual process { receive { Ack { n := 1 } timeout after 2 when n > 0 { n := 0 } } } }""",
     "switch": """const NO = false\nconst YES = true\nrole W { var n: 0..3 = 0
         action add when n < 3 { if NO and YES and n >= 1 { return }; n += 1 } }
         invariant p { W.n <= 1 }""",

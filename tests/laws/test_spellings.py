@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.common import ROOT
 from tests.support.laws.corpus import read_specs
-from tests.support.laws.spellings import respell_condition, respell_sleep
+from tests.support.laws.spellings import respell_condition
 from tests.support.laws.subject import Spec, open_subject
 from tests.support.specs.waits import write_spec
 
@@ -21,14 +21,6 @@ def apply_law(spec, seed):
 def test_the_verdicts_of_timed_specs_stay(seed):
     outcomes = apply_law(Spec("sleepers", write_spec("pause", seed)), seed)
     assert len(outcomes) > 3
-    assert all(outcome.agrees for outcome in outcomes), outcomes
-
-
-def test_the_punctual_threads_stay():
-    text = "role A { var x: bool = false; process { x := true } }"
-    with open_subject(Spec("one", text)) as subject:
-        outcomes = [one for seed in range(10) for one in respell_sleep(subject, Random(seed))]
-    assert len(outcomes) == 10
     assert all(outcome.agrees for outcome in outcomes), outcomes
 
 

@@ -13,7 +13,7 @@ from tests.support.specs.waits import TARGETS, write_spec
 
 @pytest.mark.parametrize("fault", [name for name in FAULTS if TARGETS[name] != "asking"])
 def test_the_forms_mean_their_expansion(fault):
-    text = write_spec(fault, 0).replace("not punctual", "")  # the expansion is of punctual threads
+    text = write_spec(fault, 0).replace("\n process", "\npunctual process")  # only that is expanded
     trial = run_trial(Spec(fault, text), [LAWS["expanded-waits"]])
     assert trial.list_failures() == []
     assert sum(outcome.agrees for outcome in trial.outcomes["expanded-waits"]) > 3

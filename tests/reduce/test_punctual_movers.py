@@ -75,7 +75,7 @@ NEAR_MISSES = {
     ),
     "late reply": write_caller(f"{CALL}; {CALL}; sleep 1", timeout=1),
     "second caller": write_caller(
-        f"{CALL}; sleep 1", members="process { sleep 1; rpc.call(S, false) }", timeout=1
+        f"{CALL}; sleep 1", members="punctual process { sleep 1; rpc.call(S, false) }", timeout=1
     ),
     "waiting server": write_caller(f"{CALL}; {CALL}", timeout=1, serve="sleep 1"),
 }

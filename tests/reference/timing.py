@@ -6,7 +6,7 @@ import networkx as nx
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, faults, messages, processes, punctual, roles, scopes, waits
+from tests.reference import expressions, faults, messages, processes, roles, scopes, waits
 from tests.reference.dispatch import Unsupported, list_children, walk
 from tests.reference.expressions import evaluate
 from tests.reference.state import WORK, Event, Fairness, make_fair_step, make_fault_step
@@ -29,7 +29,7 @@ def prepare(spec):
     #: Whether only the fault makes clocks drift. They may then still tick together.
     spec.keeps_common_tick = not any(declared)
     spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
-    spec.punctual = {role: punctual.list_punctual(role) for role in spec.roles}
+    spec.punctual = {role: list_punctual(role) for role in spec.roles}
     parts = (part for role in spec.roles for routine in role.routines for part in routine.parts)
     can_wait = any(isinstance(part, ast.Sleep) or getattr(part, "after", None) for part in parts)
     spec.has_time = bool(
@@ -360,3 +360,21 @@ def list_detector_steps(spec, state, node):
             yield make_fault_step(after, event)
         elif is_suspected == (status == "up"):
             yield make_fair_step(after, event, Fairness(node, ("suspects", other)))
+
+
+def list_punctual(role):
+    """Return the numbers of a role's punctual threads. The `on start` hooks share one thread."""
+    starts = role.list_hooks("start")
+    return {
+        number
+        for number, (routine, _) in enumerate(role.threads)
+        if is_punctual(starts if routine in starts else [routine], role)
+    }
+
+
+def is_punctual(routines, role):
+    """Is the thread of some routines punctual? The handlers of their callbacks may declare it too."""
+    called = (p for one in routines for p in scopes.list_reached(one.body, role)[1])
+    declarers = (*(one.node for one in routines), *called)
+    declared = [one.is_punctual for code in declarers for one in code.punctuality]
+    return bool(declared) and all(declared)

@@ -100,7 +100,7 @@ message Ping delay at most 2
 role Peer[2] {
   timer lease: 0..3 = 3
   var pinged: bool = false
-  process { sleep 1; broadcast Ping to others; sleep 2 }
+  punctual process { sleep 1; broadcast Ping to others; sleep 2 }
   on Ping { pinged := true; lease := 2 }
 }
 invariant in_time { forall n in Peer: n.pinged or n.lease > 0 }

@@ -38,8 +38,11 @@ STEPS = {
         " { paid := true }",
         10,
     ),
-    "bounds": ("process { sleep 1; pick c in 3..balance; paid := true }", 3),
-    "where": ("process { sleep 1; pick c in 5..TOP where 2 * c < balance; paid := true }", 11),
+    "bounds": ("punctual process { sleep 1; pick c in 3..balance; paid := true }", 3),
+    "where": (
+        "punctual process { sleep 1; pick c in 5..TOP where 2 * c < balance; paid := true }",
+        11,
+    ),
 }
 
 
@@ -67,7 +70,7 @@ def test_a_deadline_may_choose_among_more_values_than_a_set_can_have(spec):
 
 
 def test_each_node_of_a_role_can_pick_after_a_sleep(spec):
-    step = "process { sleep 1; pick c in 1..TOP; await balance > 0; paid := true }"
+    step = "punctual process { sleep 1; pick c in 1..TOP; await balance > 0; paid := true }"
     (job,) = load(spec(TILL.format(top=10**9, nodes=2, start="{0, 1}", step=step, least=1)))
     verdicts = words(run_engine(job, "symbolic"))
     assert (verdicts["enough"], verdicts["too_little"]) == ("holds", "violated")

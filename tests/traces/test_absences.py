@@ -42,7 +42,7 @@ faults { restart O at most 1 }
 quiescent p { O.paid implies S.shipped }"""
 EARLY_OFFSET = """role W { stable offset: 0..1 = 0
   stable handled: 0..2 = 0
-  process { if offset == 0 { offset := 1
+  punctual process { if offset == 0 { offset := 1
       sleep 1
       handled += 1 } } }
 faults { restart W at most 1 }

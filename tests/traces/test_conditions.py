@@ -181,10 +181,13 @@ invariant kept { not Store.taken }""")
 
 BEATS = """message Beat
 network fifo delay at most 1
-role Source { var n: 0..4 = 0; process { loop { sleep 2; send Beat to Watcher; n := min(n + 1, 4) } } }
+role Source {
+  var n: 0..4 = 0
+  punctual process { loop { sleep 2; send Beat to Watcher; n := min(n + 1, 4) } }
+}
 role Watcher {
   var gave_up: bool = false
-  process { loop { receive { Beat { skip } timeout after 5 { gave_up := true; stop } } } }
+  punctual process { loop { receive { Beat { skip } timeout after 5 { gave_up := true; stop } } } }
 }
 """
 

@@ -34,8 +34,8 @@ invariant unfinished { not Site.2.done }
 #: Specs whose causes lie before, in or after a long wait.
 CAUSES = {
     findings.Race: """var x: 0..2 = 0
-role Slow { var done: bool; process { let seen = x; sleep T; x := seen + 1; done := true } }
-role Fast { var done: bool; process { x += 1; done := true; sleep 0 } }
+role Slow { var done: bool; punctual process { let seen = x; sleep T; x := seen + 1; done := true } }
+role Fast { var done: bool; punctual process { x += 1; done := true; sleep 0 } }
 invariant both { Slow.done and Fast.done implies x == 2 }""",
     findings.Neglect: """role Leader {
   timer patience: 0..T = T div 2
@@ -49,14 +49,14 @@ role Standby {
 }
 invariant one_leader { not (Leader.leading and Standby.leading) }""",
     findings.Missed: """message Pay
-role Customer { process { send Pay to Bank; sleep T } }
+role Customer { punctual process { send Pay to Bank; sleep T } }
 role Bank { var paid: bool; on Pay { paid := true } }
 faults { lose at most 1 }
 quiescent paid { Bank.paid }""",
     findings.Reversal: """const GUARDED = false
 role Job {
   var runs: 0..2
-  process { runs += 1; sleep T; if not (GUARDED and runs > 0) { runs += 1 }; sleep T }
+  punctual process { runs += 1; sleep T; if not (GUARDED and runs > 0) { runs += 1 }; sleep T }
 }
 invariant once { Job.runs < 2 }""",
 }

@@ -120,7 +120,7 @@ invariant p { A.real == 0 and A.up implies A.done }""")
 
 
 def test_a_sleep_from_before_a_tail_is_not_called_a_timeout():
-    trace = find_trace("""role A { var done: bool; process { sleep 3; done := true } }
+    trace = find_trace("""role A { var done: bool; punctual process { sleep 3; done := true } }
 invariant p { not A.done }""")
     assert list_bars(Picture(take_tail(trace, 4).render("svg"))) == [("A", "wait 2, until t=2")]
 
@@ -146,7 +146,7 @@ role Store {
 }
 role Holder {
   var holds: bool = true
-  process {
+  punctual process {
     loop {
       send Renew to Store
       receive { Renewed { skip } timeout after 3 { holds := false; break } }
@@ -179,10 +179,10 @@ def test_rounds_that_count_are_not_folded(counting):
 
 def test_rounds_that_their_receiver_counts_are_not_folded():
     picture = draw("""message Ping delay at most 1
-role Client { process { loop { sleep 2; send Ping to Server } } }
+role Client { punctual process { loop { sleep 2; send Ping to Server } } }
 role Server {
   var done: bool
-  process { for _i in 1..5 { sleep 2; receive { Ping { skip } } }; done := true }
+  punctual process { for _i in 1..5 { sleep 2; receive { Ping { skip } } }; done := true }
 }
 invariant p { not Server.done }""")
     assert not any("round" in title for _, title in list_titles(picture))
@@ -193,7 +193,7 @@ def test_a_round_that_ends_its_thread_is_drawn():
 message Answer(ok: bool)
 network fifo delay at most 1
 role Holder {
-  process { loop { sleep 2; send Renew to Store; receive { Answer(ok) { if not ok { stop } } } } }
+  punctual process { loop { sleep 2; send Renew to Store; receive { Answer(ok) { if not ok { stop } } } } }
 }
 role Store {
   timer ttl: 0..6 = 6
@@ -209,7 +209,7 @@ def test_the_wait_before_the_first_round_is_no_round():
     picture = draw("""role Sweeper {
   timer life: 0..7 = 7
   var found: bool
-  process { loop { sleep 3; found := false; found := life == 0 } }
+  punctual process { loop { sleep 3; found := false; found := life == 0 } }
 }
 invariant p { not Sweeper.found }""")
     titles = [title for _, title in list_titles(picture)]

@@ -170,7 +170,7 @@ def test_old_is_written_only_around_what_it_applies_to(claim, reason):
 )
 def test_a_timeout_is_not_said_to_run_whatever_its_guard(arm, effect):
     text = """message Ack
-    role W { var n: 0..1 = 0; process { receive { Ack { n := 1 } timeout after 2 %s } } }"""
+    role W { var n: 0..1 = 0; punctual process { receive { Ack { n := 1 } timeout after 2 %s } } }"""
     line = f" after 2 ticks of this wait, `timeout after 2` {effect}\n"
     assert line in explain(text % arm, "no_deadlock")
 

@@ -9,7 +9,6 @@ _TEST = "frontend/test_verdicts_of_passes.py::test_verdict"
 #: Each name begins with that of a pass. The modules are relative to `dsmc.frontend.lower`.
 _EDITS: dict[str, Edit | Skip] = {
     "locate_servers: two servers count as one": Edit("servers", ">= 2:", "> 2:"),
-    "infer_punctuality: every thread is punctual": Skip("flow.punctual", "is_punctual"),
     "note_recorders: dead code makes no member": Edit(
         "recorders", "set(program.recorders)", "set()"
     ),

@@ -12,17 +12,15 @@ from dsmc.checker.checkpoints.spec_features import (
 )
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
-from dsmc.frontend.lower.faults.fail import fail
-from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual, list_punctual_threads
-from dsmc.frontend.lower.flow.waits import is_timed
-from dsmc.frontend.lower.procs import inline_procs, procs
+from dsmc.frontend.lower.flow.waits import has_duration
+from dsmc.frontend.lower.procs import inline_procs
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.expr import FALSE, Lit
+from dsmc.ir.expr import Lit
 from dsmc.ir.faults import THROWING
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import STANDSTILL, Construct, NoDeadlock, System, is_time_passes
@@ -61,34 +59,20 @@ def may_miss_constant_condition(job: Job, _: System) -> bool:
     return False
 
 
-def has_unreachable_wait(job: Job, _: System) -> bool:
-    """Return whether a thread has a timed wait that the constants make unreachable.
+def has_undeclared_timed_thread(job: Job, _: System) -> bool:
+    """Return whether a thread that is not declared `punctual` or `not punctual` may wait for a duration.
 
-    Earlier versions could still make that thread punctual, so that time waited for it. They ignored only
-    the waits in an `if` or an arm that is turned off.
+    Earlier versions took such a thread to be punctual, and so left out the runs in which it is late.
     """
-    punctual = {(thread.role, thread.position) for thread in list_punctual_threads(unchosen(job))}
-    for code in procs(unchosen(job)).codes:
-        for position, process in enumerate(code.processes):
-            waits = (st for st in s.walk(simplify_block(process.body)) if isinstance(st, s.Receive))
-            has_timer = any(is_timed(arm) and arm.when != FALSE for st in waits for arm in st.arms)
-            if has_timer and (code.role, position) not in punctual:
-                return True
-    return False
-
-
-def faults_change_punctuality(job: Job, _: System) -> bool:
-    """Return whether applying the faults and their budgets changes which threads time waits for.
-
-    Earlier versions inferred these *punctual* threads from the code with its faults, and this one does not.
-    """
-    punctual = {(thread.role, thread.position) for thread in list_punctual_threads(unchosen(job))}
-    faulty = procs(fail(unchosen(job)))
-    return any(
-        is_punctual(process, code.role, faulty) != ((code.role, position) in punctual)
-        for code in faulty.codes
-        for position, process in enumerate(code.processes)
-    )
+    program = unchosen(job)
+    uncalled = {proc.name: proc.body for proc in program.procs}
+    threads = (process for code in program.codes for process in code.processes)
+    bodies = [thread.body for thread in threads if thread.is_punctual is None]
+    for body in bodies:  # the list grows by the procedures that are called
+        for statement in s.walk(body):
+            if isinstance(statement, s.CallProc) and statement.procedure in uncalled:
+                bodies.append(uncalled.pop(statement.procedure))
+    return any(map(has_duration, bodies))
 
 
 def may_wait_for_fault(job: Job, system: System) -> bool:

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, Span
-from dsmc.frontend.lower.optional import has_threads
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.pitfalls.disks import describe_disk_assumptions
@@ -33,6 +32,7 @@ from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.unpartitioned import describe_kept_links, list_unpartitioned
 from dsmc.ir.faults import PAUSE, SERVERS
+from dsmc.ir.names import written
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.show import show
 
@@ -68,7 +68,7 @@ class Configuration(Frozen):
     #: What component instances assume: pairs of an instance and a text.
     assumptions: tuple[tuple[str, str], ...] = ()
     majorities: tuple[MajorityNodes, ...] = ()
-    #: The punctual threads, declared or inferred: pairs of a role and the name of a process.
+    #: The punctual threads: pairs of a role and the name of a process.
     punctual: tuple[tuple[str, str], ...] = ()
     inferences: tuple[Inference, ...] = ()
     #: The text omits the constants of standard components that the user has not set, and what these
@@ -184,7 +184,7 @@ class Configuration(Frozen):
         threads = ", ".join(self.list_punctual())
         roles = [role for role in dict(self.punctual) if role not in self.pausing_roles]
         pauses = ", ".join(f"`pause {role}`" for role in roles)
-        remedy = f"allow {pauses} or write `not punctual`" if pauses else "write `not punctual`"
+        remedy = f"allow {pauses} or remove `punctual`" if pauses else "remove `punctual`"
         several = len(self.punctual) > 1
         return (
             f"{threads} (time passes only while {'they wait' if several else 'it waits'}, or a node"
@@ -221,12 +221,13 @@ def evaluate_configuration(job: Job) -> Configuration:
             from dsmc.frontend.lower.faults.staggered import describe_outage_assumption
 
             configuration = replace(configuration, outage=describe_outage_assumption(program))
-        if has_threads(program):
-            from dsmc.frontend.lower.flow.punctual import list_punctual_threads
-
-            threads = list_punctual_threads(program)
-            punctual = tuple((thread.role.name, thread.name) for thread in threads)
-            configuration = replace(configuration, punctual=punctual)
+        punctual = tuple(
+            (code.role.name, written(process.name))
+            for code in program.codes
+            for process in code.processes
+            if process.is_punctual
+        )
+        configuration = replace(configuration, punctual=punctual)
         if program.promises:
             from dsmc.frontend.lower.requests import list_inferences
 

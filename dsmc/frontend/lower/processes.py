@@ -20,7 +20,7 @@ from dsmc.frontend.lower.scheduling import has_start, starting_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read, up_of
+from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
 from dsmc.ir.faults import MUTATE, STOPPING
 from dsmc.ir.history import RowsPromise
 from dsmc.ir.names import ON_START, PC, SELF, THREAD, is_within, own, was_own, written
@@ -44,7 +44,6 @@ from dsmc.ir.system import (
     Param,
     Property,
     Purpose,
-    Reachable,
     Storage,
     Variable,
     Variant,
@@ -232,9 +231,6 @@ class _Lowered:
         program = self._with_opening(program) if self._graph.opening else program
         handled = (*program.handled_messages, *self._list_handled())
         program = replace(program, handled_messages=handled)
-        if name := self._process.wait_witness:
-            witness = Reachable(name, self._some_waits()).at(self._process.span)
-            program = replace(program, properties=(*program.properties, witness))
         return replace(
             program, variables=(*program.variables, *added), steps=(*program.steps, *steps)
         )
@@ -310,16 +306,6 @@ class _Lowered:
         for other in (*map(x.negation, self._running()), *self._asking()):
             content = apply(Op.OR, content, other)
         return self._quantify(x.Quantifier.FORALL, content)
-
-    def _some_waits(self) -> x.Expr:
-        """Is a thread of some node in a `sleep`, or at a `timeout after` whose guard is true?"""
-        waiting = (
-            conj(*self._guards(number, point, replace(edge, guard=edge.timed_guard)))
-            for number, point in enumerate(self._graph.points)
-            for edge in self._graph.edges(number)
-            if edge.timed_guard is not None
-        )
-        return self._quantify(x.Quantifier.EXISTS, disj(x.FALSE, *waiting))
 
     def _quantify(self, quantifier: x.Quantifier, condition: x.Expr) -> x.Expr:
         """Does a condition hold for some, or for every, thread of the process on all nodes?"""

@@ -43,9 +43,7 @@ from dsmc.traces.wording.words import (
     who,
 )
 
-_THREAD_RULE = (
-    "time passes while a thread is enabled, unless it is `punctual` (the default with `sleep n`)"
-)
+_THREAD_RULE = "time passes while a thread is enabled, unless it is declared `punctual`"
 _TIMEOUT_RULE = "time does not wait for `timeout when`, unlike `timeout after n` and `deadline`"
 #: These stand among the `causes` of a trace in which time passes although a node has work to do.
 TIME_RULES = (_THREAD_RULE, _TIMEOUT_RULE)

@@ -29,14 +29,6 @@ _SPELLINGS = (
 )
 #: The statements that may be switched off. They bind no name, and are no jump.
 _SWITCHED = ast.Sleep | ast.Receive | ast.AwaitStatement | ast.Send | ast.Broadcast | ast.Assign
-#: Ways to run `sleep 1` once if the condition is true.
-_SLEEPS = (
-    "while CONDITION { sleep 1; break }",
-    "for law_round in 1..(if CONDITION then 1 else 0) { sleep 1 }",
-    "loop { if not CONDITION { break }; sleep 1; break }",
-    "either { require CONDITION; sleep 1 } or { require not CONDITION }",
-    "try { if not CONDITION { throw }; sleep 1 } catch { skip }",
-)
 _GUARDED = ast.TimeoutArm | ast.MessageArm | ast.Handler | ast.Action | ast.Timeout
 
 
@@ -103,36 +95,11 @@ def respell_condition(subject, rng):
         yield confirm(second, first, f"the class {detail}")
 
 
-def respell_sleep(subject, rng):
-    """Turn off a `sleep` by other statements than `if`. The same threads must be punctual."""
-    firsts = [p.body.items[0] for p in find_nodes(subject.syntax, ast.Process) if p.body.items]
-    if not firsts:
-        return
-    span, mode, form = (
-        rng.choice(firsts).span,
-        rng.choice(("law_off", "law_on")),
-        rng.choice(_SLEEPS),
-    )
-    found = []
-    for code in ("TEST { sleep 1 }", form):
-        text = _write(subject.text, (span, f"{code}; ", ""), mode, rng.choice(_SPELLINGS))
-        try:
-            found.append(subject.check(text).configuration.punctual)
-        except Mistakes as mistakes:
-            yield skip(describe_rejection(mistakes))
-            return
-    yield confirm(found[1], found[0], f"the punctual threads with `{form}` for {mode}")
-
-
-def respell(subject, rng):
-    yield from rng.choice((respell_condition, respell_condition, respell_sleep))(subject, rng)
-
-
 LAWS = (
     Law(
         "constant-spelling",
         "Equivalent spellings of a constant condition keep every verdict.",
-        respell,
+        respell_condition,
         rate=0.5,
     ),
 )

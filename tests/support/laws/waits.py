@@ -102,7 +102,7 @@ def expand_waits(text):
         timed = [one for one in role.members if any(map(_get_duration, inside(one)))]
         if len(timed) > 1 or any(not isinstance(one, ast.Process) or one.count for one in timed):
             return None
-        if any(not declared.is_punctual for one in timed for declared in one.punctuality):
+        if any([word.is_punctual for word in one.punctuality] != [True] for one in timed):
             return None
         if timed and any(isinstance(one, ast.Hook) for one in role.members):
             return None  # time waits for `on start` only while a deadline is due

@@ -9,12 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.lower.flow.punctual import has_timed_thread
+from dsmc.frontend.lower.flow.waits import has_duration
 from dsmc.frontend.project import Job
 
 
 def advise_on_durations(job: Job) -> Iterator[str]:
     """Yield the advice to shorten the durations, if the spec has a timer or a timed wait."""
     program = unchosen(job)
-    if program.timers or has_timed_thread(program):
+    threads = (process for code in program.codes for process in code.processes)
+    if program.timers or any(has_duration(routine.body) for routine in (*threads, *program.procs)):
         yield "use shorter durations (a different system, so its verdicts prove nothing about this one)"

@@ -6,7 +6,7 @@ have brought it to 0. So the wait is never too short, and in a punctual thread i
 
 from __future__ import annotations
 
-from dsmc.frontend.conditions import Decider
+from dsmc.frontend.conditions import Decider, decide_by_simplifying
 from dsmc.frontend.lower.build import caption
 from dsmc.frontend.lower.flow.graph import Edge
 from dsmc.ir import expr as x
@@ -25,6 +25,12 @@ def is_timed(arm: s.Arm | s.Collect) -> bool:
 def is_switched_off(arm: s.Arm | s.Collect, decide: Decider) -> bool:
     """Is it a `timeout after` whose guard the constants make false? Such an arm does not count."""
     return is_timed(arm) and decide(arm.when) is False
+
+
+def has_duration(block: s.Block) -> bool:
+    """Return whether some code has a `sleep` or a `timeout after` that is not plainly turned off."""
+    arms = (arm for st in s.walk(block) if isinstance(st, s.Receive) for arm in st.arms)
+    return any(is_timed(arm) and not is_switched_off(arm, decide_by_simplifying) for arm in arms)
 
 
 def list_timers(statement: s.Receive, decide: Decider) -> dict[int, tuple[x.Local, x.Expr]]:
@@ -65,7 +71,7 @@ def build_expiry(statement: s.Receive, arm: s.Arm, timer: x.Local, target: int) 
     """Return the step that takes a timed arm."""
     guard = x.conjunction([x.equal(timer, x.number(0)), *x.conjuncts(arm.when)])
     if statement.is_sleep:
-        return Edge(target, guard, title="wakes", construct=Construct.WAKE, timed_guard=arm.when)
+        return Edge(target, guard, title="wakes", construct=Construct.WAKE)
     assert arm.after is not None
     written = " ".join(arm.after.span.text.split())
-    return Edge(target, guard, timeout=True, title=f"timeout after {written}", timed_guard=arm.when)
+    return Edge(target, guard, timeout=True, title=f"timeout after {written}")

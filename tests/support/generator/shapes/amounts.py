@@ -343,8 +343,8 @@ def write_timed_amounts(rng):
         (
             f"deadline take(v in $domain) when not done and {test} {{ done := true; y := v }}",
             f"deadline take(v in Amount where {test}) when not done {{ done := true; y := v }}",
-            f"process {{ sleep 1; pick v in $domain where {test}; done := true; y := v }}",
-            f"process {{ pick v in $domain; sleep 1; await {test}; done := true }}",
+            f"punctual process {{ sleep 1; pick v in $domain where {test}; done := true; y := v }}",
+            f"punctual process {{ pick v in $domain; sleep 1; await {test}; done := true }}",
             f"action take(v in $domain) when not done {{ require {test}; done := true; y := v }}",
             f"action take {{ pick v in $domain; y := v; require {test}; done := true }}",
         )

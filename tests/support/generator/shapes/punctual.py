@@ -34,7 +34,7 @@ _CALLS = (
 _RIVALS = (
     "action poke when own == 0 and not flag { own := 1; flag := true }",
     "deadline blow when fuse == 1 and not flag { flag := true }",
-    "process { sleep 1; shown := own }",
+    "punctual process { sleep 1; shown := own }",
     "on crash { saved := own }",
 )
 

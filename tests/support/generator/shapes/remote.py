@@ -29,7 +29,7 @@ role Holder {{
 var holds: bool = false
 var got: option<1..2> = none
 timeout forget when holds and got == none {{ holds := false }}
-process {{ {code} }}
+punctual process {{ {code} }}
 }}
 role Store {{
 timer lease: 0..2 = 0
@@ -63,7 +63,7 @@ message Release
 role Holder[{clients}] {{
 var got: option<1..2> = none
 var stale: bool = false
-process{" ask[2]" * (threads - 1)} {{ {rng.choice(codes)} }}
+{"punctual " if "TIMEOUT =" in constants else ""}process{" ask[2]" * (threads - 1)} {{ {rng.choice(codes)} }}
 }}
 role Store {{
 var last: 0..2 = {rng.choice("02")}

@@ -29,7 +29,12 @@ def _draw_lock(rng):
         )
     )
     wait = rng.choice(("sleep 1; ", "")) if constants else ""
-    return constants, rng.choice((1, 2)), f"process {{ {acquire}; {wait}{finish}; won := false }}"
+    declared = "punctual " if wait else ""
+    return (
+        constants,
+        rng.choice((1, 2)),
+        f"{declared}process {{ {acquire}; {wait}{finish}; won := false }}",
+    )
 
 
 def _draw_update(rng):

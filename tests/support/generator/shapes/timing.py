@@ -155,7 +155,7 @@ var holds: bool = false
 var open: bool = {rng.choice(("true", "false"))}
 stable tries: 0..2 = 1
 timeout unlock when not open {{ open := true }}
-{rng.choice(("", "", "punctual", "not punctual"))} process {{ {code} }}
+{rng.choice(("punctual", "punctual", "punctual", ""))} process {{ {code} }}
 }}
 role Store {{
 timer lease: 0..3 = {rng.choice("03")}
@@ -223,7 +223,7 @@ start {{ send Job to self }}
 {rng.choice(("action", "timeout"))} begin_work when not open {{ open := true }}
 on Job when open {{ shut := true }}
 {"; ".join(rng.sample(steps, rng.choice((1, 1, 2))))}
-process {{ if {is_on} {{ sleep 1 }}; shut := open }}
+punctual process {{ if {is_on} {{ sleep 1 }}; shut := open }}
 }}
 role Worker {{
 use inbox: Inbox

@@ -115,7 +115,7 @@ def is_ready_at_ticks(scene, number, name, title, count):
 
 
 @CAUSE(
-    "time passes while a <thread> is enabled, unless it is `punctual` (the default with `sleep n`)",
+    "time passes while a <thread> is enabled, unless it is declared `punctual`",
     "time does not wait for `<timeout> when`, unlike `timeout after n` and `deadline`",
 )
 def is_rule_of_neglect(scene, subject):
