@@ -315,9 +315,13 @@ CORRECTED = {
         "frontend/test_staggered_outages.py::test_a_node_that_stops_early_loses_its_memory",
         Edit("frontend.lower.faults.crash", "(*rejoin, *resets,", "(*resets,"),
     ),
-    "0.13.0: the report omits what the condition of an outage assumes": Fault(
-        "frontend/test_staggered_outages.py::test_the_report_states_when_the_condition_must_be_true",
-        Skip("frontend.lower.faults.staggered", "describe_outage_assumption", '""'),
+    "0.14.0: the condition of an outage hides runs": Fault(
+        "frontend/test_staggered_outages.py::test_a_condition_needs_a_single_moment",
+        Skip("frontend.typecheck.faults", "_check_conditional_outages"),
+    ),
+    "0.14.0: a disk tears only on request": Fault(
+        "frontend/test_torn_writes.py::test_a_disk_tears_unless_the_fault_says_otherwise",
+        Edit("ir.protocol", "UNTORN not in self.flags", '"with torn writes" in self.flags'),
     ),
     "0.13.0: a merged call hides the read in a `return`": Fault(
         f"{_PLAIN}[getter]", Edit(_FAIL, "if uses_result or not _is_result", "if not _is_result")

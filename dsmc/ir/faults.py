@@ -54,29 +54,31 @@ class FaultForm(Frozen):
     verb: str = ""
 
 
-#: The modifier of a crash that may leave any unsynced writes on the disk.
+#: A crash may leave any unsynced writes on the disk. This modifier only states that default.
 TORN = "with torn writes"
+#: The modifier of a crash whose disk overwrites values only in an atomic `sync`.
+UNTORN = "without torn writes"
 #: The modifier of an outage that stops all its roles at once.
 TOGETHER = "together"
 _OF_NODE = Trait.IMMEDIATE | Trait.SCRIPTED | Trait.MONOTONE
 FAULTS: dict[str, FaultForm] = {
     "crash": FaultForm(
         Takes.ROLE,
-        ("between steps", TORN),
+        ("between steps", TORN, UNTORN),
         "A node stops permanently and loses its volatile state.",
         ("crash", "crashes"),
         _OF_NODE | Trait.STOPS | Trait.PERMANENT | Trait.IN_ROUNDS,
     ),
     "restart": FaultForm(
         Takes.ROLE,
-        ("between steps", TORN),
+        ("between steps", TORN, UNTORN),
         "A node stops, loses its volatile state, and recovers later.",
         ("restart", "restarts"),
         _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,
     ),
     "outage": FaultForm(
         Takes.ROLE,
-        (TOGETHER, "between steps", TORN),
+        (TOGETHER, "between steps", TORN, UNTORN),
         "All nodes of a role stop at once and recover later.",
         ("outage", "outages"),
         _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,
@@ -203,7 +205,7 @@ FAULTS: dict[str, FaultForm] = {
     ),
     "cascade": FaultForm(
         Takes.ROLE,
-        (),
+        (TORN, UNTORN),
         "A node crashes while more messages than `over` allows are in flight to it.",
         ("overload crash", "overload crashes"),
         Trait.STOPS | Trait.PERMANENT | Trait.MONOTONE,

@@ -45,7 +45,7 @@ def check_text(spec, text, **options):
     [
         ("outage Primary, Backup at most 1", "holds", ["D848"]),
         ("outage Primary together at most 1", "holds", ["D840"]),
-        ("outage Backup, Primary at most 1 together when Backup.has", "violated", []),
+        ("outage Backup, Primary at most 1 together between steps when Backup.has", "violated", []),
         ("outage Primary, Backup at most 1; outage Primary, Backup together", "violated", []),
     ],
 )
@@ -74,7 +74,14 @@ def test_it_interrupts_a_step_of_each_role(spec):
 
 @pytest.mark.parametrize(
     "rest",
-    ["", "between steps", "with torn writes", "when A.n == 1", "; outage B at most 1", "; crash A"],
+    [
+        "",
+        "between steps",
+        "without torn writes",
+        "between steps when A.n == 1",
+        "without torn writes; outage B at most 1 without torn writes",
+        "; crash A",
+    ],
 )
 def test_the_reference_interpreter_agrees(rest):
     with open_text(f"{HALVES}faults {{ outage B, A together at most 1 {rest} }}") as job:

@@ -136,10 +136,12 @@ def list_for_faults():
         if TORN in form.words:
             limited = limited.replace("stable v:", "buffered v:")
         if name == "outage":
+            conditions = []  # they need `between steps`
             limited = limited.replace(
                 "faults { outage R", "role S { var w: bool }\nfaults { outage R, S"
             )
-        yield limited, "", [*form.words, *groups, *conditions]
+        modifiers = [word for word in form.words if word != TORN]  # that one states the default
+        yield limited, "", [*modifiers, *groups, *conditions]
         yield FAULTY + f"faults {{ {line} at most @ }}", "1", ["2"]
         if form.takes is Takes.MESSAGE:
             yield FAULTY + f"faults {{ {name} @ at most 1 }}", "", ["M", "U"]

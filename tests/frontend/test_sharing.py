@@ -57,9 +57,11 @@ def test_programs_that_share_code_keep_their_other_parts(job):
 def test_equal_code_at_another_position_is_not_shared(job):
     program = program_of(job)
     elsewhere = program.properties[0].span
-    (code,) = program.codes
-    processes = tuple(replace(process).at(elsewhere) for process in code.processes)
-    moved = replace(program, codes=(replace(code, processes=processes),))
+    codes = (
+        replace(code, processes=tuple(replace(one).at(elsewhere) for one in code.processes))
+        for code in program.codes
+    )
+    moved = replace(program, codes=tuple(codes))
 
     assert get_process(procs(program)).span != elsewhere
     assert get_process(procs(moved)).span == elsewhere

@@ -263,7 +263,8 @@ def test_a_trace_names_the_thread_that_time_did_not_wait_for(checked):
     shown = render(checked(RENEWAL % "nap := 2; await nap == 0"))
     assert "although Holder could run `send Renew to Store`" in shown
     assert "declared `punctual`" in shown
-    assert words(checked(RENEWAL % "sleep 2"))["kept"] == "holds"
+    punctual = RENEWAL.replace("process", "punctual process")
+    assert words(checked(punctual % "sleep 2"))["kept"] == "holds"
 
 
 @pytest.mark.parametrize(

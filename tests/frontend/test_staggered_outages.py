@@ -2,10 +2,9 @@
 
 import pytest
 
-from dsmc import check, load
+from dsmc import Mistakes, check, load
 from dsmc.checker.api import compile_job
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.checker.details.configuration import evaluate_configuration
 from dsmc.ir.system import Purpose
 from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.meaning.compare import compare
@@ -230,15 +229,10 @@ def test_the_trace_shows_both_parts_of_the_outage_and_can_be_saved(spec):
     assert reproduces(report.job, export_scenario(report.job, trace, "spec.dsm"))
 
 
-@pytest.mark.parametrize(
-    ("options", "is_stated"),
-    [
-        ("when Participant.committed", True),
-        ("between steps when Participant.committed", False),
-        ("", False),
-    ],
-)
-def test_the_report_states_when_the_condition_must_be_true(spec, options, is_stated):
-    job = load_job(spec, write(faults=f"{PARTS['faults']} {options}"))
-    caveats = evaluate_configuration(job).list_caveats()
-    assert any(caveat.startswith("outage: its `when`") for caveat in caveats) == is_stated
+def test_a_condition_needs_a_single_moment(spec):
+    """The participant commits only after the coordinator has stopped, so the condition hid that run."""
+    with pytest.raises(Mistakes, match=r"D405.*between steps"):
+        compile_job(load_job(spec, write(faults=f"{PARTS['faults']} when Participant.committed")))
+
+    faults = f"{PARTS['faults']} between steps when Participant.committed"
+    assert compile_job(load_job(spec, write(faults=faults))).actions

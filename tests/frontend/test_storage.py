@@ -1,4 +1,4 @@
-"""What a crash leaves of each class of variables, derived from the manual."""
+"""What a crash without torn writes leaves of each class of variables, derived from the manual."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_restart(checked: Checked, storage: str, counts: tuple[int, int], kept: 
     if storage == "ghost":  # no guard may depend on it
         text = text.replace("role P {", "role P {\n  stable done: bool = false")
         text = text.replace("when n == 1 { n := 2 }", "when not done { done := true; n := 2 }")
-    report = checked(text, "restart P at most 1 between steps")
+    report = checked(text, "restart P at most 1 between steps without torn writes")
     assert size(report) == counts
     found = words(report)
     assert found["lost"] == "reachable"
@@ -63,7 +63,7 @@ role P {
 
 def test_unsynced_writes_are_lost(checked: Checked) -> None:
     """Written and synced, each at most 2: six pairs; three that a crash leaves."""
-    report = checked(DISK, "restart P at most 1 between steps")
+    report = checked(DISK, "restart P at most 1 between steps without torn writes")
     assert size(report) == (6 + 3 + 6, (3 + 6 + 6) + 3 + (3 + 6))
 
 
@@ -83,7 +83,7 @@ def test_sync_makes_it_last(checked: Checked) -> None:
         invariant one_of_two { not P.1.up and P.1.step == 2 implies P.1.x == 1 and P.1.y == 0 }
         invariant both { not P.1.up and P.1.step == 3 implies P.1.x == 2 and P.1.y == 2 }
         """,
-        "restart P at most 1 between steps",
+        "restart P at most 1 between steps without torn writes",
     )
     assert words(report) == {"before": "holds", "one_of_two": "holds", "both": "holds"}
 
@@ -101,14 +101,16 @@ def test_a_log_keeps_a_prefix(checked: Checked) -> None:
         """ + "\n".join(
         f"reachable {name} {{ not P.1.up and P.1.log == {value} }}" for name, value in left.items()
     )
-    found = words(checked(text.replace("SYNCED", "0"), "crash P at most 1"))
+    found = words(checked(text.replace("SYNCED", "0"), "crash P at most 1 without torn writes"))
     assert found == {
         "nothing": "reachable", "first": "reachable", "both": "reachable", "second": "unreachable"
     }  # fmt: skip
     text += "\nreachable lost { not P.1.up and P.1.log == [] and P.1.appended > 0 }"
     text = text.replace("action append", "ghost appended: 0..2 = 0\n  action append")
     text = text.replace("log += log.len;", "log += log.len; appended += 1;")
-    found = words(checked(text.replace("SYNCED", "1"), "crash P at most 1 between steps"))
+    found = words(
+        checked(text.replace("SYNCED", "1"), "crash P at most 1 between steps without torn writes")
+    )
     assert found["lost"] == "unreachable"
     assert found["first"] == found["both"] == "reachable"
 
@@ -124,7 +126,7 @@ def test_a_rewritten_log_is_all_or_nothing(checked: Checked) -> None:
         }
         invariant first_value { not P.1.up implies P.1.log == [0] }
         """,
-        "crash P at most 1",
+        "crash P at most 1 without torn writes",
     )
     assert words(report) == {"first_value": "holds"}
 
@@ -143,7 +145,7 @@ def test_a_top_level_variable_survives(checked: Checked) -> None:
         invariant kept { true }
         reachable down_and_set { not P.1.up and x == 1 }
         """,
-        "crash P at most 1",
+        "crash P at most 1 without torn writes",
     )
     assert words(report)["down_and_set"] == "reachable"
     assert size(report) == (4, 3)

@@ -1,10 +1,12 @@
-"""What a crash `with torn writes` leaves, and what reports say about the disk."""
+"""What a crash leaves of unsynced writes, and what reports say about the disk."""
 
 from pathlib import Path
 
 import pytest
 
-from dsmc import CodeMismatch, Mistakes, check_code
+from dsmc import CodeMismatch, Mistakes, check_code, load
+from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.frontend.compile import compile_job
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reports.basis import get_basis
 from dsmc.traces.render.text import render
@@ -13,7 +15,7 @@ from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
-TORN = "restart P at most 1 with torn writes"
+TORN = "restart P at most 1"
 REDO_LOG = Path(__file__).parents[2] / "specs" / "guide" / "redo_log.dsm"
 ROWS = "map<0..1, 0..2>"
 
@@ -77,11 +79,11 @@ def test_the_reference_interpreter_agrees(declaration, writes):
     assert not outcome.differences
 
 
-def test_only_the_fault_with_the_modifier_tears(checked):
+def test_the_modifier_concerns_only_its_own_fault(checked):
     text = write_store("0..2", "x := 1; x := 2").replace("role P", "role P[2]")
     text += "reachable first { P.1.x == 1 }\nreachable second { P.2.x == 1 }\n"
     text += "transition stays { old(P.1.x) == 1 implies P.1.x == 1 }"
-    report = checked(text, "restart P.1 at most 1 with torn writes; restart P at most 1")
+    report = checked(text, "restart P.1 at most 1; restart P at most 1 without torn writes")
     assert words(report) == {"first": "reachable", "second": "unreachable", "stays": "holds"}
 
 
@@ -108,14 +110,50 @@ def test_the_trace_says_what_survived(checked):
     assert reproduces(report.job, export_scenario(report.job, trace, "spec.dsm"))
 
 
+@pytest.mark.parametrize("fault", ["crash", "restart", "outage"])
+@pytest.mark.parametrize(
+    ("modifier", "verdict"),
+    [("", "violated"), ("with torn writes", "violated"), ("without torn writes", "holds")],
+)
+def test_a_disk_tears_unless_the_fault_says_otherwise(checked, fault, modifier, verdict):
+    text = write_store(ROWS, "x[0] := 1; x[1] := 1; sync")
+    text += "invariant whole { P.up or P.x[0] == P.x[1] }"
+    assert words(checked(text, f"{fault} P at most 1 {modifier}"))["whole"] == verdict
+
+
+def test_both_modifiers_are_rejected(checked):
+    with pytest.raises(Mistakes, match="cannot be both"):
+        checked(write_store(ROWS, "x[0] := 1"), "crash P with torn writes without torn writes")
+
+
+@pytest.mark.parametrize(
+    ("code", "faults", "is_outdated"),
+    [
+        ("x := []", "restart P", True),
+        ("x += true", "restart P", False),
+        ("x := []", "restart P with torn writes", False),
+        ("x := []", "restart P without torn writes", False),
+    ],
+)
+def test_saved_work_is_outdated_if_its_disk_did_not_tear(spec, code, faults, is_outdated):
+    (job,) = load(spec(f"{write_store('seq<bool, 1>', code)}faults {{ {faults} }}"))
+    names = [one.name for one in list_corrections(job, compile_job(job))]
+    assert ("untorn-disk" in names) == is_outdated
+
+
 @pytest.mark.parametrize(
     ("declaration", "code", "faults", "assumed"),
     [
-        (ROWS, "x[0] := 1", "restart P", "add `with torn writes`"),
-        (ROWS, "x[0] := 1", "restart P at most 0", None),
+        (ROWS, "x[0] := 1", "restart P without torn writes", "remove `without torn writes`"),
+        (ROWS, "x[0] := 1", "restart P at most 0 without torn writes", None),
         (ROWS, "x[0] := 1", TORN, None),
-        ("seq<bool, 1>", "x += true", "restart P", None),
-        ("seq<bool, 1>", "x += true; x := []", "outage P", "add `with torn writes`"),
+        ("seq<bool, 1>", "x += true", "restart P without torn writes", None),
+        (
+            "seq<bool, 1>",
+            "x += true; x := []",
+            "outage P without torn writes",
+            "remove `without torn writes`",
+        ),
         (f"option<{ROWS}>", "x := some([0: 1, 1: 1])", TORN, "never tears"),
     ],
 )

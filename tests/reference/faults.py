@@ -33,6 +33,7 @@ from tests.reference.values import as_node, as_nodes, list_elements
 MODIFIERS = (
     "between steps",
     "with torn writes",
+    "without torn writes",
     "together",
     "servers",
     "asymmetric",
@@ -69,7 +70,8 @@ class Clause:
                 self.modifiers.add(modifier)
             else:
                 self.targets.append(words.pop(0))
-        self.tears = "with torn writes" in self.modifiers
+        stops = self.kind in ("crash", "restart", "outage", "cascade")
+        self.tears = stops and "without torn writes" not in self.modifiers
         if self.kind is None:
             raise Unsupported("an unknown fault")
         self.names = {name for word in self.targets for name in scope.qualify(word.text)}

@@ -87,8 +87,6 @@ class Configuration(Frozen):
     pausing_roles: frozenset[str] = frozenset()
     #: What limits the runs that are explored, such as `explore while`.
     bounds: tuple[Caveat, ...] = ()
-    #: What the outages assume about their conditions, if that can matter.
-    outage: str = ""
 
     def list_caveats(self) -> list[Caveat]:
         """Return what limits the verdicts: bounds such as `explore while`, and dsmc's assumptions."""
@@ -98,7 +96,6 @@ class Configuration(Frozen):
         for inference in self.inferences:
             assumed.update(_describe_inference(inference))
         assumed |= {"disk": "; ".join(self.disk), "punctual": self._describe_punctual()}
-        assumed["outage"] = self.outage
         lines = (f"{name}: {text}" for name, text in assumed.items() if text)
         return [*self.bounds, *(Caveat(CaveatKind.ASSUMPTION, line) for line in lines)]
 
@@ -128,7 +125,6 @@ class Configuration(Frozen):
             parts.update(_describe_inference(inference))
         parts |= {
             "disk": "; ".join(self.disk),
-            "outage": self.outage,
             "punctual": self._describe_punctual(),
             "network": self._summarise_network(),
             "detector": self.detector,
@@ -196,7 +192,6 @@ class Configuration(Frozen):
         parts = replace(self, assumptions=(), majorities=(), punctual=(), inferences=()).describe()
         parts.pop("nodes", None)
         parts.pop("disk", None)
-        parts.pop("outage", None)
         parts.pop(UNPARTITIONED, None)
         parts.pop(KEPT_LINKS, None)
         lines = [f"{name}: {text}" for name, text in parts.items()]
@@ -217,10 +212,6 @@ def evaluate_configuration(job: Job) -> Configuration:
             kept_links=describe_kept_links(program),
             pausing_roles=frozenset(fault.role.name for fault in pauses if fault.role),
         )
-        if any(fault.name == "outage" for fault in program.faults):
-            from dsmc.frontend.lower.faults.staggered import describe_outage_assumption
-
-            configuration = replace(configuration, outage=describe_outage_assumption(program))
         punctual = tuple(
             (code.role.name, written(process.name))
             for code in program.codes

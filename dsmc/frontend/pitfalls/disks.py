@@ -1,8 +1,8 @@
 """Tells what a model assumes about the disk behind its `buffered` variables.
 
 Example: after `pages[1] := a; pages[2] := b; sync`, a real crash can leave only the second page on disk. A
-model has that behaviour only `with torn writes`, so without them the report states the assumption. It
-concerns only variables that are overwritten, since a log that only grows loses a suffix in any case.
+fault `without torn writes` lacks that behaviour, so the report states the assumption. It concerns only
+variables that are overwritten, since a log that only grows loses a suffix in any case.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from dsmc.frontend.lower.faults.disk import appends
 from dsmc.frontend.typecheck.ineffective import report_ineffective
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.faults import FAULTS, TORN
+from dsmc.ir.faults import FAULTS, TORN, UNTORN
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Storage, Variable
@@ -25,9 +25,9 @@ def describe_disk_assumptions(program: Program) -> Iterator[str]:
     crashes = [f for f in program.faults if TORN in FAULTS[f.name].words and f.limit != 0]
     untorn = []
     with_whole_maps = []
-    for variable in _list_overwritten(program):
+    for variable in list_overwritten(program):
         faults = [fault for fault in crashes if fault.role == variable.owner]
-        if any(TORN not in fault.flags for fault in faults):
+        if any(not fault.tears for fault in faults):
             untorn.append(f"`{variable.name}`")
         elif faults and _has_map_in_page(variable.type):
             with_whole_maps.append(f"`{variable.name}`")
@@ -35,7 +35,7 @@ def describe_disk_assumptions(program: Program) -> Iterator[str]:
     if untorn:
         yield (
             f"only an atomic `sync` overwrites buffered {', '.join(untorn)} on disk;"
-            f" to drop this assumption, add `{TORN}` to the fault"
+            f" to drop this assumption, remove `{UNTORN}` from the fault"
         )
     if with_whole_maps:
         yield (
@@ -44,7 +44,7 @@ def describe_disk_assumptions(program: Program) -> Iterator[str]:
         )
 
 
-def _list_overwritten(program: Program) -> list[Variable]:
+def list_overwritten(program: Program) -> list[Variable]:
     """Return the buffered variables, except logs that only grow. Torn writes add nothing to those."""
     buffered = [variable for variable in program.variables if variable.storage is Storage.BUFFERED]
     if not buffered:

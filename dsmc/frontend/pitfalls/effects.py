@@ -19,7 +19,6 @@ from dsmc.frontend.typecheck.ineffective import report_ineffective
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
-from dsmc.ir.faults import TORN
 from dsmc.ir.flow import AnyLoop
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import LabelTest, Program, RoleCode
@@ -59,7 +58,7 @@ def check_crash_writes(program: Program, code: RoleCode) -> Iterator[Diagnostic]
 
 def _find_lost_variables(program: Program, code: RoleCode) -> dict[str, Storage]:
     """Return the variables of which no unsynced change survives a crash, each with its storage."""
-    tears = any(fault.role == code.role and TORN in fault.flags for fault in program.faults)
+    tears = any(fault.role == code.role and fault.tears for fault in program.faults)
     lost = {}
     for variable in program.variables:
         is_buffered = variable.storage is Storage.BUFFERED

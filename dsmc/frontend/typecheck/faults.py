@@ -20,7 +20,7 @@ from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.scope import CONSTANT, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.access import uses_enabled
+from dsmc.ir.access import reads_state, uses_enabled
 from dsmc.ir.faults import (
     CASCADE,
     DELAY,
@@ -31,6 +31,8 @@ from dsmc.ir.faults import (
     REPLAYING,
     SERVERS,
     TOGETHER,
+    TORN,
+    UNTORN,
     FaultForm,
     Takes,
 )
@@ -235,6 +237,10 @@ def _flags(scope: Scope, name: str, form: FaultForm, rest: list[ast.Word]) -> fr
             scope.problems.add("D405", rest[0].span, message, help=help)
             return None
         found.add(flag)
+        if found >= {TORN, UNTORN}:
+            message = f"a fault cannot be both `{TORN}` and `{UNTORN}`"
+            scope.problems.add("D405", rest[0].span, message, help="remove one of the two")
+            return None
         rest = rest[len(flag.split()) :]
     return frozenset(found)
 
@@ -330,6 +336,26 @@ def _check_joint_outages(
             scope.problems.add("D405", fault.span, message, help=help)
 
 
+def _check_conditional_outages(scope: Scope, found: tuple[Fault, ...]) -> None:
+    """Refuse a condition on the state if the nodes of an outage may stop one after the other.
+
+    It would be tested at the first stop. The runs in which it becomes true only before the last stop
+    would then be missing.
+    """
+    lines: dict[object, list[Fault]] = {}
+    for fault in found:
+        if fault.name == "outage" and "between steps" not in fault.flags:
+            line = fault.shared if TOGETHER in fault.flags else None
+            lines.setdefault(line or (fault.span, fault.role), []).append(fault)
+
+    for faults in lines.values():
+        nodes = sum(fault.role.size for fault in faults if fault.role)
+        if nodes > 1 and reads_state(faults[0].when):
+            message = "an outage that interrupts the steps of several nodes cannot have a condition"
+            help = "remove the `when` to check every run, or write `between steps` before it"
+            scope.problems.add("D405", faults[0].span, message, help=help)
+
+
 def _track_replays(
     scope: Scope, messages: tuple[MessageDecl, ...], found: tuple[Fault, ...]
 ) -> None:
@@ -353,6 +379,7 @@ def check_in_flight(
     """
     _check_timed(scope, messages, found)
     _check_joint_outages(scope, messages, found)
+    _check_conditional_outages(scope, found)
     _track_replays(scope, messages, found)
     known = {m.kind.name: m for m in messages}
     struck = [(m.span, [m], "be lost") for m in messages if m.lossy]

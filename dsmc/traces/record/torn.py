@@ -1,4 +1,4 @@
-"""What a crash `with torn writes` leaves of the writes that were not synced."""
+"""What a crash leaves of the writes that were not synced."""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.ir.faults import FAULTS, SERVERS, TOGETHER, TORN, Takes
+from dsmc.ir.faults import FAULTS, SERVERS, TOGETHER, TORN, UNTORN, Takes
 from tests.support.generator import constructs
 from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
@@ -40,9 +40,10 @@ def add_fault(draft, name=None):
     form = FAULTS[name]
     if not draft.messages and (form.takes is Takes.MESSAGE or form.groups):
         raise Unavailable
-    if TORN in form.words and draft.chance(0.15):
+    if TORN in form.words and name != "cascade" and draft.chance(0.15):
         role = constructs.add_buffered(draft)
-        draft.declare(f"faults {{ {name} {role.name} at most 1 {TORN} }}")
+        modifier = draft.choose(("", TORN, UNTORN))
+        draft.declare(f"faults {{ {name} {role.name} at most 1 {modifier} }}")
         return
     words, add = _NEEDS.get(name, (("",), None))
     if not any(word in draft.text for word in words):
@@ -51,7 +52,9 @@ def add_fault(draft, name=None):
     clause = [name, target, f"over {draft.choose('01')}" * (name == "cascade")]
     is_unlimited = name in _UNLIMITED and draft.chance(0.2)
     clause += [f"at most {draft.choose('11112')}"] * (not is_unlimited)
-    words = [word for word in form.words if word != TORN or "buffered" in draft.text]
+    words = [word for word in form.words if word != TORN]
+    if UNTORN in words and "buffered" not in draft.text:
+        words.remove(UNTORN)
     if SERVERS in words and (target or len(draft.roles) > 1):
         # Properties that are added later can change which of several roles are servers.
         # The shape `stores` covers such specs.
@@ -61,7 +64,7 @@ def add_fault(draft, name=None):
         if "synchronous" not in draft.text and draft.chance(0.8):
             clause.append(TOGETHER)
     clause += [word for word in words if draft.chance(0.35)]
-    if name != "drift" and not is_unlimited:
+    if name != "drift" and not is_unlimited and _takes_condition(" ".join(clause)):
         if draft.risk and draft.chance(0.4):
             clause.append(f"when {code.write_hazard()}")
         elif draft.chance(0.3):
@@ -72,8 +75,13 @@ def add_fault(draft, name=None):
 def add_fault_condition(draft):
     """Make one of the shape's own faults conditional. Raises `Unavailable`."""
     clauses = draft.list_nodes(ast.FaultClause)
-    clause = draft.choose(c for c in clauses if "at most" in c.span.text and not c.when)
+    plain = [c for c in clauses if "at most" in c.span.text and not c.when]
+    clause = draft.choose(c for c in plain if _takes_condition(c.span.text))
     draft.insert(clause.span.end, f" when {_write_condition(draft, _look_from_outside(draft))}")
+
+
+def _takes_condition(clause):
+    return not clause.startswith("outage") or "between steps" in clause
 
 
 def _write_condition(draft, code):

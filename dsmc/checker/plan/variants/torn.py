@@ -1,4 +1,4 @@
-"""Hunts among the crashes `with torn writes` that keep only one unsynced entry of each variable.
+"""Hunts among the crashes that keep only one unsynced entry of each variable.
 
 With 20 unsynced entries, a crash has a million outcomes, and even the replay of a short run lists them
 all. Most bugs need only one entry that survives while another is lost. The variant lacks only outcomes of
@@ -26,7 +26,7 @@ _MOST_STATES = 2_000
 
 
 def has_large_tears(original: PlannedVariant) -> bool:
-    """Return whether a crash `with torn writes` has so many outcomes that a hunt should try a few first."""
+    """Return whether a crash that tears has so many outcomes that a hunt should try a few first."""
     return original.may_hunt and count_most_pages(original.program) > _FEW_PAGES
 
 

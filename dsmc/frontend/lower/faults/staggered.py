@@ -24,11 +24,11 @@ import functools
 from collections.abc import Iterable
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.faults.outage import interrupts_several, list_simultaneous
+from dsmc.frontend.lower.faults.outage import list_simultaneous
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import looked_at, reads_state
+from dsmc.ir.access import looked_at
 from dsmc.ir.build import apply, assign, conj, default, disj, internal, is_node_of, narrowed, read
 from dsmc.ir.faults import DRIFT
 from dsmc.ir.names import own
@@ -57,21 +57,6 @@ def add_early_node(early: Variable, node: x.Expr) -> s.Statement:
     """Return the statement that notes a node as one that stops early."""
     added = x.Make(early.type, (node,))
     return assign(early, x.Apply(Op.UNION, (read(early), added), early.type))
-
-
-def describe_outage_assumption(program: Program) -> str:
-    """Return a sentence about the runs that an outage's condition leaves out, or "" if there are none.
-
-    The condition is evaluated at the first stop. To wait for it, a node would have to stop for an outage
-    that may never come, and assertions and the properties of runs would see that.
-    """
-    outages = (fault for fault in program.faults if interrupts_several(program, fault))
-    if not any(reads_state(outage.when) for outage in outages):
-        return ""
-    return (
-        "its `when` is true before any whole step acts on an interrupted one;"
-        " to cover the other runs, also check without the condition"
-    )
 
 
 def stagger_outages(program: Program) -> Program:

@@ -1,4 +1,4 @@
-"""The disk of a fault `with torn writes`, which may write back any page before its `sync`.
+"""The default disk, which may write back any page before its `sync`.
 
 A *page* is what the disk writes at once: an entry of a buffered map, or else a whole buffered
 variable. After `rows[1] := 5; rows[2] := 5`, a crash may thus leave either row, both or neither.
@@ -113,7 +113,7 @@ class TornDisk(Disk):
 
 def count_most_pages(program: Program) -> int:
     """Return the largest number of pages that one node has in a variable that may tear."""
-    tearing = {fault.role for fault in program.faults if TORN in fault.flags and fault.limit != 0}
+    tearing = {fault.role for fault in program.faults if fault.tears and fault.limit != 0}
     counts = [0]
     for variable in program.variables:
         if variable.storage is Storage.BUFFERED and variable.owner in tearing:

@@ -33,7 +33,10 @@ var cached: bool = false
 def _write_fault(rng, role, kinds):
     budget = rng.choice(("at most 1", "at most 1", "at most 2", ""))
     condition = _maybe(rng, rng.choice(("when mark", "when not mark", "when self.cached")), 0.25)
-    return f"{rng.choice(kinds)} {role} {budget} {condition}"
+    kind = rng.choice(kinds)
+    if kind == "outage" and condition:
+        condition = f"between steps {condition}"
+    return f"{kind} {role} {budget} {condition}"
 
 
 def _write_hooks(rng):
