@@ -94,8 +94,8 @@ CORRECTED = {
         "frontend/test_time.py::test_drift_removes_no_run",
         Edit(
             "frontend.lower.clocks",
-            "for clock in declared if clock.drift == 0]",
-            "for clock in widened if clock.drift == 0]",
+            "together = [clock for clock in declared",
+            "together = [clock for clock in widened",
         ),
     ),
     "0.13.0: `drift` forces ticks beyond a declared drift": Fault(

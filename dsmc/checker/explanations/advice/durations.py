@@ -16,6 +16,7 @@ from dsmc.frontend.project import Job
 def advise_on_durations(job: Job) -> Iterator[str]:
     """Yield the advice to shorten the durations, if the spec has a timer or a timed wait."""
     program = unchosen(job)
-    threads = (process for code in program.codes for process in code.processes)
-    if program.timers or any(has_duration(routine.body) for routine in (*threads, *program.procs)):
+    bodies = [process.body for code in program.codes for process in code.processes]
+    bodies += [proc.body for proc in program.procs]
+    if program.timers or any(map(has_duration, bodies)):
         yield "use shorter durations (a different system, so its verdicts prove nothing about this one)"
