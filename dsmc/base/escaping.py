@@ -5,6 +5,7 @@ A character that the target cannot represent is shown as its Python backslash es
 
 from __future__ import annotations
 
+import html
 import json
 import re
 from functools import lru_cache
@@ -15,7 +16,6 @@ CONTROLS = r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff
 #: `::` at the start of a line and `##[` (GitHub Actions), `##vso[` (Azure), `##teamcity[` and
 #: `section_start:` (GitLab). The second group is the character that completes the marker.
 _RUNNER_COMMAND = r"((?<![^\r\n])[^\S\r\n]*:(?=:)|##\w*(?=\[)|section_(?:start|end)(?=:\d))([:\[])"
-_ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#x27;"})
 _DOT_ESCAPES = str.maketrans({"&": "&amp;", "\\": "\\\\", '"': '\\"', "\n": "\\l"})
 
 
@@ -38,7 +38,7 @@ def can_import(path: str) -> bool:
 
 def escape_markup(text: str) -> str:
     """Escape text for an element or a quoted attribute of SVG or HTML."""
-    return show_controls(text).translate(_ENTITIES)
+    return html.escape(show_controls(text))
 
 
 def escape_script_json(text: str) -> str:

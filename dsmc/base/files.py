@@ -29,8 +29,6 @@ def home() -> Path | None:
     chosen = os.environ.get("DSMC_CACHE")
     if chosen is not None:
         return Path(chosen) if chosen else None
-    if base := os.environ.get("XDG_CACHE_HOME"):  # honoured on every platform
-        return Path(base) / "dsmc"
     import platformdirs
 
     with suppress(RuntimeError):
@@ -178,8 +176,10 @@ def _encode(text: str | bytes) -> bytes:
 
 
 def format_json(data: object) -> str:
-    """Return indented JSON and a newline. Each item of a long list has one line, which is ten times
-    as fast to write. `json.dumps` needs far more memory, and never polls.
+    """Return indented JSON and a newline. Each item of a long list has one line.
+
+    `json.dumps` with `indent` never polls. For the trace of a wait of 86,400 ticks, it also takes twice
+    as long, and needs 260 MiB of memory instead of 20.
     """
     import json
 

@@ -62,11 +62,12 @@ class _Tarjan(Generic[N]):
 
     def _find_unvisited(self, node: N, targets: Iterator[N]) -> N | None:
         """Advance to a node's next unvisited successor. Those on the stack lower its low-link."""
+        index, lowlink = self.index, self._lowlink
         for target in targets:
-            if target not in self.index:
+            if target not in index:
                 return target
-            if target in self._lowlink:
-                self._lowlink[node] = min(self._lowlink[node], self.index[target])
+            if target in lowlink and index[target] < lowlink[node]:
+                lowlink[node] = index[target]
         return None
 
     def _pop_component(self, root: N) -> list[N]:

@@ -11,28 +11,21 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
+from dsmc.base.text import decode_text, describe_invalid_byte, unify_line_ends
+
 #: The size of the largest source file. A device may be endless.
 MAX_BYTES = 64 << 20
 
 
 def decode(data: bytes) -> str:
-    """Decode UTF-8, dropping a byte order mark and normalising line ends.
-
-    Raises `UnicodeDecodeError`, whose `reason` says what the data is instead.
-    """
-    if b"\0" in data:  # valid UTF-8, but never part of a text
-        import json
-
-        guess = json.detect_encoding(data)[:6].upper()
-        reason = "it contains NUL bytes" if guess.startswith("UTF-8") else f"it looks like {guess}"
-        raise UnicodeDecodeError("utf-8", data, 0, len(data), reason)
-    data = data.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
+    """Return the text of a spec, with line feeds. Raises `UnicodeError`, which says what is wrong."""
     try:
-        return data.decode().lstrip("\ufeff")
+        text = decode_text(data)
     except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-        error.reason = f"line {line} has the byte 0x{data[error.start]:02X}"
-        raise
+        raise UnicodeError(describe_invalid_byte(error)) from None
+    if "\0" in text:  # or each of them would be a syntax error
+        raise UnicodeError("it contains NUL bytes")
+    return unify_line_ends(text).lstrip("\ufeff")
 
 
 class Source:
@@ -47,7 +40,7 @@ class Source:
     def read(cls, path: Path, shown_as: str | None = None) -> Source:
         """The text of a file, without the mark that some editors begin it with.
 
-        Raises `OSError` if it cannot be read and `UnicodeDecodeError` if it is not UTF-8.
+        Raises `OSError` if it cannot be read and `UnicodeError` if it is not text.
         """
         with path.open("rb") as file:
             data = file.read(MAX_BYTES + 1)

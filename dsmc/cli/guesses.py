@@ -13,6 +13,7 @@ from pathlib import Path
 import click
 
 from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.source import Source
 
 #: What other tools call each command.
 _SYNONYMS = {
@@ -90,6 +91,6 @@ def _list_models_nearby(file: Path) -> Iterator[tuple[str, str]]:
     for folder in filter(os.path.isdir, dict.fromkeys(folders)):
         for path in sorted(filter(os.path.isfile, folder.glob("*.dsm"))):
             with suppress(OSError, ValueError):
-                for name, target in _MODEL.findall(path.read_text(encoding="utf-8-sig")):
+                for name, target in _MODEL.findall(Source.read(path).text):
                     if (folder / target).resolve() == spec:
                         yield name, str(path) if file.is_absolute() else os.path.relpath(path)

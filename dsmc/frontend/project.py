@@ -135,7 +135,7 @@ def has_models(path: Path) -> bool:
         if not (resembles or re.search(_MISSPELT_MODEL, text)):
             return False
         parsed = _parsed(str(path), Source.read(path).text)
-    except (OSError, UnicodeDecodeError):
+    except (OSError, UnicodeError):
         return True
     return bool(parsed.problems) or any(isinstance(one, ast.Model) for one in parsed.file.items)
 
@@ -315,16 +315,9 @@ def report_read_errors(path: Path, asked_at: Span, problems: Problems) -> Iterat
         problems.add(
             "D701", asked_at, f"there is no file `{path}`", help=suggest_example(path) or near
         )
-    except UnicodeDecodeError as error:
-        from dsmc.base.binary import describe_binary
-
-        if kind := describe_binary(error.object):
-            message = f"`{path}` is not text: it seems to be {kind}"
-            help = "a spec is a text file, and `dsmc new NAME` writes one"
-        else:
-            message = f"`{path}` is not UTF-8 text: {error.reason}"
-            help = "save it as UTF-8"
-        problems.add("D702", asked_at, message, help=help)
+    except UnicodeError as error:
+        help = "if it is a spec, save it as UTF-8"
+        problems.add("D702", asked_at, f"`{path}` is not UTF-8 text: {error}", help=help)
     except ValueError as error:
         problems.add("D701", asked_at, f"`{path}` is not a valid file name: {error}")
     except OSError as error:

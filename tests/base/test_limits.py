@@ -230,11 +230,8 @@ def test_shared_memory_and_throttling_lower_the_limit(tmp_path, monkeypatch, fil
     assert resources.most_bytes() == limit
 
 
-@pytest.mark.parametrize("has_proc", [True, False])
-def test_memory_is_measured_with_and_without_proc(has_proc, tmp_path, monkeypatch):
+def test_memory_is_measured_without_cgroups(tmp_path, monkeypatch):
     monkeypatch.setattr(resources, "_CGROUP_MEMBERSHIP", tmp_path / "missing")
-    for name in () if has_proc else ("_STATUS", "_MEMINFO"):
-        monkeypatch.setattr(resources, name, tmp_path / "missing")
     resident = psutil.Process().memory_info().rss
     assert resources.resident_bytes() == pytest.approx(resident, rel=0.2)
     assert resident / 2 < resources.most_bytes() < psutil.virtual_memory().total

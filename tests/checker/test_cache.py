@@ -339,11 +339,8 @@ def test_many_at_once(folder: Path) -> None:
     assert sum(Store(folder).sizes()) <= 1 << 16
 
 
-def test_where_it_is(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_where_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("DSMC_CACHE")
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    assert home() == tmp_path / "dsmc"
-    monkeypatch.delenv("XDG_CACHE_HOME")
     assert home() == platformdirs.user_cache_path("dsmc", appauthor=False)
     monkeypatch.setenv("DSMC_CACHE", "")
     assert home() is None

@@ -108,12 +108,23 @@ def test_new_files_follow_the_umask():
     assert Path("private").stat().st_mode & 0o777 == 0o600
 
 
-@pytest.mark.parametrize("encoding", ["UTF-16", "UTF-16LE", "UTF-16BE", "UTF-32", "cp1252"])
+@pytest.mark.parametrize("encoding", ["UTF-16LE", "UTF-16BE", "UTF-32", "cp1252"])
 def test_another_encoding_is_one_error(run, encoding):
     Path("s.dsm").write_text("model m {}\n# café\n", encoding=encoding)
     result = run("test", ".")
     assert (result.exit_code, result.output.count("error[")) == (2, 1)
-    assert ("line 2 has the byte 0xE9" if encoding == "cp1252" else encoding[:6]) in result.output
+    assert "save it as UTF-8" in result.output
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
+def test_a_rewritten_spec_keeps_its_encoding(run, encoding):
+    text = "\ufeff# café\r\nvar x: bool\r\nmodel m {\r\n  expect states 1\r\n}\r\n"
+    spec = Path("s.dsm")
+    spec.write_bytes(text.replace(": ", ":").replace("1", "77").encode(encoding))
+    assert run("fmt", ".").exit_code == 0
+    run("test", ".", "--update")
+    assert spec.read_bytes() == text.encode(encoding)
+    assert run("test", ".").exit_code == 0
 
 
 @pytest.mark.parametrize("space", "\u00a0\u2003\u202f\u3000")

@@ -258,10 +258,10 @@ def test_large_power_set_is_not_built(engine, write):
     assert dsmc.check(job, dsmc.Options(engine=engine)).result("ok").verdict is dsmc.Verdict.HOLDS
 
 
-def test_output_in_a_legacy_encoding(write):
+def test_output_is_utf8_in_any_locale(write):
     path = write(COUNTER + "## x → λ\n" + EARLY)
     text = run_process("check", path, PYTHONIOENCODING="cp1252")
-    assert (text.returncode, rb"x -> \u03bb" in text.stdout) == (1, True)
+    assert (text.returncode, "x → λ".encode() in text.stdout) == (1, True)
     renamed = str(Path(path).rename(Path(path).with_name("é→.dsm")))
     data = run_process("check", renamed, "--json", PYTHONIOENCODING="cp1252")
     assert json.loads(data.stdout)[0]["file"] == renamed

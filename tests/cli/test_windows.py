@@ -1,7 +1,6 @@
 """The behaviour that Windows needs, imitated here. `make test-platforms` runs the real thing."""
 
 import errno
-import io
 import ntpath
 import os
 import subprocess
@@ -15,7 +14,7 @@ from dsmc.base import cluster
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.interpreter import call_on_large_stack
 from dsmc.cli.commands import history
-from dsmc.cli.process import encoding, streams
+from dsmc.cli.process import streams
 from tests.support.common import ROOT
 from tests.support.processes import heed_interrupts
 
@@ -66,16 +65,6 @@ def test_histories_on_several_drives_get_separate_folders(monkeypatch):
     monkeypatch.setattr(history, "os", SimpleNamespace(path=ntpath))
     folders = [history._folder(file, files, out).as_posix() for file in files]
     assert folders == ["out/C/runs", "out/D/runs", "out/host/share/runs"]
-
-
-@pytest.mark.parametrize("name", ["ascii", "cp1252", "cp437"])
-def test_no_substitute_reads_as_a_comparison(monkeypatch, name):
-    output = io.BytesIO()
-    for stream in ("stdout", "stderr"):
-        monkeypatch.setattr(sys, stream, io.TextIOWrapper(output, name, write_through=True))
-    encoding.tolerate_encoding()
-    sys.stdout.write("0 → 1, 1 ← 0, A ↛ B, 3 ≠")
-    assert output.getvalue() == b"0 -> 1, 1 <- 0, A -/-> B, 3 !="
 
 
 @pytest.mark.parametrize("is_pipe", [True, False])

@@ -75,15 +75,16 @@ def test_errors_beyond_the_limit_are_counted(run, command):
 @pytest.mark.parametrize(
     ("data", "words"),
     [
-        (b"\x89PNG\r\n\x1a\n\0\0", "a picture"),
-        (b"%PDF-1.7\n%\xb5\xed", "a PDF document"),
-        (b"ab\x02\x03\xff", "binary data"),
-        ("# \N{EM DASH}".encode("utf-16"), "save it as UTF-8"),
-        (b"# caf\xe9", "save it as UTF-8"),
+        (b"\x89PNG\r\n\x1a\n\0\0", "line 1 has the byte 0x89"),
+        ("# a".encode("utf-16-le"), "it contains NUL bytes"),
+        ("\n# a".encode("utf-16")[:-1], "line 2 has the byte 0x61"),
+        (b"\xef\xbb\xbf\r\n\r# caf\xe9", "line 3 has the byte 0xE9"),
     ],
 )
-def test_only_a_text_is_told_to_change_its_encoding(run_dsmc, data, words):
+def test_an_undecodable_file_is_told_to_change_its_encoding(run_dsmc, data, words):
     Path("a").write_bytes(data)
     for command in ("check", "test", "fmt"):
         result = run_dsmc(command, "a")
         assert (result.exit_code, result.stderr.count(words)) == (2, 1)
+        assert "error[D702]" in result.stderr
+        assert "save it as UTF-8" in result.stderr

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from codecs import BOM_UTF8
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -42,8 +41,9 @@ def fmt(paths: tuple[Path, ...], only_check: bool) -> None:
 
 
 def _format_file(path: Path, *, only_check: bool) -> int:
-    """Format one file, keeping its line ends and byte order mark. Raises `Mistakes`."""
+    """Format one file, keeping its line ends and its encoding. Raises `Mistakes`."""
     from dsmc.base.files import write_named_file
+    from dsmc.base.text import decode_text, encode_like
     from dsmc.frontend.syntax.format import format_source
 
     is_stdin = str(path) == "-"
@@ -55,9 +55,10 @@ def _format_file(path: Path, *, only_check: bool) -> int:
         if changed:
             click.echo(f"would change {name}")
         return SURPRISE if changed else OK
-    if 2 * data.count(b"\r\n") > data.count(b"\n"):
+    original = decode_text(data)
+    if 2 * original.count("\r\n") > original.count("\n"):
         formatted = formatted.replace("\n", "\r\n")
-    result = formatted.encode("utf-8-sig" if data.startswith(BOM_UTF8) else "utf-8")
+    result = encode_like(data, formatted)
     if is_stdin or not path.is_file():  # a pipe cannot be rewritten
         with print_verbatim():
             click.echo(result, nl=False)

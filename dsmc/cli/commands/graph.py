@@ -21,7 +21,6 @@ from dsmc.cli.options import (
     single_option,
     take_first,
 )
-from dsmc.cli.process.encoding import use_utf8
 
 if TYPE_CHECKING:
     from dsmc.analyses.state_graph import Drawing
@@ -104,7 +103,6 @@ def graph(
     if drawing.note:
         click.echo(drawing.note, err=True)
     if out is None:
-        use_utf8()
         click.echo(drawing.dot, nl=False)
     else:
         seconds_left = None if max_time is None else max_time - (time.monotonic() - began)

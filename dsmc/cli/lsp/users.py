@@ -8,6 +8,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
+from dsmc.base.text import decode_text
+
 _REFERENCE = re.compile(r'\b(?:import|of)\s*"([^"\n\0]+)"')
 _IGNORED = ("node_modules", "site-packages")
 
@@ -37,7 +39,7 @@ class Index:
             status = file.stat()
             version = (status.st_mtime_ns, status.st_size)
             if file not in self._cache or self._cache[file][0] != version:
-                text = file.read_text("utf-8", "replace") if file.is_file() else ""
+                text = decode_text(file.read_bytes(), errors="replace") if file.is_file() else ""
                 self._cache[file] = version, _find_references(file, text)
         except OSError:
             return set()

@@ -12,7 +12,6 @@ from typing import TextIO
 
 import click
 
-from dsmc.cli.process.encoding import use_utf8
 from dsmc.cli.process.streams import detach_output
 
 #: The key under which the command's context has the stream for the document.
@@ -21,7 +20,6 @@ _STREAM = "dsmc.json_stream"
 
 def reserve_standard_output(context: click.Context) -> None:
     """Send all output of the current command to standard error, except that of `print_json`."""
-    use_utf8()
     context.meta[_STREAM] = detach_output()
     context.find_root().with_resource(redirect_stdout(sys.stderr))
 

@@ -28,7 +28,6 @@ from dsmc.base.diagnostics.render import render
 from dsmc.base.files import format_json
 from dsmc.base.source import NOWHERE
 from dsmc.cli.options import BUG, LIMIT, SURPRISE, worst
-from dsmc.cli.process.encoding import use_utf8
 from dsmc.engine.stop import Cause, Stop, stop_of
 
 _CRASHES = (signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT)
@@ -96,7 +95,6 @@ def _print_json(facts: dict[str, Any], error: Diagnostic, stop: str) -> None:
         "code": error.code,
         "properties": _list_values(facts, "verdicts"),
     }
-    use_utf8()
     click.echo(format_json([*_list_values(facts, "entries"), unfinished]), nl=False)
 
 

@@ -72,7 +72,10 @@ def print_verbatim() -> Iterator[None]:
 
 
 def guard_streams(*, only_prints: bool) -> None:
-    """Make the standard streams safe to use. A command that `only_prints` ends with its reader."""
+    """Make the standard streams safe to use, and their output UTF-8.
+
+    A command that `only_prints` ends with its reader.
+    """
     for number, name in enumerate(("stdin", "stdout", "stderr")):
         stream = getattr(sys, name)
         if stream is None:  # closed: a file would otherwise get its descriptor
@@ -81,17 +84,21 @@ def guard_streams(*, only_prints: bool) -> None:
             continue
         elif number and stream is getattr(sys, f"__{name}__"):
             stops = only_prints and os.path.sameopenfile(number, 1)
-            stream = _open_guarded(number, stream.encoding, stops=stops)
+            stream = _open_guarded(number, stops=stops)
         else:
             continue
         setattr(sys, name, stream)
         setattr(sys, f"__{name}__", stream)
 
+    for output in (sys.stdout, sys.stderr):
+        if isinstance(output, io.TextIOWrapper):
+            output.reconfigure(encoding="utf-8", errors="backslashreplace")
 
-def _open_guarded(descriptor: int, encoding: str, *, stops: bool) -> io.TextIOWrapper:
+
+def _open_guarded(descriptor: int, *, stops: bool) -> io.TextIOWrapper:
     raw = _Output(descriptor, "w", closefd=False)
     raw.stops = stops
-    return io.TextIOWrapper(_DefusingWriter(raw), encoding, line_buffering=True)
+    return io.TextIOWrapper(_DefusingWriter(raw), "utf-8", "backslashreplace", line_buffering=True)
 
 
 def _find_guard(stream: TextIO) -> _Output | None:
@@ -111,8 +118,7 @@ def detach_output() -> TextIO:
     if guard is None:
         return sys.stdout
     sys.stdout.flush()
-    stream = _open_guarded(os.dup(1), sys.stdout.encoding, stops=guard.stops)
-    stream.reconfigure(errors=sys.stdout.errors)
+    stream = _open_guarded(os.dup(1), stops=guard.stops)
     os.dup2(2, 1)
     guard.stops = False
     _detached = stream

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import difflib
 import errno
+import io
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from dsmc.base.files import write_named_file
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source, decode
+from dsmc.base.text import decode_text, encode_like
 from dsmc.checker.expectations import describe_count, surprises_in
 from dsmc.checker.options import Report
 from dsmc.frontend.syntax.parser import tokenize
@@ -51,14 +53,14 @@ def apply_updates(path: Path, updates: Sequence[Update]) -> str:
     data = path.read_bytes() if path.is_file() else b""
     if not _has_text(data, source.text):
         raise OSError(errno.EBUSY, "not updated, because it changed during the run", str(path))
-    lines = [line.decode() for line in data.splitlines(keepends=True)]
+    lines = io.StringIO(decode_text(data), newline="").readlines()
     for offset, length, text in sorted(_list_edits(source, updates), reverse=True):
         row, column = source.position(offset)
         line = lines[row - 1]
         byte_order_mark = len(line) - len(line.lstrip("\ufeff"))
         start = byte_order_mark + column - 1
         lines[row - 1] = line[:start] + text + line[start + length :]
-    updated = "".join(lines).encode()
+    updated = encode_like(data, "".join(lines))
     write_named_file(path, updated)
     before, after = (text.removesuffix("\n").split("\n") for text in (source.text, decode(updated)))
     return "\n".join(difflib.unified_diff(before, after, str(path), str(path), lineterm=""))
@@ -67,7 +69,7 @@ def apply_updates(path: Path, updates: Sequence[Update]) -> str:
 def _has_text(data: bytes, text: str) -> bool:
     try:
         return decode(data) == text
-    except UnicodeDecodeError:
+    except UnicodeError:
         return False
 
 

@@ -8,15 +8,14 @@ import os
 import re
 import sys
 import zlib
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import BinaryIO
 
-from dsmc.base.binary import describe_binary
 from dsmc.base.limits import poll, waiting_for_input
 from dsmc.base.source import Source
+from dsmc.base.text import decode_text, describe_invalid_byte, unify_line_ends
 from dsmc.histories.formats.mistakes import UNREADABLE, refuse_all
 
 STDIN = Path("-")
@@ -46,7 +45,7 @@ def locate(path: Path) -> Path:
 
 
 def load(path: Path, damaged: str = UNREADABLE) -> bytes:
-    """Read a file once, so that pipes work. Decompresses gzip and converts UTF-16 to UTF-8."""
+    """Read a file once, so that pipes work. Decompresses gzip."""
     try:
         with ExitStack() as stack:
             with waiting_for_input():  # opening a named pipe waits for its writer
@@ -54,12 +53,8 @@ def load(path: Path, damaged: str = UNREADABLE) -> bytes:
             content = _read_all(stream)
         if content.startswith(_GZIP):
             content = _read_all(gzip.GzipFile(fileobj=io.BytesIO(content)))
-        if content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
-            content = content.decode("utf-16").encode()
     except (EOFError, gzip.BadGzipFile, zlib.error):
         refuse_all(f"`{path}` is a damaged gzip file", "is it truncated?", damaged)
-    except UnicodeDecodeError:
-        refuse_all(f"`{path}` is not valid UTF-16", "is it truncated?", "D702")
     except OSError as error:
         refuse_all(f"cannot read `{path}`: {error.strerror}", "", "D701")
     return content
@@ -79,14 +74,11 @@ def _read_all(stream: BinaryIO | gzip.GzipFile) -> bytes:
 def decode(path: Path, content: bytes) -> Source:
     """Return the text with LF line endings and without byte order marks, of which there may be several."""
     try:
-        text = content.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        if kind := describe_binary(content):
-            help = "if it is a history in a binary format, specify that with --format"
-            refuse_all(f"`{path}` is not text: it seems to be {kind}", help, "D702")
-        help = "save it as UTF-8, or specify its format with --format"
-        refuse_all(f"`{path}` is not valid UTF-8", help, "D702")
-    text = text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
+        text = decode_text(content)
+    except UnicodeDecodeError as error:
+        help = "save it as UTF-8, or name its binary format with --format"
+        refuse_all(f"`{path}` is not UTF-8 text: {describe_invalid_byte(error)}", help, "D702")
+    text = unify_line_ends(text).replace("\n\ufeff", "\n")
     return Source(str(path), text)
 
 

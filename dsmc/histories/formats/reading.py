@@ -11,6 +11,7 @@ from typing import NoReturn, assert_never
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Source
+from dsmc.base.text import is_utf16
 from dsmc.histories.events.model import Events
 from dsmc.histories.formats import (
     awdit,
@@ -212,7 +213,12 @@ def format_of(path: Path) -> Format:
 
 def _open(path: Path) -> tuple[Path, bytes]:
     path = locate(path)
-    return path, b"" if path != STDIN and path.is_dir() else load(path)
+    if path != STDIN and path.is_dir():
+        return path, b""
+    content = load(path)
+    if is_utf16(content):  # formats are detected in the bytes of UTF-8
+        content = decode(path, content).text.encode()
+    return path, content
 
 
 def _detect(path: Path, content: bytes) -> Format:
@@ -226,7 +232,8 @@ def _detect(path: Path, content: bytes) -> Format:
     found = next((form for head in heads for form in FORMATS if form.seems(path, head)), None)
     if found is None:
         known = ", ".join(form.name for form in FORMATS)
-        refuse_all(f"cannot detect the format of `{path}`", f"--format takes {known}", UNREADABLE)
+        help = f"--format takes {known}; a text file must be UTF-8"
+        refuse_all(f"cannot detect the format of `{path}`", help, UNREADABLE)
     return found
 
 

@@ -13,6 +13,7 @@ from dsmc.base.interpreter import parse_integer
 from dsmc.base.limits import poll
 from dsmc.base.line_errors import DAMAGED, LineError
 from dsmc.base.source import Source
+from dsmc.base.text import decode_text
 from dsmc.histories.formats import files
 
 #: What `look_up` returns for a key that a record lacks. A JSON `null` is None.
@@ -52,19 +53,19 @@ class Record(NamedTuple):
 
 
 def load_source(path: Path, code: str = DAMAGED) -> Source:
-    """Read a file or standard input. Bytes that are not UTF-8 are replaced: logs often have some.
+    """Read a file or standard input. Invalid bytes are replaced: logs often have some.
 
     `copytruncate` leaves NUL bytes at the start of a file. Any other run of them stands for lost
     data, and becomes a single one.
     """
-    text = files.load(path, code).strip(b"\0").decode(errors="replace")
-    text = text.replace("\ufeff", "")  # byte order marks
+    text = decode_text(files.load(path, code), errors="replace").strip("\0")
+    text = text.replace("\ufeff", "")  # the byte-order marks of files that were joined
     text = clean_text(re.sub(r"\r+\n?", "\n", text))
     text = re.sub("\0+", "\0", text)
     text = text.removesuffix("\x1a")  # the end-of-file mark of Windows
     source = Source("<stdin>" if path == files.STDIN else str(path), text)
     if text.count("\0") > text.count("\n") + 1:
-        help = "the file is damaged, or is not text"
+        help = "the file is damaged, or is not UTF-8 text"
         error = LineError(code, "this line contains NUL bytes", help)
         line_start = text.rfind("\n", 0, text.index("\0")) + 1
         raise error.locate(source, line_start)

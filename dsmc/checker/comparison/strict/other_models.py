@@ -12,6 +12,7 @@ from pathlib import Path
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.interpreter import raised_limits
+from dsmc.base.text import decode_text
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, has_models, jobs_in
 from dsmc.frontend.syntax import ast
@@ -52,11 +53,11 @@ def _load_neighbours(jobs: Sequence[Job]) -> Iterator[Job]:
     Parsing a whole folder is slow, so a file is skipped unless its text names a file of the jobs.
     """
     paths = {job.path for job in jobs}
-    names = {os.fsencode(Path(file).name) for job in jobs for file in list_own_files(job)}
+    names = {Path(file).name for job in jobs for file in list_own_files(job)}
     for folder in sorted({path.parent for path in paths}):
         for path in sorted(folder.glob("*.dsm")):
             try:
-                text = path.read_bytes() if path.is_file() else b""
+                text = decode_text(path.read_bytes(), errors="replace") if path.is_file() else ""
                 is_related = path in paths or any(name in text for name in names)
                 if is_related and has_models(path):
                     yield from jobs_in(path)

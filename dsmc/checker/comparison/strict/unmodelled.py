@@ -24,7 +24,7 @@ def diagnose_unmodelled(path: Path) -> Diagnostic | None:
         if not path.is_file():
             return None
         source = Source.read(path)
-    except (OSError, UnicodeDecodeError):
+    except (OSError, UnicodeError):
         return None  # other programs use the suffix `.dsm` too
 
     for item in parse(source).file.items:
