@@ -263,6 +263,8 @@ def test_timestamps_without_a_year_and_ambiguous_ones():
         (gzip.compress(CLEAN.encode(), mtime=0)[:-9], "error[D771]: `a.log` is a damaged gzip"),
         (lines(began("x", "\x1b[2J")), "error[D772]: `\\x1b[2J` is not a value of `1..4`"),
         (lines(began("x", True)), "a.log:1:42: error[D772]"),
+        (CLEAN + lines({"event": "STOPPED"}), 'D772]: the event "STOPPED" is spelled `stopped`'),
+        (CLEAN + lines({"event": " began."}), 'D772]: the event " began." is spelled `began`'),
         (lines({"node": "x", "event": "began", "ruond": 1}), "`round` (the line has `ruond`)"),
         (lines({"node": "x", "event": "saw"}), "error[D772]: `saw` needs a value for `node`"),
         (lines(began("x", 5), began("x", 9), began("x", 6)), "a.log:2:42: error[D773]"),

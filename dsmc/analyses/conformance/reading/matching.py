@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Hashable, Iterable, Iterator
 from contextlib import suppress
 from typing import Any, NamedTuple
@@ -224,8 +225,21 @@ class MatchedFile:
 
         name = look_up(data, rules.get_key("event"))
         if isinstance(name, str) and all(rule.event.name != name for rule in rules.rules):
+            if name not in self.undeclared:
+                self._reject_misspelling(name)
             self.undeclared.add(name)
         return None
+
+    def _reject_misspelling(self, name: str) -> None:
+        """Reject a name such as `Closed` for the event `closed`. Skipping it might hide a divergence."""
+        plain_name = unicodedata.normalize("NFKC", name).strip().removesuffix(".").casefold()
+        for rule in self._rules.rules:
+            event = rule.event.name
+            is_read_by_name = rule.where == {self._rules.get_key("event"): event}
+            if is_read_by_name and event.casefold() == plain_name:
+                message = f'the event "{name}" is spelled `{event}` in the spec'
+                help = "correct it, or match it under `[events]` or `skip` in a rules file"
+                raise LineError(BAD_VALUE, message, help, name)
 
     def _read_message(self, data: dict[str, Any]) -> str | None:
         """Return the text to which the patterns apply, if the rules name one and the record has it."""
