@@ -28,6 +28,17 @@ PREPARATIONS = {
         "sed -i.old 's/late := true/late := self.index >= 0/' tables.dsm"
     ),
 }
+#: The upgrade steps of the changelog, for the specs of a release that need them.
+UPGRADES = {
+    "release_d6a2fc16": [
+        "sed -i.old 's/process {/punctual &/' beat.dsm kilns.dsm spin.dsm timed_calls.dsm"
+    ],
+    "release_311e706a": ["sed -i.old 's/process {/punctual &/' idle.dsm"],
+    "release_494818c6": [
+        "sed -i.old 's/restart Disk at most 1 }/restart Disk at most 1 without torn writes }/' pages.dsm"
+    ],
+    "release_2e621c92": ["sed -i.old '/^faults/s/at most 1/& without torn writes/g' commit.dsm"],
+}
 
 
 def list_cases():
@@ -36,6 +47,7 @@ def list_cases():
             name, command, *row = line.split("\t")
             if preparation := PREPARATIONS.get((release.name, name)):
                 command = f"{preparation} && {command}"
+            command = "; ".join([*UPGRADES.get(release.name, ()), command])
             is_in_ci = release.name == NEWEST or "stored/" in command or STORED_DATA.search(name)
             marks = () if is_in_ci else pytest.mark.not_in_ci
             yield pytest.param(release, command, *row, id=f"{release.name}-{name}", marks=marks)
