@@ -80,6 +80,7 @@ class Job(Frozen):
     span: Span = NOWHERE
     #: See `Program`.
     specialises: bool = True
+    postpones_crashes: bool = False
     acceptances: tuple[Acceptance, ...] = ()
     #: The properties of `--invariant` and `--reach`. The first `files` declare them.
     asked: tuple[AskedProperty, ...] = ()

@@ -71,7 +71,7 @@ class SearchResult(Frozen):
         return replace(self, end=Unfinished(reason), statistics=statistics)
 
 
-class MigrationNote(str):
-    """A note that says that the states of another version's checkpoint were explored again."""
+class RestartNote(str):
+    """A note that says that a search started again, although another version had saved its states."""
 
     __slots__ = ()

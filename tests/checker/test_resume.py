@@ -18,7 +18,7 @@ from dsmc.reduce.plan import at_once, only
 from dsmc.search import loop
 from dsmc.search.native.checkpoint import identity
 from dsmc.search.native.checkpoint.manifest import read_manifest
-from tests.support.checkpoints import read_files, summarise
+from tests.support.checkpoints import become_next_version, read_files, summarise
 from tests.support.hunts import hasten_hunts
 from tests.support.specs import DEEP, SYMMETRIC
 
@@ -124,8 +124,7 @@ def test_other_reductions_never_read_the_saved_states(spec, tmp_path, monkeypatc
     options = {"reductions": replace(OPTIONS.reductions, symmetry=False)}
     if is_upgrade:
         options = {}
-        for module in (identity, checkpointing):
-            monkeypatch.setattr(module, "hash_package", lambda: "next release")
+        become_next_version(monkeypatch)
         reduce = passes.reduce_system
         monkeypatch.setattr(
             passes,
@@ -138,7 +137,7 @@ def test_other_reductions_never_read_the_saved_states(spec, tmp_path, monkeypatc
         assert [r.word for r in resumed.results] == ["holds", "violated"]
         return
     assert (resumed.statistics.states, resumed.statistics.earlier) == (10_000, 0)
-    assert any(note.startswith("migrated") for note in resumed.notes)
+    assert any(note.endswith("the search started again") for note in resumed.notes)
     assert read_files(folder) == before
 
 

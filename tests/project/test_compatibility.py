@@ -13,7 +13,7 @@ import click
 import pytest
 
 import dsmc
-from dsmc.cli import main, options
+from dsmc.cli import main
 from tests.support.common import ROOT
 
 GRID = ("grid.dsm", "-D", "N=5")
@@ -98,10 +98,11 @@ def test_json_lines_history(run):
         (("histories.dsm", "--all", "-p", "small"), "710 states, 1,821 transitions"),
     ],
 )
-def test_checkpoints_resume(run, args, counts):
+def test_checkpoints_open_and_start_again(run, args, counts):
     result = resume(run, *args, "--detail", "full")
     assert result.exit_code == 0, result.output
-    assert "resumed the checkpoint" in result.stdout
+    assert "the search started again" in result.stdout
+    assert "resumed" not in result.stdout
     assert counts in result.stdout
 
 
@@ -110,21 +111,20 @@ def test_a_search_that_used_partial_order_starts_again(run, monkeypatch):
     original = {path: path.read_bytes() for path in Path("checkpoint").glob("counters/*/*")}
     result = resume(run, "counters.dsm", "--always-reduce", "--without", "partial-order")
     assert result.exit_code == 0, result.output
-    assert "it was reduced differently (partial order" in result.stdout
+    assert "was reduced differently (partial order" in result.stdout
     assert "625 states" in result.stdout
     assert len(original) == 4
     assert {path: path.read_bytes() for path in original} == original
 
 
-def test_an_interrupted_migration_continues_and_keeps_the_original(run):
+def test_an_interrupted_restart_continues_and_keeps_the_original(run):
     original = read_checkpoints()
-    assert " of 11 levels" in resume(run, *GRID, "--max-states", "500").stdout
+    assert "started again" in resume(run, *GRID, "--max-states", "500").stdout
     second = resume(run, *GRID, "--max-states", "9000").stdout
     assert "resumed from" in second
-    assert "to validate" in second
+    assert "started again" not in second
     third = resume(run, *GRID).stdout
     assert "100,000 states" in third
-    assert "validate" not in third
     assert read_checkpoints() == original
 
 
@@ -133,39 +133,15 @@ def test_an_interrupted_migration_continues_and_keeps_the_original(run):
     [
         ("1000 + m[1]", "2", 1, "violated in 1 step"),  # only among the stored states
         ("m[i] += 1", "assert m[i] + m[1] + m[2] > 0; m[i] += 1", 1, "violated in 1 step"),
-        ("m[i] < 9", "m[i] < 8", 2, "D709"),
-        ("m[i] < 9", "m[i] < 1", 2, "D709"),
+        ("m[i] < 9", "m[i] < 8", 0, "59,049 states"),
+        ("m[i] < 9", "m[i] < 1", 0, "32 states"),
     ],
 )
-def test_a_checkpoint_of_another_model_never_gives_holds(run, old, new, code, expected):
+def test_a_checkpoint_of_another_model_changes_no_result(run, old, new, code, expected):
     spec = Path("grid.dsm")
     spec.write_text(spec.read_text().replace(old, new))
     result = resume(run, *GRID)
     assert (result.exit_code, expected in result.output) == (code, True), result.output
-
-
-@pytest.mark.parametrize("name", ["states", "levels", "nodes"])
-def test_a_damaged_checkpoint_is_rejected(run, name):
-    path = Path("checkpoint/bags", name)
-    path.write_bytes(path.read_bytes()[:-1])
-    assert "D710" in resume(run, "bags.dsm", "--all").stderr
-
-
-FIRST = "symmetry dead_values slices partial_order schedules late dead_steps".split()
-SECOND = [*FIRST, *"monitors dead_messages rejections quorums local_steps safe_states".split()]
-THIRD = [*SECOND, *"rounds saturation quiescence subsystems".split()]
-
-
-@pytest.mark.parametrize("switches", [FIRST, SECOND, THIRD])
-def test_turning_off_the_reductions_of_a_release_turns_off_all(switches):
-    off = dict.fromkeys(switches, False)
-    assert not dsmc.Reductions(**off).any
-    assert dsmc.Reductions(**off | {"symmetry": True}).symmetry
-    assert dsmc.Reductions(**off | {"subsystems": True}).subsystems
-    flags = [f"--no-{name.replace('_', '-')}" for name in switches]
-    command = click.command()(options.reductions(lambda reductions: reductions))
-    assert not command(flags, standalone_mode=False).any
-    assert command(flags[:-1] if switches is not FIRST else flags[1:], standalone_mode=False).any
 
 
 @pytest.mark.parametrize("nothing", [{}, "", []])

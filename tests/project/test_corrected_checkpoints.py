@@ -10,9 +10,9 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
+from dsmc.checker.checkpoints.format3 import corrections
+from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
 from dsmc.reduce.plan import Generation
-from dsmc.released.checkpoints import corrections
-from dsmc.released.checkpoints.corrections import Scope, list_corrections
 from tests.support.common import ROOT, system_of, words
 from tests.support.results import has_note
 

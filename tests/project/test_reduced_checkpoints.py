@@ -11,14 +11,14 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
+from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
 from dsmc.reduce.plan import SWITCHES, Generation, at_once
-from dsmc.released.checkpoints.corrections import Scope, list_corrections
 from tests.support.checkpoints import OPTIONS, restore_monotonic_reads
 from tests.support.common import ROOT, system_of, words
 from tests.support.results import has_note
 
 DATA = ROOT / "tests/data/reduced_checkpoints"
-RELEASED = at_once(Reductions(partial_order=False, dead_steps=False, nonblocking=True))
+RELEASED = at_once(Reductions(partial_order=False))
 BOTH = ("246d402c", "cf67bfbe")
 #: The reductions that a spec's checkpoints stand for, and the versions that wrote one.
 SAVED = {

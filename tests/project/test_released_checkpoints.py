@@ -12,11 +12,11 @@ import pytest
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints import checkpointing
-from dsmc.released.checkpoints import states
+from dsmc.checker.checkpoints.format3 import states
 from tests.support.checkpoints import read_files, restore_monotonic_reads, summarise
 from tests.support.common import ROOT, words
 
-WRITTEN = Reductions(after=0, partial_order=False, dead_steps=False)
+WRITTEN = Reductions(after=0, partial_order=False, nonblocking=False)
 OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=WRITTEN, handler_coverage=False)
 
 
@@ -57,7 +57,7 @@ def test_dead_messages_and_quorums():
     job = next(job for job in load("../ballots.dsm") if job.name == "forgetful")
     resumed = check(job, replace(OPTIONS, checkpoint="../checkpoint", resume=True))
     assert "resumed from the checkpoint of 86 states" in resumed.notes
-    assert summarise(resumed) == summarise(check(job, OPTIONS))
+    assert words(resumed) == words(check(job, OPTIONS))
 
 
 @pytest.mark.parametrize("folder", ["local_steps", "monitors"])

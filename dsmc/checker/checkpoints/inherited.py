@@ -17,6 +17,7 @@ from dsmc.backends.accelerated.stubborn import StubbornMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.checkpoints.inputs import normalise
+from dsmc.checker.checkpoints.variants import is_same_abstraction
 from dsmc.checker.findings import SearchOutcome, summarise
 from dsmc.checker.ledger import (
     Ledger,
@@ -27,8 +28,8 @@ from dsmc.checker.ledger import (
     record_temporal,
 )
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Attempt
-from dsmc.engine.outcome import NOT_TOLD, Limits, Provenance
+from dsmc.checker.plan.requests import Attempt, Budget, Reason
+from dsmc.engine.outcome import NOT_TOLD, Limits, Provenance, Pump
 from dsmc.engine.progress import Progress, SliceProgress, Watcher
 from dsmc.engine.stop import RESUMABLE, Cause
 from dsmc.ir.system import Assertion, System
@@ -37,10 +38,14 @@ from dsmc.search.api import open_space
 from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
 from dsmc.search.native.checkpoint.folder import read_system
-from dsmc.search.native.checkpoint.identity import hash_text
+from dsmc.search.native.checkpoint.identity import hash_question, hash_text
 from dsmc.search.native.checkpoint.manifest import Manifest
 from dsmc.search.native.checkpoint.systems import load_system
 from dsmc.search.temporal.api import check_temporal
+
+#: The first budget of states for finding a growing channel again, and the factor by which it rises.
+_FIRST_PUMP_BUDGET = 500
+_PUMP_BUDGET_FACTOR = 8
 
 
 def label_properties(system: System) -> tuple[str, ...]:
@@ -151,6 +156,23 @@ class SavedSearch(Frozen):
         statistics = replace(result.statistics, applied=switches)
         return replace(summarise(result, Ledger(entries), graph_note), statistics=statistics)
 
+    def can_replace(
+        self, present: System, query: Query, attempt: Attempt, manifest: Manifest
+    ) -> bool:
+        """Return whether a search that was saved without a task is this attempt on an over-approximation."""
+        claims = json.loads(describe_claims(query, attempt, self.labels))
+        has_same_properties = sorted(claims["properties"]) == sorted(self.claims["properties"])
+        proves_same = claims["proves"] == self.claims["proves"]
+        if not (has_same_properties and proves_same) or self._is_reduced != bool(attempt.part):
+            return False
+
+        goal = self._make_goal(query, attempt)
+        question = hash_question(goal.properties, exhaustive=goal.exhaustive)
+        if question != manifest.identity["question"]:
+            return False
+        searched = attempt.part.system if attempt.part else present
+        return is_same_abstraction(self.machine.system, searched, query.facts.merged_kinds)
+
     @property
     def _is_reduced(self) -> bool:
         """Whether the saved search explores a reduced system. Only those are saved with hints."""
@@ -233,24 +255,29 @@ def complete(
     found: SearchOutcome,
     query: Query,
     attempt: Attempt,
-    search: Callable[[frozenset[int]], SearchOutcome],
+    search: Callable[[Attempt], SearchOutcome],
 ) -> SearchOutcome | None:
     """Keep the proofs that another version has `found`, and `search` the present system for the rest.
 
     A proof is about the spec, and so carries over. A counterexample is in the states of the old system,
-    so it must be found again. Return None if nothing can be kept, or the rest cannot be searched
-    separately.
+    so it must be found again, and so must the run by which a channel grows. Return None if nothing can
+    be kept, or the rest cannot be searched separately.
     """
     ledger = found.ledger
     statistics = found.statistics
     probes = query.question.probes | query.question.temporal_probes
     with_runs = frozenset(ledger.runs)
-    is_paused = statistics.cause in (*RESUMABLE, Cause.ABANDONED)
-    if query.question.error in with_runs or found.pump or not (ledger.proved or is_paused):
+    is_growing = statistics.cause is Cause.UNBOUNDED_CHANNEL
+    is_unfinished = is_growing or statistics.cause in (
+        *RESUMABLE,
+        Cause.ABANDONED,
+        Cause.STATE_BUDGET,
+    )
+    if query.question.error in with_runs or not (ledger.proved or is_unfinished):
         return None
 
-    # A search that is only paused can decide its open properties later, so only its runs are needed now.
-    missing = with_runs if is_paused else list_asked(query, attempt) - ledger.proved
+    # The plan decides the open properties of an unfinished search later, so only its runs are needed now.
+    missing = with_runs if is_unfinished else list_asked(query, attempt) - ledger.proved
     missing -= probes
     is_reduced_liveness = attempt.liveness and attempt.part
     if missing & query.question.temporal or (missing and is_reduced_liveness):
@@ -262,13 +289,37 @@ def complete(
     if statistics.applied:
         # The levels of a reduced system need not be the lengths of runs.
         statistics = replace(statistics, complete_depth=0)
-    found = replace(found, ledger=kept, statistics=statistics)
+    found = replace(found, ledger=kept, statistics=statistics, pump=None)
+
+    plain = replace(attempt, reason=Reason.SHORTEST_TRACE, supervisors=(), liveness=False)
+    if is_growing:
+        # A system that was reduced for liveness cannot be searched for safety.
+        safety = replace(plain, part=None) if is_reduced_liveness else plain
+        pump = _find_pump(replace(safety, properties=frozenset({query.question.error})), search)
+        if pump is None:
+            return None
+        found = replace(found, pump=pump)
     if not missing:
         return found
 
-    rest = search(missing)
+    rest = search(replace(plain, properties=missing))
     found = found.add(rest.ledger.select(missing | rest.ledger.runs.keys())).doubt(*rest.doubts)
+    found = replace(found, pump=found.pump or rest.pump)
     if stopped := rest.statistics.stopped:
         found = found.add(record_stop(missing - found.ledger.decided, stopped))
         found = replace(found, statistics=replace(statistics, complete=False, stopped=stopped))
     return found
+
+
+def _find_pump(attempt: Attempt, search: Callable[[Attempt], SearchOutcome]) -> Pump | None:
+    """Search the present system for a run by which a channel grows without bound.
+
+    An ordinary search goes on long after the first such run, to look for violations. The saved search has
+    done that, so this one gets small budgets, which rise until it has seen the run.
+    """
+    states = _FIRST_PUMP_BUDGET
+    while True:
+        found = search(replace(attempt, budget=Budget(states, is_exact=True)))
+        if found.pump or found.statistics.cause is not Cause.STATE_BUDGET:
+            return found.pump
+        states *= _PUMP_BUDGET_FACTOR

@@ -88,9 +88,11 @@ def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequenc
         query.question.exhaustive,
         query.question.fair,
     ]
-    return hash_text(
-        json.dumps([label.check, label.allowed, query.facts.is_variant, property_sets, settings])
-    )
+    task = [label.check, label.allowed, query.facts.is_variant, property_sets, settings]
+    if query.facts.recipe:
+        # A variant may lack some properties, and with them their range errors.
+        task += [query.facts.recipe, sorted(labels)]
+    return hash_text(json.dumps(task))
 
 
 def _list_settings(attempt: Attempt) -> list[object]:

@@ -141,19 +141,6 @@ class Folder:
         except OSError:
             return False
 
-    def read_levels(self, manifest: Manifest) -> memoryview:
-        """Verify every file without loading the states, and return the `levels` array."""
-        for name, expected in manifest.files.items():
-            digest = hashlib.sha256()
-            for chunk in self.read_chunks(name, expected.size):
-                digest.update(chunk)
-            if digest.hexdigest() != expected.sha256:
-                raise report_damage(self.path / name)
-
-        levels = (self.path / "levels").read_bytes()
-        valid_size = WORD_BYTES * manifest.extent.levels
-        return memoryview(levels)[:valid_size]
-
     def read_chunks(self, name: str, size: int) -> Iterator[bytes]:
         """Yield the first `size` bytes of a file, or as many as can be read."""
         with suppress(OSError), (self.path / name).open("rb") as file:

@@ -1,8 +1,8 @@
-"""Recognises saved states by the hash of the generated C, which is all that these formats say of them.
+"""Recognises saved states by the hash of the generated C, which is all that format 3 says of them.
 
 Each hash that is tried is that of the present code, so it matches no other system. If the generator
-changes, none matches, and the checkpoint is migrated. So `generate` omits its later optimisations if it is
-asked for the code `as_released`.
+changes, none matches, and the search starts again. So `generate` omits its later optimisations if it is
+asked for the code `for_format3`.
 
 The code contains headers of the runtime. They are hashed with the text that those versions had, which is
 in `hashed_headers.json`. So they may be reworded, but a change of their results needs a correction.
@@ -16,7 +16,7 @@ from collections.abc import Collection
 from importlib import resources
 
 from dsmc.backends.c.headers import read_header
-from dsmc.released.checkpoints.headers import FORMER_HEADERS
+from dsmc.checker.checkpoints.format3.headers import FORMER_HEADERS
 from dsmc.search.native.checkpoint.folder import Folder
 from dsmc.search.native.checkpoint.identity import ENCODING, hash_text
 from dsmc.search.native.checkpoint.manifest import Manifest

@@ -1,4 +1,4 @@
-"""How the releases identified and stored their finished results."""
+"""How format 3 identifies and stores its finished results."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def _select_fields_as(record: Frozen, release: Generation) -> dict[str, Any]:
             continue  # such an event was a range error, so no proof has one
         if not _has_default(record, name, value):
             fields[name] = value
-    if release >= Generation.RELEASE_494818C6:
+    if release is Generation.CURRENT:
         return fields
 
     omitted = _OMITTED.union(_OMITTED_IN.get(type(record), ()))

@@ -1,4 +1,4 @@
-"""The saved searches and results of formats 1 to 3 in the folder of one check."""
+"""The saved searches and results of format 3 in the folder of one check."""
 
 from __future__ import annotations
 
@@ -7,21 +7,21 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
+from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
+from dsmc.checker.checkpoints.format3.results import (
+    describe_as_released,
+    list_ordered_requests,
+    upgrade_entry,
+    write_as,
+)
+from dsmc.checker.checkpoints.format3.states import has_states_of
+from dsmc.checker.checkpoints.format3.writers import WRITERS
 from dsmc.checker.checkpoints.journal import Summary, summarise_entry
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Hunt
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import Generation
-from dsmc.released.checkpoints.corrections import Scope, list_corrections
-from dsmc.released.checkpoints.results import (
-    describe_as_released,
-    list_ordered_requests,
-    upgrade_entry,
-    write_as,
-)
-from dsmc.released.checkpoints.states import has_states_of
-from dsmc.released.checkpoints.writers import WRITERS
 from dsmc.search.native.checkpoint.folder import Folder
 from dsmc.search.native.checkpoint.identity import hash_text
 from dsmc.search.native.checkpoint.manifest import JsonObject, Manifest
@@ -31,7 +31,7 @@ from dsmc.search.native.checkpoint.matching import Searched
 _LOST_REDUCTIONS = r"partial order|requests saturated| removed"
 
 
-class ReleasedWork:
+class Format3Work:
     """Tells which of the work belongs to a check, and which of it a release got wrong."""
 
     def __init__(self, manifests: Collection[Manifest], entries: Mapping[Path, JsonObject]) -> None:
@@ -41,15 +41,14 @@ class ReleasedWork:
         results = self.results.values()
 
         generations = [find_generation(manifest) for manifest in manifests]
-        generations += [result.generation for result in results]
+        generations += [Generation.read(result.generation) for result in results]
         self._oldest = min(generations)
 
         #: The generations of the saved searches whose reductions can be rebuilt.
         self.generations: set[Generation] = set()
         for manifest in manifests:
             generation = find_generation(manifest)
-            is_lost = self.is_lost(manifest.identity.get("reductions", ""), generation)
-            if manifest.identity.get("check") and not is_lost:
+            if not self.is_lost(manifest.identity["reductions"], generation):
                 # Later generations came with format 4.
                 self.generations.add(min(generation, Generation.RELEASE_C78C0539))
 
@@ -58,7 +57,9 @@ class ReleasedWork:
             for manifest in manifests
         ]
         if not writers:
-            writers = [WRITERS.get(result.writer, result.generation) for result in results]
+            writers = [
+                WRITERS.get(result.writer, Generation.read(result.generation)) for result in results
+            ]
         #: The release whose library matters most: saved states count for more than results.
         self.release = max(writers)
 
@@ -85,7 +86,8 @@ class ReleasedWork:
     def list_errors(self, result: Summary, *systems: y.System) -> list[str]:
         """Return the errors that invalidate a result for a system and its reduced form."""
         scopes = Scope.RESULTS | self._doubt_observers(systems[0], result.proved)
-        each = (list_corrections(result.generation, scopes, s, result.switches) for s in systems)
+        release = Generation.read(result.generation)
+        each = (list_corrections(release, scopes, system, result.switches) for system in systems)
         return [text for texts in each for text in texts]
 
     def _doubt_observers(self, system: y.System, unhit: Collection[int]) -> Scope:
@@ -148,7 +150,6 @@ class ReleasedWork:
 
 def find_generation(manifest: Manifest) -> Generation:
     """Return the generation of the reductions of a saved search."""
-    for generation in Generation:
-        if str(generation) == manifest.identity.get("generation"):
-            return generation
+    if number := manifest.identity.get("generation"):
+        return Generation.read(int(number))
     return WRITERS.get(manifest.identity.get("writer", ""), Generation.RELEASE_CF67BFBE)
