@@ -50,8 +50,9 @@ another doubt touches it (`plan.retry`). The searches for required faults and fo
 audited; they decide no property by a proof.
 
 All proofs but 10 judge `never stuck` only at rest, so `stuck.verdicts` withdraws one unless no other
-state is stuck. They also let a mirror lag forever. `stuck.mirrors` withdraws one unless each mirror can
-catch up.
+state is stuck. `stuck.driver` accepts and audits the evidence for that: a complete graph, explicit or
+symbolic, in which work leads from every state to the goal or to a lower rank; or a proof that needs no graph.
+They also let a mirror lag forever. `stuck.mirrors` withdraws one unless each mirror can catch up.
 
 A run of a smaller instance enters the ledger if it replays (`smaller.confirming`). Their proofs never do.
 

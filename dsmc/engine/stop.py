@@ -21,6 +21,8 @@ class Cause(enum.Enum):
     STATE_LIMIT = "the limit of {} states"
     TIME_LIMIT = "the limit of {:g} seconds"
     MEMORY_LIMIT = "the limit of {} of memory"
+    #: A limit on states takes the place of this one.
+    WIDE_BUDGET = "the budget for stuck states with wide ranges, after {:,} symbolic states"
     # Budgets are set by the search plan for one attempt, never by the user.
     STATE_BUDGET = "its budget of {:,} states"
     ABANDONED = "the plan moved on"

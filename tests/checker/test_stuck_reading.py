@@ -123,6 +123,12 @@ def test_an_undecided_loop_gets_the_warning(run):
     assert "may be stuck: a loop has no way out within the `explore while` bound" in warning.label
 
 
+def test_an_undecided_loop_is_no_excuse(run):
+    report = run(DESIGNS["bug_network_bound"])
+    assert list_excuses(report) == []
+    assert [name for r in report.results for name, _ in r.undecided_readings] == ["D830"]
+
+
 def test_a_design_that_never_rests_is_still_vacuous_for_other_reasons(run):
     text = "var lit: bool\nvar n: 0..2\nfair action blink { lit := not lit; n := 1 }\n"
     assert not run(text + "quiescent q { n == 1 }").result("q").vacuity
@@ -174,13 +180,18 @@ def test_an_analysis_warns_instead(run):
 
 
 @pytest.mark.not_in_ci("30000000")
-@pytest.mark.parametrize(("ticks", "name"), [(30, "stuck"), (30_000_000, "D830")])
-def test_a_timed_retry_is_reported_in_any_unit(run, ticks, name):
+@pytest.mark.parametrize("ticks", [30, 30_000_000])
+def test_a_timed_retry_is_reported_in_any_unit(run, ticks):
     text = f"""role Shop {{ timer rest: 0..{ticks}; var paid: bool; var blocked: bool
       action block_card {{ blocked := true }}
       deadline retry when rest == 0 and not paid {{ rest := {ticks}; paid := not blocked }} }}
     quiescent settled {{ Shop.paid }}"""
-    assert [excuse.name for excuse in list_excuses(run(text))] == [name]
+    report = run(text)
+    if ticks == 30:
+        assert [excuse.name for excuse in list_excuses(report)] == ["stuck"]
+    else:
+        assert [warning.code for warning in report.warnings] == ["D830"]
+        assert report.result("settled").excuse_doubt
 
 
 def test_an_excuse_names_effects_before_branches(run):

@@ -48,7 +48,7 @@ def warn_of_proof(detail: str) -> Diagnostic:
 
 
 def report_failed_proof(error: ReductionError) -> Diagnostic:
-    """Return the warning for a defect in the proof by a learnt invariant. Raises it under `STRICT`."""
+    """Return the warning for a defect in a proof, such as a learnt invariant. Raises it under `STRICT`."""
     if os.environ.get(STRICT):
         raise error
     return warn_of_proof(error.doubt.detail)

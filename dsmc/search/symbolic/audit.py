@@ -103,15 +103,18 @@ def audit_by_runs(
     `are_stored` tells whether the search has all of some concrete states.
     """
     runs = _RandomRuns(system, claims)
-    visited = islice(runs.visit_states(), _LEAST_STEPS + more_steps)
-    distinct_states = [runs.machine.decode(state) for state in dict.fromkeys(visited)]
-
-    if not are_stored(distinct_states):
+    states = runs.list_states(_LEAST_STEPS + more_steps)
+    if not are_stored(list(map(runs.machine.decode, states))):
         return "a random run reaches a state that the search has missed"
     for number in runs.decided:
         if number in claims:
             return f"a random run contradicts the verdict on `{system.properties[number].name}`"
     return ""
+
+
+def sample_states(system: System, steps: int) -> list[State]:
+    """Return the distinct states of seeded random runs that have some steps in all."""
+    return _RandomRuns(system, claims=frozenset()).list_states(steps)
 
 
 class _RandomRuns:
@@ -126,7 +129,11 @@ class _RandomRuns:
         self.decided = list(violated)
         self._judge_states(self._initial)
 
-    def visit_states(self) -> Iterator[State]:
+    def list_states(self, steps: int) -> list[State]:
+        """Return the distinct states of runs that have some steps in all."""
+        return list(dict.fromkeys(islice(self._visit_states(), steps)))
+
+    def _visit_states(self) -> Iterator[State]:
         """Yield the states of one run after another, without end unless there is no initial state."""
         while starts := self._keep_within_constraint(self._initial):
             candidates = starts

@@ -1,8 +1,8 @@
 """Runs the methods for stuck states, and alone decides what their findings are worth.
 
-It accepts a proof only if the conditions of `methods` are met and its reductions pass their audit. It
-accepts a suspect run only once the validator has confirmed it. Otherwise it refines the setting as the
-method suggests, and runs that again while the budget lasts.
+It accepts a proof only if the conditions of `methods` are met, and it and its reductions pass their
+audits. It accepts a suspect run only once the validator has confirmed it. Otherwise it refines the setting
+as the method suggests, and runs that again while the budget lasts.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from dsmc.checker.nested import CheckContext
 from dsmc.checker.plan.requests import AuditRequest
 from dsmc.checker.results import Aim, LogEntry
 from dsmc.checker.run.context import Cost, measure_cost
-from dsmc.checker.run.incidents import warn
+from dsmc.checker.run.incidents import report_failed_proof, warn
 from dsmc.checker.strategies.stuck.abstraction import Abstraction
 from dsmc.checker.strategies.stuck.counterexamples import (
     Counterexample,
@@ -42,8 +42,10 @@ from dsmc.checker.strategies.stuck.methods import (
     find_obstacle,
     find_unmet_condition,
 )
+from dsmc.engine import doubts
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Statistics
+from dsmc.engine.stop import Cause, Stop
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
 #: The label of its attempts in the log.
@@ -225,14 +227,26 @@ class Driver:
         return findings, cost.work
 
     def _examine(self, method: Method, task: Task) -> Findings | None:
-        """Return the findings of a method, once the reductions behind its proofs have passed their audit."""
+        """Return the findings of a method, once its proofs and the reductions behind them are audited."""
         findings = method.examine(task)
         if findings is None or find_unmet_condition(method, task.setting.abstraction, findings):
             return findings
         if any(outcome.is_proved for outcome in findings.outcomes.values()):
             for audit in findings.audits:
                 self._audit(audit)
-        return findings
+        outcomes = {name: self._test_proof(outcome) for name, outcome in findings.outcomes.items()}
+        return replace(findings, outcomes=outcomes)
+
+    def _test_proof(self, outcome: Outcome) -> Outcome:
+        """Return an outcome, without its proof if that fails its own audit."""
+        if not (outcome.is_proved and self._check.options.audit_length):
+            return outcome
+        for test in outcome.tests:
+            if failure := test():
+                defect = doubts.Doubt(doubts.DoubtKind.FAILED_AUDIT, detail=failure)
+                self._check.runner.add_warning(report_failed_proof(ReductionError(defect)))
+                return Outcome(doubt=Stop(Cause.FAILED_AUDIT, detail=failure))
+        return outcome
 
     def _audit(self, audit: Audit) -> None:
         """Test some reductions on random runs. Raises `ReductionError` if one fails."""

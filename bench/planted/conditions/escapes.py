@@ -1,0 +1,79 @@
+"""The conditions under which the values of symbolic states have a way out."""
+
+from bench.planted.edits import Edit, Fault, Skip
+
+_TESTS = "checker/test_stuck_regions.py::"
+_ALONE = f"{_TESTS}test_the_method_alone"
+_UNITS = "symbolic/test_escapes.py::"
+_STAYS_TRUE = f"{_UNITS}test_a_condition_that_must_stay_true"
+_BACKWARD = "search.symbolic.escapes.backward"
+_EDGES = "search.symbolic.escapes.edges"
+_RANKS = "search.symbolic.escapes.ranks"
+_SETTLED = "search.symbolic.escapes.settled"
+_GRAPHS = "checker.strategies.stuck.region_graphs"
+
+FAULTS = {
+    "escapes: only work is a way out": Fault(
+        f"{_ALONE}[only a plain action pays]",
+        Edit(_GRAPHS, " if get_label(action) in self.work_names]", "]"),
+    ),
+    "escapes: the goal is true for all values of a piece": Fault(
+        f"{_ALONE}[a payment of nothing]",
+        Edit(_EDGES, "if paths and len(true_paths) == len(paths):", "if true_paths:"),
+    ),
+    "escapes: an edge helps only the values that take it": Fault(
+        f"{_ALONE}[one amount is refused]",
+        Edit(_BACKWARD, "if condition is place.region.condition:", "if True:"),
+    ),
+    "escapes: a whole edge leads only to good values": Fault(
+        f"{_ALONE}[a payment of nothing]",
+        Skip(_EDGES, "WorkEdges.leads_into", "bool(regions)"),
+    ),
+    "escapes: an aimed edge meets its target": Fault(
+        f"{_ALONE}[a payment of nothing]",
+        Edit(_EDGES, "facts.append(constrain(slot.plus(moved, -1), EQUAL))", "pass"),
+    ),
+    "escapes: good values cover a closed state": Fault(
+        f"{_ALONE}[one amount is refused]",
+        Edit(_BACKWARD, "if sets.is_covered(place.region, [*good, *new_pieces]):", "if True:"),
+    ),
+    "escapes: hidden unknowns cover only their own values": Fault(
+        f"{_ALONE}[odd amounts are refused]",
+        Edit("search.symbolic.escapes.sets", "return not has_rest(", "return True or has_rest("),
+    ),
+    "escapes: a rank really falls": Fault(
+        f"{_ALONE}[a payment of nothing]", Edit(_RANKS, "AT_MOST, -1)", "AT_MOST, 0)")
+    ),
+    "escapes: no rank rises on the way": Fault(
+        f"{_ALONE}[the debt jumps back]", Edit(_RANKS, "EQUAL, 0)", "AT_LEAST, 0)")
+    ),
+    "escapes: a second rank keeps the first": Fault(
+        f"{_ALONE}[two amounts take turns]",
+        Edit(
+            _RANKS,
+            "    values.spread()\n",
+            "    values.spread()\n    values._edges = known._edges\n",
+        ),
+        Edit("search.symbolic.escapes.solving", "if not descent.may_rise:", "if True:"),
+    ),
+    "escapes: a range error leaves the graph incomplete": Fault(
+        f"{_TESTS}test_a_range_error_leaves_no_proof",
+        Edit(_GRAPHS, "request.machine.error in found.hit or ", ""),
+    ),
+    "escapes: no work leaves a settled piece": Fault(
+        f"{_STAYS_TRUE}[billed forever]", Skip(_SETTLED, "_stays_inside")
+    ),
+    "escapes: a settled piece leads only to others": Fault(
+        f"{_STAYS_TRUE}[billed two steps later]",
+        Edit(_SETTLED, "waiting += sources[piece.shape]", "pass"),
+        Edit(_SETTLED, "waiting.pop()", "waiting.pop(0)"),
+    ),
+    "escapes: a proof is audited": Fault(
+        f"{_TESTS}test_the_audit_finds_a_wrong_proof[whole]",
+        Skip("checker.strategies.stuck.driver", "Driver._test_proof", "outcome"),
+    ),
+}
+
+UNCAUGHT = {
+    "escapes: a settled piece has all its edges": "a path that fails there also leaves the graph incomplete",
+}
