@@ -117,6 +117,18 @@ FAULTS = {
         f"{_SPELLINGS}any_receiver_can_compete_with_a_quorum",
         Edit("frontend.pitfalls.values", "if _has_varying_call(condition)", "if False"),
     ),
+    "D804: the guards of two quorums keep them apart": Fault(
+        "checker/test_competing_handlers.py::test_a_quorum_that_can_miss_a_message_is_reported",
+        Edit(
+            "frontend.pitfalls.quorums",
+            "if isinstance(rival, _Quorum):",
+            "if False:",
+        ),
+    ),
+    "D851: no event follows a commit": Fault(
+        "frontend/test_late_steps.py::test_an_event_that_stands_for_the_rows_is_reported",
+        Skip("frontend.pitfalls.late_steps", "_LateEvents._note_event", "facts"),
+    ),
     "D827: a reply answers any handler": Fault(
         f"{_SPELLINGS}a_reply_belongs_to_its_own_handler",
         Edit(

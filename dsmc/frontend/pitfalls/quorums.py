@@ -10,6 +10,7 @@ statement could send the missing message.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from functools import partial
 from itertools import combinations, product
@@ -37,6 +38,8 @@ from dsmc.ir.simplify import simplify
 
 _Quorum: TypeAlias = QuorumHandler | s.Collect
 _Receiver: TypeAlias = Handler | s.Arm | _Quorum
+#: The most messages that are tried in each sampled state.
+_MOST_MESSAGES = 1024
 
 
 def check_competition(program: Program, code: RoleCode) -> Iterator[Suspect]:
@@ -51,7 +54,12 @@ def check_competition(program: Program, code: RoleCode) -> Iterator[Suspect]:
         if decl.counted and not is_in_process:
             continue  # every `on` handler sees a counted message
         message = wildcard(decl)
-        if not may_hold(conj(_takes(first, message), _takes(second, message))):
+        first_guard, second_guard = _find_guard(first, second), _find_guard(second, first)
+        both_take = conj(
+            accepts(first.pattern, message, first_guard),
+            accepts(second.pattern, message, second_guard),
+        )
+        if not may_hold(both_take):
             continue
 
         fix = f"add `counted` to the declaration of `{message.kind}`"
@@ -65,8 +73,14 @@ def check_competition(program: Program, code: RoleCode) -> Iterator[Suspect]:
             f"to let both see every message, {fix}",
             (Note(first.pattern.span, "this takes the same messages"),),
         )
-        is_in_flight = decl.network is not NetworkKind.SYNCHRONOUS
-        yield Suspect(warning, Competition(first.span, second.span) if is_in_flight else None)
+        # A search sees which steps can take a message, but the steps of a quorum do not test its guard.
+        quorum_guard = first_guard if isinstance(first, _Quorum) else second_guard
+        is_guarded = quorum_guard != x.TRUE
+        overlap = _build_overlap(both_take, message, code.role) if is_guarded else x.TRUE
+        if decl.network is not NetworkKind.SYNCHRONOUS:
+            yield Suspect(warning, Competition(first.span, second.span, overlap))
+        else:
+            yield Suspect(warning, Condition(overlap) if is_guarded else None)
 
 
 def _list_rivals(code: RoleCode) -> Iterator[tuple[_Receiver, _Receiver]]:
@@ -81,11 +95,35 @@ def _list_rivals(code: RoleCode) -> Iterator[tuple[_Receiver, _Receiver]]:
         yield from product(first_arms, second_arms)
 
 
-def _takes(receiver: _Receiver, message: s.Pattern) -> x.Expr:
-    """Return the condition that a receiver takes a message. A quorum does so whatever its guard says."""
-    assert receiver.pattern is not None
-    guard = receiver.when if isinstance(receiver, Handler | s.Arm) else x.TRUE
-    return accepts(receiver.pattern, message, guard)
+def _find_guard(receiver: _Receiver, rival: _Receiver) -> x.Expr:
+    """Return the guard under which a receiver competes with a rival.
+
+    A quorum collects messages whatever its guard says, so two quorums can always starve each other. But a
+    plain handler that runs only while the quorum's guard is false is meant to take those messages.
+    """
+    if not isinstance(receiver, _Quorum):
+        return receiver.when
+    if isinstance(rival, _Quorum):
+        return x.TRUE
+    # The quorum still wants messages while a test of the collected ones is false.
+    parts = x.conjuncts(receiver.when)
+    return conj(*(part for part in parts if receiver.bound not in x.free_names(part)))
+
+
+def _build_overlap(both_take: x.Expr, message: s.Pattern, role: t.Role) -> x.Expr:
+    """Return a condition on the state that is true if some node's rivals both accept some message.
+
+    It omits the tests of a thread's locals, and those of the message if that has too many values.
+    """
+    bound = [(message.sender, message.sender_type), *filter(None, message.bound)]
+    fields = [x.Local(name, of) for name, of in bound if name in x.free_names(both_take)]
+    if math.prod(t.size(field.type) or math.inf for field in fields) > _MOST_MESSAGES:
+        fields = []
+    names = {SELF, *(field.name for field in fields)}
+    overlap = conj(*(part for part in x.conjuncts(both_take) if x.free_names(part) <= names))
+    for local in (*fields, me(role)):
+        overlap = exists(local, x.whole(local.type), overlap)
+    return overlap
 
 
 def _list_quorums(code: RoleCode) -> Iterator[_Quorum]:

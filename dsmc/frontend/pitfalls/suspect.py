@@ -23,10 +23,11 @@ class Condition(Frozen):
 
 
 class Competition(Frozen):
-    """The handlers or arms at two places can take the same message."""
+    """The handlers or arms at two places can take the same message, in a state in which `expr` is true."""
 
     one: Span
     other: Span
+    expr: Expr
 
 
 class Repeat(Frozen):

@@ -16,6 +16,8 @@ from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.flow.titles import title
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.transactions.analysis import Transactions, analyse, list_marks
+from dsmc.frontend.pitfalls.database_calls import mark_calls
+from dsmc.frontend.pitfalls.late_steps import check_late_steps
 from dsmc.ir import stmt as s
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import Program
@@ -28,15 +30,16 @@ def check_transactions(written: Program) -> Iterator[Diagnostic]:
     """Warn of locks that end with their statement, and of effects whose time is unclear or too late."""
     if not any(any(list_marks(block)) for block in code_of(written)):
         return
-    program = procs(add_failures(written))
+    program = procs(mark_calls(add_failures(written)))
     processes = [process for code in program.codes for process in code.processes]
 
     # One `on commit` block may be inlined in several places, and any instance may defer it.
     is_deferred: dict[Span, bool] = {}
     for process in processes:
-        _, analyses = analyse(program, process)
+        body, analyses = analyse(program, process)
         for analysis in analyses:
             yield from _check_instance(analysis, is_named=len(analyses) > 1)
+            yield from check_late_steps(program, body, analysis)
             for block, may_be_open in analysis.list_blocks():
                 is_deferred[block.span] = is_deferred.get(block.span, False) or may_be_open
 
@@ -61,14 +64,6 @@ def _check_instance(analysis: Transactions, *, is_named: bool) -> Iterator[Diagn
             mark.span,
             "its lock is released at once",
             f"call `{name}.begin()` first; another table shares it only if declared `with` this one",
-        )
-    for event in analysis.late.values():
-        yield Diagnostic(
-            "D851",
-            "this event follows the commit, so other steps or a crash can come between them",
-            event.span,
-            f"after the commit of `{name}`",
-            "move it into the transaction, where it takes effect with the commit",
         )
     for update, reason in analysis.list_unmarked():
         yield _warn_unmarked(update, reason, name, is_named=is_named)
