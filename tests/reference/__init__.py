@@ -9,6 +9,7 @@ is well typed.
 | Types, expressions | `values`, `datatypes`, `scopes`, `expressions` |
 | Imports, components, models | `declarations` |
 | Actions, roles, processes | `state`, `statements`, `processes`, `roles`, `messages`, `calls`, `slow_calls` |
+| Transactions, events in a store's step | `transactions`, `joined` |
 | Faults and time | `faults`, `exposure`, `servers`, `timing`, `waits` |
 | Properties | `graph`, `properties`, `liveness`, `scenarios`, `refinement` |
 | Guarantees | `histories`, `databases`, `guarantees`, `availability`, `aborts`, `updates`, `paths` |

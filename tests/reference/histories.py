@@ -4,7 +4,7 @@ import re
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import availability, databases, datatypes, guarantees, scopes
+from tests.reference import availability, databases, datatypes, guarantees, joined, scopes
 from tests.reference.dispatch import Table, Unsupported, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import Event, put
@@ -469,9 +469,20 @@ class Events(Recorder):
         stated = (one.node for one in self.spec.properties if isinstance(one.node, ast.Guarantee))
         self.counts_deliveries = any(one.name == "uniform_total_order" for one in stated)
         self.has_indices = any(has_index for _, _, has_index in self.written)
+        self.has_indices |= kind == "transactions" and self.has_late_events()
         self.pools = {role for role, *event in self.written if event == ["deliver", True]}
         self.has_begin = kind == "saga" and any(name == "begin" for _, name, _ in self.written)
         self.states_outcomes = any(name == "end" and arguments for *_, name, arguments in events)
+
+    def has_late_events(self):
+        """Return whether a store may record an event after its client has given up."""
+        for role in self.spec.roles:
+            for routine in role.routines:
+                for part in joined.list_late_parts(routine, role):
+                    event = isinstance(part, ast.CallStatement) and split_event(part.call)
+                    if event and scopes.spell(event[0]) == self.code.node.name.text:
+                        return True
+        return False
 
     def list_peers(self, node):
         """Return the nodes that count as the same receiver as a node."""
@@ -550,6 +561,9 @@ class Events(Recorder):
         if name == "request":
             return record
         if self.kind == "transactions":
+            joined.check_session(run, self.number, owner)
+            if name == "begin":
+                joined.note_begin(run, self.number, owner)
             name = "abort" if name in ("cancel", "refuse") else name
             return self.add_to_transaction(record, owner, name, values)
         if self.kind == "broadcast" and len(self.types) == 2:

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import datatypes, declarations, exposure, faults, scopes, transactions
+from tests.reference import datatypes, declarations, exposure, faults, joined, scopes, transactions
 from tests.reference.calls import is_timeout
 from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
@@ -85,6 +85,8 @@ class Run:
         self.is_urgent = self.is_unfair = False
         #: Whether it is a step of a punctual thread, and not a plain timeout or an interrupt.
         self.is_punctual = False
+        #: In the events of a late request: the sessions that have begun another transaction since.
+        self.outdated_sessions = frozenset()
 
     def fork(self, **changes):
         copy = object.__new__(Run)
@@ -274,7 +276,7 @@ def drop_dead_locals(stack, locals):
             frame, live = frame._replace(data=keep_live(frame.data)), set()
         elif frame.kind == "block":
             live |= frame.code.later_names[frame.data[0]]
-        elif frame.kind in ("statement", "loop", "for", "interruptible"):
+        elif frame.kind in ("statement", "loop", "for", "interruptible", "joined"):
             live |= frame.code.names
         elif frame.kind == "try":
             live |= frame.code.handler_names
@@ -303,7 +305,12 @@ def takes_step(run, frame):
         return is_step(run, frame.code, frame.data)
     elif frame.kind == "hook":
         return frame.code.node.when is not None
-    elif frame.kind in ("for", "invoke", "launch"):  # a `for` tests whether elements remain
+    elif frame.kind in (
+        "for",
+        "invoke",
+        "launch",
+        "joined",
+    ):  # a `for` tests whether elements remain
         return True
     return frame.kind == "lock" or (frame.kind == "label" and frame.data.is_fresh)
 
@@ -508,6 +515,8 @@ def start_call(run, frame, call, procedure):
 
 def end_call(run, frame, value=None):
     procedure, run.locals = frame.code, frame.data
+    if run.state.unanswered:
+        joined.record_late(run, procedure, value)
     caller = run.pop()
     has_result = procedure.result is not datatypes.ANY
     run.push(*caller._replace(data=(*caller.data, procedure.result.fit(value))))
@@ -698,4 +707,6 @@ def unwind(run, jump):
             run.has_left_atomic = kind == "throw"
         case "lock":
             FRAMES["lock"](run, frame)
+        case "sent":
+            joined.end(run, frame, value)
     return [run.push(*jump)]

@@ -64,6 +64,8 @@ class State(NamedTuple):
     #: The open transactions, and ((instance, key), effects) for each that has deferred some.
     open: frozenset = frozenset()
     deferred: frozenset = frozenset()
+    #: ((store, slot), request) for each unanswered request to which events are joined.
+    unanswered: frozenset = frozenset()
     #: The name of the request for each timeout that has spent `SLOW_TIMEOUTS`, in sorted order.
     slow_timeouts: tuple = ()
     #: Whether a fault has occurred in the run. Only a spec that sets `SLOW_TIMEOUTS` records it.

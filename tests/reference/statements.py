@@ -15,6 +15,7 @@ from tests.reference import (
     expressions,
     faults,
     histories,
+    joined,
     patterns,
     scopes,
     transactions,
@@ -277,7 +278,12 @@ def run_interruptible(run, node, context):
 
 @STATEMENTS(ast.Atomic, ast.OnCommit)
 def run_atomic(run, node, context):
+    if operation := joined.find_operation(node, context.scope, context.role):
+        return joined.begin(run, context.scope.locate(node), operation)
     return [run.push("atomic").enter(node.body, context.scope)]
+
+
+FRAMES.update(joined=joined.send, sent=joined.end)
 
 
 @STATEMENTS(ast.Labelled)

@@ -265,10 +265,15 @@ def replay(run, effect):
 
 def replay_block(run, effect):
     """Run an `on commit` block with the values that it saw, and keep what it does to the ghosts."""
-    seen = recall(run.state, effect)
     locals = tuple(processes.Local(*pair) for pair in effect.locals)
-    block = run.fork(state=seen, node=effect.node, thread=effect.thread, stack=(), locals=locals)
+    block = run.fork(node=effect.node, thread=effect.thread, stack=(), locals=locals)
     block.push("atomic").enter(effect.code.node.body, effect.code.scope)
+    finish_block(run, block, effect)
+
+
+def finish_block(run, block, effect):
+    """Complete the fork `block` of a run, with the values that its effect saw."""
+    block.state = recall(run.state, effect)
     while block.stack:
         frame = block.pop()
         (block,) = processes.FRAMES[frame.kind](block, frame)

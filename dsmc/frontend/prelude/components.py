@@ -71,6 +71,13 @@ STORE = StandardComponent(
     waits=True,
     notices=("notify", "compaction", "cancel"),
 )
+#: The operations of a `Store` that events can join, because they are one request. Only a write can run late.
+STORE_READS = ("get", "get_versioned")
+STORE_WRITES = (
+    *("put", "put_if_absent", "put_if_value", "put_if_version", "put_fenced"),
+    *("delete", "delete_if_value", "delete_if_version", "delete_fenced"),
+    *("renew", "revoke", "expire"),
+)
 _ROWS = (
     DATABASE,
     QUEUE,

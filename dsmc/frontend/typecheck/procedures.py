@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from dsmc.base.budget import spend
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.components import STORE
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     calls,
@@ -56,10 +57,13 @@ def call(
     """A call of a procedure."""
     node = find(scope, ident.text, frame.env)
     assert node is not None
-    if node.needs_thread and frame.style is not statements.Style.PROCESS:
+    is_in_one_step = frame.style is not statements.Style.PROCESS
+    if node.needs_thread and is_in_one_step and span != frame.joined_call:
         message = f"`{ident.text}` takes steps of its own, but this code runs as one step"
         help = "call it from a process, handler, action or timeout, outside `atomic`"
-        if frame.atomic:
+        if node.span.source.name == STORE.source_name:
+            help += "; to join events to it, write the call itself first in an `atomic { … }` of such code"
+        elif frame.atomic:
             help += "; for ghost updates and saga events that belong to a commit, write `on commit { … }`"
         scope.problems.add("D505", span, message, help=help)
         return ()

@@ -256,6 +256,7 @@ SHAPES = {
     "history": Shape(histories.write_history, 11),
     "stores": Shape(stores.write_store, 2, additions=0),
     "store clients": Shape(services.write_store_clients, 2, ("crash", "restart"), additions=0.3),
+    "joined events": Shape(services.write_joined_events, 2, ("crash", "restart"), additions=0.3),
     "visibility": Shape(services.write_visibility, 1, ("crash", "pause"), additions=0.3),
     "availability": Shape(availability.write_availability, 4, additions=0.3),
     "late commits": Shape(transactions.write_late_commits, 2),

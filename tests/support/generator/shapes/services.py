@@ -57,6 +57,48 @@ on kv.compacted(oldest) {{ {rng.choice(("won := oldest > 2", "kv.watch(oldest)")
     return f"const VERSIONS = 6; const COMPACTIONS = {rng.randrange(2)}", 1, members
 
 
+def write_joined_events(rng):
+    """Clients that record the outcome of a write in the step of the store, which may execute it late."""
+    write = rng.choice(
+        (
+            "kv.put_if_absent(1, wanted)",
+            "kv.put_if_value(1, 1, 2)",
+            "kv.put_if_version(1, 0, wanted) != none",
+            "kv.delete(1)",
+        )
+    )
+    record = rng.choice(
+        (
+            "if ok { tx.write(1, wanted); tx.commit } else { tx.abort }",
+            "if ok { tx.commit; last := some(self) }",
+            "last := if ok then some(self) else none",
+        )
+    )
+    before = rng.choice(("", "kv.put(1, 1)", "tx.write(1, 2)"))
+    on_timeout = rng.choice(("tx.unknown", "skip", "tx.unknown; tx.begin", "wanted := 2"))
+    versions = 5 if "version" in write else 0
+    return f"""spec joined_events
+import "std/store.dsm"
+use kv: Store<1..1, 1..2> {{ const UNKNOWN_OUTCOMES = {rng.choice((0, 1, 1))}; const VERSIONS = {versions} }}
+history tx: transactions<1..1, 0..2> = 0
+ghost last: option<Client> = none
+role Client[{rng.choice((1, 1, 2))}] {{
+var won: bool = false
+var wanted: 1..2 = 1
+process {{
+tx.begin
+var ok = false
+try {{
+{before}
+atomic {{ ok := {write}; {record} }}
+}} catch {{ {on_timeout} }}
+won := ok
+}}
+}}
+{rng.choice(("", "guarantee serializable(tx)", "guarantee no_uncommitted_read(tx)"))}
+"""
+
+
 def write_visibility(rng):
     """Workers whose work may outlast the visibility time of their item."""
     work = rng.choice(("sleep 1", "sleep 2", "sleep 1; jobs.extend(item); sleep 1"))
