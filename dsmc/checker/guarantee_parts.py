@@ -3,7 +3,7 @@
 A guarantee such as `all_or_compensated` becomes two properties: one with its own name, and a *part*, such
 as `all_or_compensated_at_rest`. A line that names the guarantee usually concerns only the first.
 
-A saga that records `begin` is the exception, because its whole promise to end lies in the part. There,
+A saga is the exception, because its whole promise to end lies in the part. There,
 `expect all_or_compensated holds` and `expect all_or_compensated tolerates …` *cover* the part, unless
 another line names it.
 
@@ -26,7 +26,7 @@ class GuaranteePart(NamedTuple):
 
     name: str
     guarantee: str
-    is_of_begun_saga: bool
+    is_of_saga: bool
 
 
 def list_guarantee_parts(job: Job) -> list[GuaranteePart]:
@@ -34,10 +34,10 @@ def list_guarantee_parts(job: Job) -> list[GuaranteePart]:
     program = unchosen(job)
     parts = []
     for promise in program.promises:
-        has_begin = find_history(program, promise).has_saga_begin
+        is_saga = find_history(program, promise).is_saga
         for name in list_properties(program, promise):
             if name != promise.property:
-                parts.append(GuaranteePart(name, promise.property, has_begin))
+                parts.append(GuaranteePart(name, promise.property, is_saga))
     return parts
 
 
@@ -55,4 +55,4 @@ def list_implied_parts(job: Job) -> list[GuaranteePart]:
 def map_covered_parts(job: Job) -> dict[str, str]:
     """Map each part that the lines about its guarantee cover to the name of that guarantee."""
     parts = list_implied_parts(job)
-    return {part.name: part.guarantee for part in parts if part.is_of_begun_saga}
+    return {part.name: part.guarantee for part in parts if part.is_of_saga}

@@ -48,7 +48,7 @@ def list_goals(prop: Quiescent) -> list[Goal]:
 def find_saga_observer(system: System, prop: Quiescent) -> Observer | None:
     """Return the observer behind a property, if that requires the end of each saga that has begun."""
     for observer in system.observers:
-        if prop.name in observer.properties and observer.history.has_saga_begin:
+        if prop.name in observer.properties and observer.history.is_saga:
             return observer
     return None
 

@@ -50,7 +50,7 @@ def test_the_correct_shop_passes():
 
 def test_the_code_need_not_record_that_a_saga_begins(spec):
     path = spec("""event placed
-    history s: saga
+    history s: saga<1..1>
     role Shop { var done: bool; action place when not done { done := true; s.begin; emit placed; s.end } }
     guarantee all_or_compensated(s)""")
     roles = {"Shop": lambda node: SimpleNamespace(place=lambda: node.emit("placed"))}

@@ -9,7 +9,7 @@ SPEC = """
 history tx: transactions<0..0, 0..1>
 role Peer {
   var sent: bool = false
-  action talk when not sent { sent := true; s.step(0); s.step(1); s.end(true) }
+  action talk when not sent { sent := true; s.begin; s.step(0); s.step(1); s.end }
   var saved: bool = false
   action save when not saved { saved := true; tx.begin; tx.write(0, 1); tx.commit }
 }

@@ -91,13 +91,13 @@ def test_only_the_stated_clauses_are_listed(check):
     [
         ("step(1) step(2) compensate(1) compensate(2) end", ["order"], "out-of-order compensation"),
         ("step(1) step(2) compensate(1) end", ["outcome", "order"], "missing compensation"),
-        ("step(1) end compensate(1)", ["outcome"], "compensation after success"),
+        ("step(1) step(2) end compensate(2)", ["outcome"], "compensation after success"),
         ("end step(1) compensate(1)", ["effects"], "step"),
     ],
 )
 def test_the_clauses_of_a_saga(check, saga, events, violated, anomaly):
-    body = "; ".join(f"{saga}.{event}" for event in events.split())
-    result = check(write_process("saga", body, "all_or_compensated(h)"), "all_or_compensated")
+    body = "; ".join(f"{saga}.{event}" for event in ["begin", *events.split()])
+    result = check(write_process("saga<1..2>", body, "all_or_compensated(h)"), "all_or_compensated")
     holding = dict.fromkeys(["effects", "outcome", "order"], "holds")
     assert list_verdicts(result) == holding | dict.fromkeys(violated, "violated")
     assert anomaly in result.shown.diagnosis.name

@@ -26,13 +26,10 @@ REMEDIES = {
     "crdt_counter": Remedy(
         "on restart { c.show(", {"on restart {": "on restart { c.show(total());"}
     ),
-    "saga_optional": Remedy(
-        "`end(true, required_steps)`", {"s.end": "s.end(payment in live, {flight, payment})"}
-    ),
     "saga_savepoint": Remedy(
         "`end(true, required_steps)`",
         {
-            "s.end;": "s.end(true);",
+            "s.end;": "s.end(true, 1..3);",
             "s.end\n": "s.end(false)\n",
             # It also repeats a step on purpose, which the next report asks it to accept.
             "\nguarantee ": "\nmodel main { expect all_or_compensated excuses exactly_once }\nguarantee ",

@@ -6,18 +6,19 @@ from dsmc import Options, check, load
 
 #: One loss keeps the saga from ending.
 SAGA = """history s: saga<1..1>
+history b: broadcast<1..1>
 message Charge
 message Charged
 role Api {{
-  on start {{ {begin}; send Charge to Bank }}
+  on start {{ s[self].begin; b.send(1, to: Bank.1); send Charge to Bank }}
   on Charged {{ s[self].end }}
 }}
 role Bank {{
-  on Charge from o {{ s[o].step(1); reply Charged }}
+  on Charge from o {{ s[o].step(1); b.deliver(1); reply Charged }}
   {bank}
 }}
 faults {{ lose at most 1 }}
-guarantee all_or_compensated(s) {modifier}
+guarantee {guarantee}
 model m {{ {lines} }}
 """
 #: With this, a loop has no way out within the bound, so the part at rest is unknown.
@@ -26,16 +27,16 @@ BEATS = """var beat: bool; var term: 0..3
   timeout elect when term < 3 { term += 1 }"""
 BOUND = "explore while Bank.term < 2"
 HOLDS = "expect all_or_compensated holds"
+ONCE = "expect exactly_once holds"
 PART = "expect all_or_compensated_at_rest"
 TOLERATES = "expect all_or_compensated tolerates"
 
 
 @pytest.fixture
 def run(run_dsmc, spec):
-    def run_model(lines, *, has_begin=True, is_undecided=False, command="test"):
+    def run_model(lines, *, is_saga=True, is_undecided=False, command="test"):
         text = SAGA.format(
-            begin="s[self].begin" if has_begin else "skip",
-            modifier="" if has_begin else "never stuck",
+            guarantee="all_or_compensated(s)" if is_saga else "exactly_once(b) never stuck",
             bank=BEATS if is_undecided else "",
             lines=f"{BOUND}; {lines}" if is_undecided else lines,
         )
@@ -74,7 +75,12 @@ def test_the_failure_names_the_line_that_accepts_it(run):
 @pytest.mark.parametrize("command", ["check", "test"])
 @pytest.mark.parametrize("verdict", ["violated", "unknown"])
 def test_another_guarantee_passes_with_a_warning(run, command, verdict):
-    result = run(HOLDS, has_begin=False, is_undecided=verdict == "unknown", command=command)
+    result = run(
+        ONCE,
+        is_saga=False,
+        is_undecided=verdict == "unknown",
+        command=command,
+    )
     assert result.exit_code == 0
     (warning,) = [line for line in result.output.splitlines() if "covers it" in line]
     assert f"is {verdict}" in warning
@@ -82,18 +88,18 @@ def test_another_guarantee_passes_with_a_warning(run, command, verdict):
 
 def test_a_simulation_does_not_warn_of_an_unknown_part(run_dsmc, spec):
     """It leaves every property unknown that it does not violate."""
-    text = SAGA.format(begin="skip", modifier="", bank="", lines=f"faults {{}}; {HOLDS}")
+    text = SAGA.format(guarantee="exactly_once(b)", bank="", lines=f"faults {{}}; {ONCE}")
     output = run_dsmc("simulate", spec(text), "--runs", 3, "--engine", "python").output
-    assert "all_or_compensated_at_rest  unknown" in output
+    assert "exactly_once_at_rest  unknown" in output
     assert "covers it" not in output
 
 
-@pytest.mark.parametrize("has_begin", [True, False])
-def test_no_summary_says_holds_below_a_run_against_the_part(run, has_begin):
-    result = run("expect all_or_compensated violated", has_begin=has_begin)
+@pytest.mark.parametrize("name", ["all_or_compensated", "exactly_once"])
+def test_no_summary_says_holds_below_a_run_against_the_part(run, name):
+    result = run(f"expect {name} violated", is_saga=name == "all_or_compensated")
     assert result.exit_code == 1
     assert "found: holds" not in result.output
-    assert f"write `{PART} violated`" in result.output
+    assert f"write `expect {name}_at_rest violated`" in result.output
 
 
 def test_a_strict_check_covers_the_part_under_the_tolerated_faults(spec):

@@ -131,6 +131,7 @@ message Place(n: 0..2)
 history h: saga<Step>
 role Runner[2] {
   stable place: 0..2 = 0
+  start { h.begin }
   fair action go when place < 2 { place += 1; h.step(if place == 1 then pay else ship) }
   fair action close { h.end }
   on Ask { reply Place(place) }

@@ -10,7 +10,7 @@ from tests.support.generator.shapes.sagas import HEARTBEAT, STYLES, write_saga
 from tests.support.laws.stuck import decide_by_interpreter
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
-from tests.support.laws.trial import run_trial
+from tests.support.laws.trial import run_trial, try_source
 
 AT_REST = "all_or_compensated_at_rest"
 PLAIN = Options(threads=1, hunt=False)
@@ -147,13 +147,13 @@ def test_every_sentence_is_true(name):
 @pytest.mark.parametrize("is_correct", [True, False])
 @pytest.mark.parametrize("style", STYLES)
 def test_an_endless_first_request_is_a_violation(report_on, style, is_correct):
-    text = write_saga(style, is_correct=is_correct, has_begin=True)
+    text = write_saga(style, is_correct=is_correct)
     result = report_on(text, replace(PLAIN, minimise=False)).result(AT_REST)
     assert (result.word, result.excuses) == ("holds" if is_correct else "violated", ())
 
 
 def test_a_saga_that_need_not_begin_has_no_excuse(report_on):
-    text = write_saga("outbox", extra=HEARTBEAT, has_begin=True).replace("started := true;", "")
+    text = write_saga("outbox", extra=HEARTBEAT).replace("started := true;", "")
     text = text.replace("s[self].begin", "if false { s[self].begin }") + "\nmessage Ping"
     result = report_on(text, replace(PLAIN, fail_on_caveats=True)).result(AT_REST)
     assert (result.word, result.excuses) == ("holds", ())
@@ -163,7 +163,7 @@ def test_a_saga_that_need_not_begin_has_no_excuse(report_on):
     ("text", "clause"),
     [
         (
-            write_saga("timeout", is_correct=False, has_begin=True),
+            write_saga("timeout", is_correct=False),
             "Shop sends `Charge` forever, and gets no `Answer`",
         ),
         (
@@ -224,7 +224,7 @@ def test_a_begin_before_the_first_write_gets_advice(report_on, name, is_advised)
     [
         ("role Shop { on start { s.begin } }", ["begins the saga"]),
         (
-            "role Shop { on start { s[self].begin; s[(self, 1)].step(1); s[(self, 1)].end(true) } }",
+            "role Shop { on start { s[self].begin; s[(self, 1)].step(1); s[(self, 1)].end(true, {1}) } }",
             [
                 "begins the saga of Shop",
                 "performs step 1 in saga 1 of Shop",
@@ -305,16 +305,16 @@ def test_a_begin_belongs_inside_the_transaction(report_on, code, warnings):
     assert [warning.code for warning in report.warnings] == warnings
 
 
-def test_the_note_on_a_missing_begin_names_both_places(report_on):
-    report = report_on(write("role Shop { on start { s.step(1); s.end } }"))
-    assert "record `s.begin` in the `atomic` or the transaction" in " ".join(report.notes)
-
-
 def test_a_step_may_be_named_begin(report_on):
     text = """enum Step { begin, finish }
     history s: saga<Step>
-    role Shop { on start { s.step(begin); s.compensate(begin) } }
+    role Shop { on start { s.begin; s.step(begin); s.compensate(begin); s.end } }
     guarantee all_or_compensated(s)"""
     assert report_on(text).result(AT_REST).word == "holds"
-    begun = text.replace("s.step(begin)", "s.begin; s.step(begin)")
-    assert report_on(begun).result(AT_REST).word == "violated"
+    assert report_on(text.replace("; s.end", "")).result(AT_REST).word == "violated"
+
+
+def test_the_law_applies_to_a_generated_spec():
+    (trial,) = try_source(149, ["saga-starts"], 149)
+    assert trial.list_failures() == []
+    assert sum(outcome.agrees for outcome in trial.outcomes["saga-starts"]) > 1

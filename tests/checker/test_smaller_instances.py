@@ -465,7 +465,7 @@ history r: register<bool>
 role Runner {{
   var done: bool = false
   action run when side == 9 and not done {{
-    done := true; h.step(pay); h.end; begin r.write(true); end r.write
+    done := true; h.begin; h.step(pay); h.end; begin r.write(true); end r.write
   }}
 }}
 guarantee {guarantee}

@@ -17,8 +17,8 @@ class Design(NamedTuple):
 
 
 def write_saga(code):
-    return f"""history s: saga
-        role Shop {{ var n: 0..9 = 0\n process {{ {code}; s.end }} }}
+    return f"""history s: saga<1..1>
+        role Shop {{ process {{ s.begin; {code}; s.end }} }}
         guarantee all_or_compensated(s)"""
 
 
@@ -55,16 +55,6 @@ DESIGNS = {
         ),
         ONCE,
     ),
-    "numbered steps": Design(
-        write_saga("s.step(1); either { s.step(2) } or { if FIXED { s.cancel(2); s.cancel(1) } }"),
-        "history s: saga<1..2>",
-    ),
-    "computed steps": Design(
-        write_saga(
-            "while n < 3 { n += 1; s.step(n); either { skip } or { if not FIXED { break } } }"
-        ),
-        "history s: saga<1..3>",
-    ),
     "own write": Design(
         SESSIONS + OVERWRITES + "get(if FIXED then 2 else 1) } } }\nguarantee read_your_writes(h)",
         "guarantee read_your_writes(h, real_time)",
@@ -79,7 +69,7 @@ DESIGNS = {
     ),
     "half a saga": Design(
         """history s: saga<1..2>
-        role Shop { process { s.step(1); if FIXED { s.step(2); s.end } } }
+        role Shop { process { s.begin; s.step(1); if FIXED { s.step(2); s.end } } }
         guarantee exactly_once(s)""",
         "guarantee all_or_compensated(s)",
     ),
@@ -130,10 +120,7 @@ def test_only_a_broken_design_gets_a_line_that_exposes_it(spec, name, is_fixed):
     lines = [excuse.statement for result in results for excuse in result.excuses]
     assert lines == ([] if is_fixed else [stricter])
 
-    if stricter.startswith("history"):
-        text = text.replace("history s: saga", stricter)
-    else:
-        text += stricter
+    text += stricter
     results = check(*load(spec(text)), Options(reductions=Reductions(after=0))).results
     assert {result.word for result in results} - {"holds"} == (set() if is_fixed else {"violated"})
 
@@ -162,7 +149,7 @@ def test_endless_requests(spec, code, name, expected):
     [
         ("history c: replicas<bool, bool>\nguarantee available(c, each)", "requests are recorded"),
         ("history s: saga<0..1000000000>", "step type of a saga"),
-        ("history s: saga\nguarantee exactly_once(s, recovered)", "recovered"),
+        ("history s: saga<1..1>\nguarantee exactly_once(s, recovered)", "recovered"),
         ("history h: register<bool>\nguarantee pram(h, real_time)", "real_time"),
     ],
 )

@@ -102,11 +102,10 @@ def test_random_subsystems_agree_with_the_interpreter(run, spec):
 
 @pytest.mark.not_in_ci("False")
 @pytest.mark.parametrize("is_strict", [False, True])
-def test_many_correct_sagas_get_only_the_note(run, is_strict):
+def test_many_correct_sagas_are_proved_one_at_a_time(run, is_strict):
     report = run(SAGA, "ORDERS=5", fail_on_caveats=is_strict)
     result = report.result("all_or_compensated_at_rest")
     assert (result.word, result.excuses, result.excuse_doubt) == ("holds", (), "")
-    assert any("never stuck" in note for note in report.notes)
     assert list_methods(report)[-1] == "state graph of one subsystem"
 
 
@@ -114,5 +113,4 @@ def test_many_correct_sagas_get_only_the_note(run, is_strict):
 @pytest.mark.parametrize("name", BROKEN_SAGAS)
 def test_many_broken_sagas_are_reported(run, name):
     report = run(BROKEN_SAGAS[name], "ORDERS=5")
-    result = report.result("all_or_compensated_at_rest")
-    assert {excuse.name for excuse in result.excuses} & {"stuck", "D830"}
+    assert report.result("all_or_compensated_at_rest").word == "violated"

@@ -51,41 +51,18 @@ TRANSACTION = REQUEST % (
     "h.read(0, 0); h.commit",
     "serializable",
 )
-OUTBOX = """message Pay
-message Paid
-history h: saga<1..1>
-role Shop {
-  stable is_placed: bool = false
-  stable has_row: bool = false
-  action place when not is_placed {
-    atomic { is_placed := true; has_row := not BUG; skip }
-    if BUG { has_row := true }
-  }
-  timeout relay when has_row { send Pay to Bank }
-  on Paid { if has_row { atomic { has_row := false; h[self].end } } }
-}
-role Bank {
-  var is_paid: bool = false
-  on Pay from o in Shop { if not is_paid { is_paid := true; h[o].step(1) }; reply Paid }
-}
-guarantee all_or_compensated(h)
-"""
 
 
 class Design(NamedTuple):
     text: str
     #: The text with `LINE` where the note's code belongs.
     mended: str
-    fault: str = ""
 
 
 DESIGNS = {
     "fifo_order": Design(STREAM, f"{STREAM}LINE"),
     "linearizable": Design(READ, f"{READ}LINE"),
     "serializable": Design(TRANSACTION, f"{TRANSACTION}LINE"),
-    "all_or_compensated": Design(
-        OUTBOX, OUTBOX.replace("skip", "LINE"), "; restart Shop at most 1"
-    ),
 }
 
 
@@ -102,12 +79,11 @@ def list_notes(report):
     return [caveat for caveat in report.caveats if "does not check that" in caveat]
 
 
-@pytest.mark.not_in_ci("all_or_compensated-lose at most 1", "linearizable-lose at most 1")
-@pytest.mark.parametrize("loss", ["lose at most 1", "lose"])
+@pytest.mark.not_in_ci("linearizable-lose at most 1")
+@pytest.mark.parametrize("faults", ["lose at most 1", "lose"])
 @pytest.mark.parametrize("name", DESIGNS)
-def test_the_named_line_finds_the_bug_and_passes_the_correct_design(run, name, loss):
+def test_the_named_line_finds_the_bug_and_passes_the_correct_design(run, name, faults):
     design = DESIGNS[name]
-    faults = loss + design.fault
     silent = run(design.text, faults, has_bug=True)
     assert {result.word for result in silent.results} == {"holds"}
     (note,) = list_notes(silent)
@@ -144,9 +120,8 @@ def test_the_guarantees_that_silence_a_note_require_progress():
         (f"{READ}quiescent done {{ not Client.is_waiting }}", 0),
         (f"{READ}invariant trivial {{ true }}", 1),
         (READ.replace("-> 0", "-> 1"), 0),
-        (f"{OUTBOX}never stuck unrelated {{ true }}", 1),
     ],
-    ids=["two", "reach", "available", "quiescent", "invariant", "violated", "saga"],
+    ids=["two", "reach", "available", "quiescent", "invariant", "violated"],
 )
 def test_a_history_gets_one_note_unless_the_spec_checks_progress(run, text, count):
     assert len(list_notes(run(text))) == count

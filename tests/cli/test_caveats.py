@@ -22,7 +22,7 @@ role Shop {
   buffered sold: 0..2 = 0
   on start {
     atomic { begin reg.read; end reg.read -> 0 }
-    atomic { sale[self].step(1); sale[self].compensate(1); sale[self].compensate(1); sale.end }
+    atomic { sale.begin; sale[self].step(1); sale[self].compensate(1); sale[self].compensate(1); sale.end }
     sold := 1
   }
   on Never { sold := 2 }

@@ -16,7 +16,7 @@ SAGA = """
 history s: saga<1..1>
 role Api {
   var x: 0..60 = 0
-  on start { s[self].step(1) }
+  on start { s[self].begin; s[self].step(1) }
   timeout count when x < 60 { x += 1; if x == 60 { s[self].end } }
 }
 guarantee all_or_compensated(s)

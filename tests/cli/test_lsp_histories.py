@@ -8,7 +8,7 @@ from dsmc.cli.lsp.users import Index
 
 SPEC = """history sale: saga<1..2>
 history cell: register<0..1>
-role Order { var open: bool; action go { sale.step(1); sale.end; %s } }
+role Order { var open: bool; action go { sale.begin; sale.step(1); sale.end; %s } }
 guarantee all_or_compensated(sale)
 model m {
   %s

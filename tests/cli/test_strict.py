@@ -136,19 +136,18 @@ def test_an_excused_run_is_shown_and_drawn_even_after_a_lenient_run(run):
 
 def test_an_accepted_excuse_hides_no_other(run):
     write("""
-    history s: saga
-    role Flow {
+    history b: broadcast<1..2>
+    role Peer[2] {
       on start {
-        s.step(1)
-        either { s.step(2) } or { skip } or { s[self].compensate(1); s[self].compensate(1) }
-        s.end
+        if self == Peer.1 { b.send(1); b.send(2) }
+        either { b.deliver(1); b.deliver(2) } or { b.deliver(2) } or { b.deliver(1); b.deliver(1) }
       }
     }
-    guarantee all_or_compensated(s)
-    model m { expect all_or_compensated excuses exactly_once }
+    guarantee total_order(b)
+    model m { expect total_order excuses no_duplication }
     """)
     advice = list_advice(run("test spec.dsm --strict").output)
-    assert advice == ["expect all_or_compensated excuses skipped_steps"]
+    assert advice == ["expect total_order excuses uniform_total_order"]
 
 
 @pytest.mark.parametrize(("refunds", "code"), [(1, 0), (2, 1)])
@@ -157,7 +156,7 @@ def test_an_expected_violation_at_rest_hides_no_excuse(run, refunds, code):
     history s: saga<1..2>
     role Flow {{
       on start {{
-        s[self].step(1)
+        s[self].begin; s[self].step(1)
         either {{ skip }} or {{ for n in 1..{refunds} {{ s[self].compensate(1) }}; s[self].end }}
       }}
     }}

@@ -82,6 +82,6 @@ def test_misuse(lowered, event):
 @pytest.mark.parametrize("owner", ["Shop", "(Shop, 0)"])
 def test_a_role_with_one_node_names_that_node(checked, owner):
     report = checked(f"""history s: saga<1..1>
-        role Shop {{ on start {{ s[{owner}].step(1); s[self].end(false) }} }}
+        role Shop {{ on start {{ s[self].begin; s[{owner}].step(1); s[self].end(false) }} }}
         guarantee all_or_compensated(s)""")
     assert report.result("all_or_compensated").word == "violated"

@@ -148,7 +148,7 @@ PLACES = [
      "the keyword comes first: `begin h.write`"),
     ("a condition that is counted", "role R[2] { var x: bool }\ninvariant a { count(r.x for r in R) < 2 }",
      "D301 2:21 r.x", "write the condition as a filter: `count(x for x in S if …)`"),
-    ("an event of what is done", "history s: saga\nrole A { action a { end s } }", "D201 2:25 s",
+    ("an event of what is done", "history s: saga<1..1>\nrole A { action a { end s } }", "D201 2:25 s",
      "write `s.step`, `s.compensate`, `s.end`, `s.cancel`, `s.begin`"),
     ("an anomaly as a promise", "history t: transactions<0..1, bool>\nguarantee lost_update(t)",
      "D201 2:11 lost_update", "write `no lost_update(t)`"),

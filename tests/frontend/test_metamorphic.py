@@ -168,11 +168,11 @@ REPLICAS = (
     },
 )
 SAGA = (
-    "history h: saga",
+    "history h: saga<0..1>",
     """ghost done: seq<0..1, 3> = []
     ghost undoing: bool = false
     ghost wrong: bool = false
-    proc run(n: 0..1) { h.step(n); wrong := wrong or undoing; done += n }
+    proc run(n: 0..1) { h.begin; h.step(n); wrong := wrong or undoing; done += n }
     proc undo(n: 0..1) {
       h.compensate(n)
       wrong := wrong or done == [] or done.last != n

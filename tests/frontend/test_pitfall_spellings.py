@@ -76,11 +76,12 @@ def test_two_sends_on_one_path_of_start(list_codes, code, is_separable):
 
 
 SAGA = """message Done
-history s: saga
+history s: saga<1..1>
 var waiting: bool = true
 fun is_waiting(): bool = waiting
 role Service { on start { send Done to Shop } }
 role Shop {
+  start { s.begin }
   timeout give_up when waiting { waiting := false; s.end }
   HANDLER
 }

@@ -710,7 +710,7 @@ def test_what_an_object_holds_first(
 
 NAMED_SAGA = """enum Step {{ pay, ship }}
 history h: saga<{of}>
-role Shop {{ on start {{ h.step(pay); h.step(ship); {undo}; h.end }} }}
+role Shop {{ on start {{ h.begin; h.step(pay); h.step(ship); {undo}; h.end }} }}
 guarantee all_or_compensated(h)
 """
 

@@ -20,7 +20,7 @@ use cards: Store<1..1, bool> { const UNKNOWN_OUTCOMES = 1; const STALE_READS = 1
 use jobs: Queue<Bank, 1..1>
 use rpc: RemoteCall<Shop, Bank, bool, bool>
 message Mail
-history s: saga
+history s: saga<1..2>
 history b: broadcast<1..1>
 role Bank {
   on Mail { skip }
@@ -30,6 +30,7 @@ role Bank {
 role Shop {
   volatile tried: bool = false
   stable charged: bool = false
+  start { s.begin }
   process { %s }
 }
 """
@@ -104,8 +105,8 @@ history s: saga<1..1>
 var is_charged: bool = false
 role Shop {
   process {
-    db.begin(); is_charged := true; %s
-    either { db.commit(); s[self].end(true) } or { db.rollback(); s[self].end(false) }
+    s[self].begin; db.begin(); is_charged := true; %s
+    either { db.commit(); s[self].end } or { db.rollback(); s[self].end(false) }
   }
 }
 guarantee all_or_compensated(s)

@@ -2,18 +2,16 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
-from dsmc.frontend.readings import require_saga_ends
 from dsmc.frontend.variants import derive
-from dsmc.ir.history import SagaWithSteps
 from dsmc.reduce.monitors.rewrite import add_monitors
 from tests.support.monitors import violated
 from tests.support.sagas import in_effect, write_run
 
 EVENTS = {f"{name}({step})": (name, step) for name in ("step", "cancel") for step in (1, 2)}
-EVENTS |= {f"end({outcome})": ("end", outcome) for outcome in ("false", "true", "true, {2}")}
+EVENTS |= {f"end({outcome})": ("end", outcome) for outcome in ("false", "true, {2}")}
 
 
 def is_allowed(history, event, is_delegated):
@@ -25,16 +23,15 @@ def is_allowed(history, event, is_delegated):
         return not has_ended and not (is_delegated and argument in [step for _, step in history])
     if name == "cancel":
         return argument not in live or (argument == live[-1] and not has_ended)
-    performed = {step for earlier, step in history if earlier == "step"}
-    return {"false": not live, "true": performed == set(live), "true, {2}": 2 in live}[argument]
+    return {"false": not live, "true, {2}": 2 in live}[argument]
 
 
 @pytest.mark.parametrize("saga", ["h", "h[self]"])
-@pytest.mark.parametrize("rewrite", [None, require_saga_ends])
-def test_observers_and_monitors_follow_the_definition(spec, saga, rewrite):
+def test_observers_and_monitors_follow_the_definition(spec, saga):
     actions = "\n".join(f"action a{n} {{ {saga}.{text} }}" for n, text in enumerate(EVENTS))
+    actions += f"\nstart {{ {saga}.begin }}"
     path = spec(f"history h: saga<1..2>\nrole A {{ {actions} }}\nguarantee all_or_compensated(h)")
-    system = derive(*load(path), rewrite=rewrite).system
+    system = derive(*load(path)).system
     safety = [prop.name for prop in system.properties].index("all_or_compensated")
     exact = PythonMachine(system)
     cheap = PythonMachine(add_monitors(system, range(len(system.properties))).system)
@@ -57,11 +54,10 @@ def test_observers_and_monitors_follow_the_definition(spec, saga, rewrite):
 @pytest.mark.parametrize(
     ("events", "anomaly", "advice"),
     [
-        (".step(a); .end(true)", None, ""),
         (".step(a); .compensate(a); .step(b); .end(true, {b})", None, ""),
         (".step(a); .end", "missing compensation", "meant to succeed without step b"),
         (".step(a); .step(b); .end(false)", "missing compensation", ""),
-        (".step(a); .compensate(a); .step(b); .end(true)", "false success", "end(true, steps)"),
+        (".step(a); .compensate(a); .step(b); .end(true, Step)", "false success", ""),
         (".step(a); .end(true, Step)", "false success", ""),
     ],
 )
@@ -71,87 +67,44 @@ def test_the_outcome_decides(checked, events, anomaly, advice):
     assert not advice or advice in trace.diagnosis.details[0]
 
 
-@pytest.mark.parametrize("saga", ["s", "s[self]"])
 @pytest.mark.parametrize(
-    ("steps", "end", "excuses"),
-    [
-        ("1..2", "true", ["skipped_steps"]),
-        ("1..2", "true, {1}", []),
-        ("1..1", "true", []),
-    ],
+    ("giving_up", "word"),
+    [("done := true; s.end", "holds"), ("done := true", "violated"), ("skip", "violated")],
 )
-def test_a_bare_success_does_not_hide_a_skipped_step(spec, saga, steps, end, excuses):
-    path = spec(f"""history s: saga<{steps}>
-        role Shop {{ process {{ {saga}.step(1); {saga}.end({end}) }} }}
-        guarantee all_or_compensated(s)""")
-    result = check(*load(path), Options(hunt=False)).result("all_or_compensated")
-    assert result.word == "holds"
-    assert [excuse.name for excuse in result.excuses] == excuses
-    assert all(excuse.statement == f"{saga}.end(true, required_steps)" for excuse in result.excuses)
-
-
-def test_the_monitor_of_that_reading_needs_all_steps(spec):
-    (job,) = load(spec("history s: saga<1..2>\nrole A { action a { s.step(1); s.end(true) } }"))
-    reading = SagaWithSteps("reading", "all_or_compensated", "s", steps=(1, 2))
-    system = derive(job, properties=(), guarantees=[reading]).system
-    machine = PythonMachine(add_monitors(system, range(len(system.properties))).system)
-    (step,) = machine.steps_from(machine.initial()[0][0], machine.system.actions)
-    assert violated(machine, step.target)
-
-
-@pytest.mark.parametrize(
-    ("giving_up", "modifier", "excuses"),
-    [
-        ("done := true; s.end", "", []),
-        ("done := true", "", ["unended_saga"]),
-        ("done := true", "never stuck", ["unended_saga"]),
-        ("skip", "", ["stuck"]),
-        ("skip", "never stuck", ["stuck"]),
-    ],
-)
-def test_a_compensated_saga_must_not_retry_forever(spec, giving_up, modifier, excuses):
-    path = spec(f"""history s: saga<1..1>
+def test_a_compensated_saga_must_end(checked, giving_up, word):
+    report = checked(f"""history s: saga<1..1>
         role Shop {{
           var done: bool
           var turn: bool
-          on start {{ s.step(1); s.compensate(1) }}
+          on start {{ s.begin; s.step(1); s.compensate(1) }}
           timeout retry when not done {{ either {{ turn := not turn }} or {{ {giving_up} }} }}
         }}
-        guarantee all_or_compensated(s) {modifier}""")
-    result = check(*load(path), Options(hunt=False)).result("all_or_compensated_at_rest")
-    assert result.word == "holds"
-    assert [excuse.name for excuse in result.excuses] == excuses
-    assert not result.excuse_doubt
+        guarantee all_or_compensated(s)""")
+    assert report.result("all_or_compensated_at_rest").word == word
 
 
-@pytest.mark.not_in_ci(but=["s.end-true-stuck-never stuck", "skip-false-None-never stuck"])
-@pytest.mark.parametrize("modifier", ["", "never stuck"])
 @pytest.mark.parametrize(
-    ("end", "repeats", "excuse"),
-    [("skip", "true", "unended_saga"), ("s.end", "true", "stuck"), ("skip", "false", None)],
+    ("steps", "events", "code", "line"),
+    [
+        ("", "s.begin; s.step(1); s.end", "D640", "history s: saga<1..3>"),
+        ("<1..2>", "s.step(1); s.end", "D641", "s.begin"),
+        ("<1..2>", "s[self].step(1)", "D641", "s[self].begin"),
+        ("<1..2>", "s.begin; s.end(true)", "D642", "s.end(true, 1..2)"),
+        ("<Step>", "s.begin; s[self].end(paid)", "D642", "s[self].end(paid, {pay, ship})"),
+    ],
 )
-def test_a_saga_without_an_end_does_not_hide_a_stuck_one(
-    run_dsmc, spec, modifier, end, repeats, excuse
-):
-    text = f"""history s: saga<1..1>
-        message Refund
-        role Shop {{
-          var waiting: bool
-          on start {{ s.step(1); s.compensate(1); either {{ {end} }} or {{ waiting := true }} }}
-          timeout retry when waiting {{ send Refund to Bank; waiting := {repeats} }}
-        }}
-        role Bank {{ on Refund {{ skip }} }}
-        guarantee all_or_compensated(s) {modifier}
-        """
-    acceptance = ""
-    if excuse:
-        acceptance = f"expect all_or_compensated_at_rest excuses {excuse}"
-        failed = run_dsmc("check", spec(text + "model m { expect all hold }"), "--strict")
-        assert failed.exit_code == 1
-        assert acceptance in failed.output
+def test_a_missing_declaration_is_an_error_that_shows_the_line(lowered, steps, events, code, line):
+    text = f"""enum Step {{ pay, ship }}
+        history s: saga{steps}
+        role Shop {{ var paid: bool; process {{ {events} }} }}"""
+    with pytest.raises(Mistakes) as caught:
+        lowered(text)
+    (error,) = caught.value.diagnostics
+    assert error.code == code
+    assert f"`{line}`" in error.help
 
-    path = spec(text + f"model m {{ expect all hold\n{acceptance} }}")
-    assert run_dsmc("check", path, "--strict").exit_code == 0
+    if code == "D642":
+        assert lowered(text.replace(events, f"s.begin; {line}"))
 
 
 @pytest.mark.parametrize("arguments", ["a", "true, a", "true, {a}, {b}", "success: true"])
@@ -162,7 +115,7 @@ def test_a_wrong_outcome_is_rejected(lowered, arguments):
 
 def test_the_warning_about_two_sagas_precedes_the_trace(run_dsmc, spec):
     path = spec("""history s: saga<1..1>
-        role Shop { process buy { s[self].step(1) }; process sweep { s.end } }
+        role Shop { process buy { s[self].begin; s[self].step(1) }; process sweep { s.end } }
         guarantee all_or_compensated(s)""")
     output = run_dsmc("check", path).output
     assert output.startswith("warning[D852]")

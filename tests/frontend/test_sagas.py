@@ -67,7 +67,7 @@ def test_the_observer_agrees_with_the_definition(required, placement):
     ("events", "anomaly"),
     [
         (".step(a); .step(b); .end", None),
-        (".step(a); .compensate(b); .compensate(a); .compensate(a)", None),
+        (".step(a); .compensate(b); .compensate(a); .compensate(a); .end", None),
         ("h[(A.1, 1)].compensate(a); h[self].end; .step(a); .step(b); .end", None),
         (".end; .step(a)", "late step"),
         (".step(a); .step(a)", "duplicate step"),
@@ -116,8 +116,8 @@ def test_the_engines_agree_with_the_oracle(remembers):
 
 
 CALL = """message Do; message Did
-history h: saga
-role A {{ var waiting: bool = true; var again: bool; on start {{ send Do to B.1 }}; {} }}
+history h: saga<1..1>
+role A {{ var waiting: bool = true; var again: bool; on start {{ h.begin; send Do to B.1 }}; {} }}
 role B {{ on Do from a {{ {}; reply Did }} }}
 guarantee all_or_compensated(h)"""
 ON_REPLY = "on Did when waiting { waiting := false; h.step(1); h.end }; "

@@ -23,10 +23,10 @@ def write_role(other, code):
 @pytest.mark.parametrize(
     ("kind", "own", "remote", "warns"),
     [
-        ("saga", "h.end", "h[A.1].step(1)", True),
-        ("saga", "h[self].end", "h[A.1].step(1)", False),
-        ("saga", "h.end", "h[(A.1, 1)].step(1)", False),
-        ("saga", "h.end", "h[B.1].step(1)", False),
+        ("saga<1..1>", "h.end", "h[A.1].begin; h[A.1].step(1)", True),
+        ("saga<1..1>", "h[self].end", "h[A.1].begin; h[A.1].step(1)", False),
+        ("saga<1..1>", "h.end", "h[(A.1, 1)].begin; h[(A.1, 1)].step(1)", False),
+        ("saga<1..1>", "h.end", "h[B.1].begin; h[B.1].step(1)", False),
         ("transactions<bool, bool>", "h.begin", "h[A.1].commit", True),
         ("transactions<bool, bool>", "h.begin; h.commit", "h.begin; h.commit", False),
     ],
@@ -55,11 +55,11 @@ def test_the_holder_of_a_lock(spec, other, test):
 def test_the_advice_ends_the_saga_that_the_service_names(checked):
     text = """import "std/queue.dsm"
     use answers: Queue<Shop, bool> { const TIMEOUTS = 0 }
-    history order: saga
+    history order: saga<1..1>
     message Reserve
     role Shop {
       var reserved: bool
-      process { send Reserve to Stock; await reserved; order[self].end }
+      process { order[self].begin; send Reserve to Stock; await reserved; order[self].end }
       on answers.deliver(ok) { reserved := ok }
     }
     role Stock { on Reserve from shop { order[shop].step(1); answers.publish(true) } }

@@ -11,7 +11,7 @@ from dsmc.histories.events import sagas
 from dsmc.histories.events.guarantees import GUARANTEES
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent
 from dsmc.histories.observing.saga_repeats import SagaOnce
-from dsmc.histories.observing.sagas import EndRules, SagaEffects
+from dsmc.histories.observing.sagas import SagaEffects
 from tests.support import event_definitions as definitions
 from tests.support.common import is_many_profile
 from tests.support.event_definitions import Event
@@ -48,8 +48,10 @@ def draw_saga(rng):
 
 
 def accepts_saga(order, guarantee, is_complete):
-    ending = EndRules(states_outcomes=any(row["f"] == "end" and "arg" in row for row in order))
-    observer = SagaEffects(STEPS, is_ordered="any_order" not in guarantee, ending=ending)
+    states_outcomes = any(row["f"] == "end" and "arg" in row for row in order)
+    observer = SagaEffects(
+        STEPS, is_ordered="any_order" not in guarantee, states_outcomes=states_outcomes
+    )
     if guarantee == "exactly_once":
         observer = SagaOnce(is_delegated=True)
     state = observer.initial

@@ -15,7 +15,7 @@ from tests.support.definitions.recovery_histories import follow
 HISTORIES = {
     Subject.BROADCAST: ("broadcast<bool>", "h.send(true); h.deliver(true)", "no_creation"),
     Subject.COMMIT: ("commit<P>", "h.vote(true); h.decide(true)", "atomicity"),
-    Subject.SAGA: ("saga", "h.step(1); h.end", "all_or_compensated"),
+    Subject.SAGA: ("saga<1..1>", "h.begin; h.step(1); h.end", "all_or_compensated"),
     Subject.REPLICAS: ("replicas<bool, bool>", "h.show(true)", "strong_convergence"),
     Subject.TRANSACTIONS: ("transactions<bool, bool>", "h.begin; h.commit", "serializable"),
     Subject.OPERATIONS: ("register<bool>", "begin h.write(true); end h.write", "causal"),

@@ -70,7 +70,7 @@ SPECS = {
     "refines": 'var x: 0..3 = 0\nvar y: bool\naction go { x := 2 }\nrefines p of "counter.dsm" {}',
     "twice": EVENTS % ("broadcast<0..1>", "h.send(1); h.deliver(1); h.deliver(1)", "skip", "reliable"),
     "commit": EVENTS % ("commit<A>", "h.vote(true); h.decide(true)", "h.vote(false)", "atomic_commit"),
-    "saga": EVENTS % ("saga", "h.step(1); h.step(2); h.compensate(1)", "skip", "all_or_compensated"),
+    "saga": EVENTS % ("saga<1..2>", "h.begin; h.step(1); h.step(2); h.compensate(1)", "skip", "all_or_compensated"),
     "skew": EVENTS % (
         "transactions<0..1, 0..2> = 0", "h.begin; h.read(0, 0); h.write(1, 1); h.commit",
         "h.begin; h.read(1, 0); h.write(0, 2); h.commit", "serializable",
@@ -304,7 +304,10 @@ SCRIPTS = {
     "lock": ("linearizable", [call("acquire"), call("release")]),
     "broadcast<0..2>": ("reliable total_order causal_order", ["h.send(?)", "h.deliver(?)"]),
     "commit<A>": ("atomic_commit", ["h.vote(? > 0)", "h.decide(? > 0)"]),
-    "saga": ("all_or_compensated", ["h.step(?)", "h.step(?)", "h.compensate(?)", "h.end"]),
+    "saga<0..2>": (
+        "all_or_compensated",
+        [f"atomic {{ h.begin; h.{event} }}" for event in ("step(?)", "step(?)", "compensate(?)", "end")],
+    ),
     "replicas<0..2, 0..2>": ("strong_convergence", ["h.apply(?)", "h.show(?)"]),
     "transactions<0..2, 0..2> = 0": (
         "serializable strict_serializable snapshot_isolation read_atomic",

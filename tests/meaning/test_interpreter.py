@@ -27,7 +27,7 @@ SMALL_EXAMPLES = [text for text in EXAMPLES if name_example(text) != "signup"]
 CUT = """role A { stable x: bool; stable y: bool; timeout late when not x { x := true; y := true } }
 faults { restart A at most 1 }
 scenario s { %s; expect A.1.x and not A.1.y }"""
-SAGA = "history s: saga\nrole A { on start { %s; s.end } }\nguarantee all_or_compensated(s)"
+SAGA = "history s: saga<1..2>\nrole A { on start { s.begin; %s; s.end } }\nguarantee all_or_compensated(s)"
 #: Specs on which the two once differed, with a property and its verdict.
 CORNERS = [
     (CUT % "A.1.late", "s", "unreachable"),

@@ -30,14 +30,25 @@ PREPARATIONS = {
 }
 #: The upgrade steps of the changelog, for the specs of a release that need them.
 UPGRADES = {
+    "release_cf67bfbe": [
+        "sed -i.old 's/^    run(car)$/trip.begin; parallel[(self, 1)].begin; &/' sagas.dsm"
+    ],
+    "release_246d402c": ["sed -i.old 's/trip.step(reserve)/trip.begin; &/' histories.dsm"],
+    "release_33818787": [
+        "sed -i.old -E 's/s.self..step.(1|flight)/s.begin; &/' accepted.dsm loose.dsm trips.dsm"
+    ],
     "release_d6a2fc16": [
         "sed -i.old 's/process {/punctual &/' beat.dsm kilns.dsm spin.dsm timed_calls.dsm"
     ],
     "release_311e706a": ["sed -i.old 's/process {/punctual &/' idle.dsm"],
     "release_494818c6": [
-        "sed -i.old 's/restart Disk at most 1 }/restart Disk at most 1 without torn writes }/' pages.dsm"
+        "sed -i.old 's/restart Disk at most 1 }/restart Disk at most 1 without torn writes }/' pages.dsm",
+        "sed -i.old 's/s.self..step(1)/s.begin; &/' refunds.dsm",
     ],
-    "release_2e621c92": ["sed -i.old '/^faults/s/at most 1/& without torn writes/g' commit.dsm"],
+    "release_2e621c92": [
+        "sed -i.old '/^faults/s/at most 1/& without torn writes/g' commit.dsm",
+        "sed -i.old 's/orders.begin/s[self].begin; &/; s/end(true/&, {charge}/' charge.dsm",
+    ],
 }
 
 

@@ -12,7 +12,6 @@ SOURCE = Path(dsmc.__file__).parent
 EXEMPT = {
     "frontend/": "builds and lowers programs",
     "ir/protocol.py": "defines them",
-    "released/saga_starts/requests.py": "is a rewrite that `derive` applies",
     "checker/plan/": "approximates one program, and `Ledger.transfer` says which verdicts carry over",
     "analyses/conformance/": "relaxes a program to match logs",
 }

@@ -142,7 +142,7 @@ def check_guarantee(graph, recorder, word, variants, is_never_stuck=False):
             return is_met and (decide(recorder, record, variants) if decide else True)
 
         parts.append(graph.judge_at_rest(judge, is_never_stuck=is_never_stuck))
-        if recorder.kind == "saga" and recorder.has_begin:
+        if recorder.kind == "saga":
             parts[-1] |= judge_each_saga(graph, recorder, variants)
     verdicts = map(combine_verdicts, parts)
     return dict(zip([name, f"{name}_at_rest"], verdicts, strict=False))
@@ -559,23 +559,20 @@ def converges(recorder, record, correct, variants=()):
 def replay_saga(recorder, events, variants):
     """Return (is legal, steps in effect, has ended) for one saga."""
     active, compensated, has_ended, is_legal = [], set(), False, True
-    performed = set()
     for name, *step in events:
         if name == "begin":
             continue
         if name == "step":
-            performed.update(step)
             has_failed = compensated and not recorder.states_outcomes
             is_barred = step[0] in (*active, *compensated) if recorder.has_indices else has_failed
             is_legal &= not has_ended and not is_barred
             active += step
         elif name == "end" and step:
             has_ended = True
-            needed = step[1] if step[1:] else performed
-            is_legal &= set(needed) <= set(active) if step[0] else not active
+            is_legal &= set(step[1]) <= set(active) if step[0] else not active
         elif name == "end":
             has_ended = True
-            is_complete = not recorder.types or set(active) == set(recorder.types[0].values)
+            is_complete = set(active) == set(recorder.types[0].values)
             is_legal &= not active or (not compensated and is_complete)
         else:
             is_undoing = step[0] in active if recorder.states_outcomes else active

@@ -471,7 +471,6 @@ class Events(Recorder):
         self.has_indices = any(has_index for _, _, has_index in self.written)
         self.has_indices |= kind == "transactions" and self.has_late_events()
         self.pools = {role for role, *event in self.written if event == ["deliver", True]}
-        self.has_begin = kind == "saga" and any(name == "begin" for _, name, _ in self.written)
         self.states_outcomes = any(name == "end" and arguments for *_, name, arguments in events)
 
     def has_late_events(self):

@@ -305,8 +305,8 @@ MEMBERS = [
         "history k: commit<R>\nguarantee atomic_commit(k)\nguarantee atomic_commit(k, ac1, ac5)",
     ),
     (
-        "action go { s.step(1); s.compensate(1); s.end }",
-        "history s: saga\nguarantee all_or_compensated(s)",
+        "action go { s.begin; s.step(1); s.compensate(1); s.end }",
+        "history s: saga<1..1>\nguarantee all_or_compensated(s)",
     ),
     (
         "on M(v) from s { c.apply(v); c.show(x); c.forget }",

@@ -14,8 +14,9 @@ def in_effect(history):
 
 def write_run(events, words=""):
     code = "; ".join(f"h[A.1]{e}" if e[0] == "." else e for e in events.split("; "))
+    begin = "h[A.1].begin" if "h[A.1]" in code else "h.begin"
     return f"""enum Step {{ a, b }}
     history h: saga<Step>
     role A {{ }}
-    role B {{ on start {{ {code} }} }}
+    role B {{ on start {{ {begin}; {code} }} }}
     guarantee all_or_compensated(h{words})"""

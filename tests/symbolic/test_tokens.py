@@ -51,11 +51,6 @@ CASES = [
     ),
     ("broadcast<Amount>", "no_duplication", "h.send(v); h.deliver(seen)"),
     ("transactions<bool, Amount> = 0", "strict_serializable", TRANSACTION),
-    (
-        "saga",
-        "all_or_compensated",
-        "h.step(v); if n == 32 { h.compensate(seen); for k in 1..31 { h.compensate(v - k) } }",
-    ),
     ("replicas<Amount, bool>", "strong_convergence", "h.apply(seen); h.show(n mod 2 == 0)"),
 ]
 

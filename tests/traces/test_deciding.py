@@ -168,7 +168,7 @@ def test_a_saga_is_named_after_its_thread_unless_it_has_another_number(explain, 
     trace = explain(f"""message Pay
 history s: saga<1..2>
 role Shop {{
-  process web {{ s.end }}
+  process web {{ s.begin; s.end }}
   process phone {{ send Pay to Bank; s[(self, {number})].end }}
 }}
 role Bank {{ on Pay {{ s[(Shop.1, {number})].step(1) }} }}
@@ -218,7 +218,7 @@ use db: Database<1..1, bool>
 history s: saga<1..2>
 role Shop {
   process {
-    db.begin()
+    s[self].begin; db.begin()
     db.write(1, true)
     on commit { s[self].step(1) }
     db.commit()
@@ -261,6 +261,6 @@ invariant p {{ not (Stock.done and Bank.done) }}""")
 
 def test_a_thread_with_several_sagas_gives_its_name_to_none(explain):
     trace = explain("""history s: saga<1..2>
-role Shop { process web { s[(self, 1)].end; s[(self, 0)].step(1); s[(self, 0)].end } }
+role Shop { process web { s[(self, 1)].begin; s[(self, 1)].end; s[(self, 0)].step(1); s[(self, 0)].end } }
 guarantee all_or_compensated(s)""")
     assert "the saga of Shop ended" in trace.diagnosis.sentence

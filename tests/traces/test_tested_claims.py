@@ -170,10 +170,10 @@ guarantee linearizable(h)"""
 
 
 def test_a_retry_is_not_the_timeout_that_gives_up(explain):
-    text = """history s: saga
+    text = """history s: saga<1..1>
 message Do
 role O { var tries: 0..3 = 0
-  timeout attempt when tries < 2 { tries += 1; send Do to S }
+  timeout attempt when tries < 2 { s.begin; tries += 1; send Do to S }
   timeout give_up when tries == 2 { tries := 3; s.end } }
 role S { var done: bool = false; on Do from o when not done { done := true; s[o].step(1) } }
 guarantee all_or_compensated(s)"""

@@ -141,7 +141,3 @@ FAULTS["lowering: note_features: a program has none"] = Fault(
     f"{_TEST}[note_features]",
     Edit("ir.features", "features=list_features(program)", "features=frozenset()"),
 )
-FAULTS["lowering: store_saga_stages: the marks of steps stay"] = Fault(
-    f"{_TEST}[store_saga_stages]",
-    Edit("released.saga_starts.stages", "rewrite(step.body)", "step.body"),
-)

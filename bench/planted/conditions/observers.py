@@ -347,10 +347,6 @@ FAULTS |= {
         f"{_MIRRORS}::test_a_mirror_must_catch_up[bounded]",
         Edit("frontend.mirrors", "program.within != x.TRUE", "False"),
     ),
-    "observers, sagas: a bare success may skip a step": Fault(
-        "frontend/test_saga_outcomes.py::test_a_bare_success_does_not_hide_a_skipped_step",
-        Edit(_SAGAS, "self._ending.needs_all_steps", "False"),
-    ),
     "observers, sagas: a saga that has begun must end": Fault(
         "checker/test_saga_begin.py::test_the_definition[at rest]",
         Edit(_SAGAS, "if saga.is_underway:", "if False:"),
@@ -361,19 +357,11 @@ FAULTS |= {
     ),
     "observers, sagas: `begin` forbids a stuck loop": Fault(
         "checker/test_saga_begin.py::test_the_definition[in a loop]",
-        Edit("frontend.guarantees", " or find_history(program, promise).has_saga_begin", ""),
+        Edit("frontend.guarantees", " or find_history(program, promise).is_saga", ""),
     ),
     "observers, sagas: a monitor knows what has begun": Fault(
         "checker/test_saga_begin.py::test_the_monitors_agree[at rest]",
         Skip("reduce.monitors.sagas", "_Ending.begin", "()"),
-    ),
-    "observers, sagas: a compensated saga may retry forever": Fault(
-        "frontend/test_saga_outcomes.py::test_a_compensated_saga_must_not_retry_forever",
-        Edit(_SAGAS, "self._ending.must_end", "False"),
-    ),
-    "observers, sagas: a saga without a request is followed from the start": Fault(
-        "checker/test_saga_starts.py::test_a_local_first_step_is_followed",
-        Edit("released.saga_starts.requests", "initial = REQUESTED", "initial = IDLE"),
     ),
     "observers, mirrors: the owner decides": Fault(
         _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")

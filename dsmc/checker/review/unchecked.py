@@ -36,8 +36,7 @@ def list_unchecked_progress(program: Program, results: Iterable[Result]) -> Iter
             unchecked = find_parts(program, promise)[0].unchecked
             holds = verdicts.get(promise.property) is Verdict.HOLDS
             if holds and unchecked and not _is_checked(unchecked, history, program):
-                recorder = f"{history.name}[self]" if history.delegated else history.name
-                remedy = unchecked.remedy.format(history=history.name, recorder=recorder)
+                remedy = unchecked.remedy.format(history=history.name)
                 text = f"{promise.property} does not check that {unchecked.progress}; {remedy}"
                 yield Caveat(CaveatKind.ASSUMPTION, text, promise.property, promise.span)
                 break
@@ -45,8 +44,6 @@ def list_unchecked_progress(program: Program, results: Iterable[Result]) -> Iter
 
 def _is_checked(unchecked: Unchecked, history: History, program: Program) -> bool:
     """Return whether the spec checks that progress itself."""
-    if unchecked.event:
-        return history.method(unchecked.event) is not None
     if history.is_database:
         return True  # it has no clients, only the spec's own code
 

@@ -34,7 +34,7 @@ from dsmc.ir.system import SAVED
 
 def check_begins(written: Program) -> Iterator[Diagnostic]:
     """Warn of each `begin` that a crash can separate from a saved write before it."""
-    if not any(history.has_saga_begin for history in written.histories):
+    if not any(history.is_saga for history in written.histories):
         return
     program = procs(mark_calls(written))
     own_variables = (variable for variable in program.variables if not variable.is_in_component)

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, messages, recovery
+from dsmc.frontend.typecheck import expressions, messages, recovery, sagas
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.objects import is_done
@@ -31,9 +31,6 @@ from dsmc.ir.history import (
 )
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
-
-#: The steps that an `end` can require if its saga declares none. A set needs a small type.
-_NAMEABLE_STEPS = t.Int(0, 63)
 
 
 def event(
@@ -119,8 +116,7 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     if method.name == READY and given:
         asked = (recovery.make_key_set(of),)
     if (of.object, method.name) == ("saga", "end") and given:
-        step_type = of.methods[0].asks[0] if of.list_steps() else _NAMEABLE_STEPS
-        asked = (t.BOOL,) if len(given) == 1 else (t.BOOL, t.Set(step_type))
+        asked = (t.BOOL,) if len(given) == 1 else (t.BOOL, t.Set(of.methods[0].asks[0]))
         scope.histories[of.name] = replace(of, states_outcomes=True)
     plain = [a for a in given if not isinstance(a, ast.NamedArgument)]
     named_last = [a for a in given[-1:] if isinstance(a, ast.NamedArgument)]
@@ -134,6 +130,8 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
         answer(scope, a, ghost, wanted, f"the argument of `{method.name}`", held=of.type)
         for a, wanted in zip(plain, asked, strict=True)
     )
+    if of.is_saga and method.name == "end" and len(args) == 1:
+        sagas.require_needed_steps(scope, of, call, *args)
     if of.has_keys:
         args = (x.Make(method.asks[0], args).at(call.span),)
     args += tuple(_check_destinations(scope, one, ghost) for one in destinations)

@@ -54,9 +54,11 @@ def history(scope: Scope, node: ast.History) -> History | None:
         known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.Object)]
         scope.unknown(word, node.type.span, "history object", [*OBJECTS, *known], few=True)
         return None
-    names_steps = word == "saga" and len(written) == 1
+    if word == "saga" and not written:
+        _ask_for_steps(scope, node)
+        return None
     has_keys = word == "broadcast" and len(written) == 2
-    if len(written) != of.types and not (names_steps or has_keys):
+    if len(written) != of.types and not has_keys:
         _wrong_count(scope, node.type.span, word, of.types)
         return None
     given = [types.resolve(scope, part) for part in written]
@@ -81,7 +83,7 @@ def history(scope: Scope, node: ast.History) -> History | None:
             "a `commit` history takes the role of the voting nodes as its argument",
         )
         return None
-    if names_steps and not isinstance(given[0], t.Enum | t.Int | t.Unknown):
+    if word == "saga" and not isinstance(given[0], t.Enum | t.Int | t.Unknown):
         scope.problems.add(
             "D303",
             node.type.span,
@@ -89,11 +91,25 @@ def history(scope: Scope, node: ast.History) -> History | None:
             help="write `saga<1..3>`, or `saga<Step>` with `enum Step { … }`",
         )
         return None
-    if names_steps and not types.dense(scope, given[0], node.type.span, "the step type of a saga"):
+    if word == "saga" and not types.dense(
+        scope, given[0], node.type.span, "the step type of a saga"
+    ):
         return None
     methods = of.methods(t.Tuple(tuple(given))) if has_keys else of.methods(*given)
     made = History(node.name.text, word, methods, start, _held(of, given), role, has_keys=has_keys)
     return made.at(node.name.span)
+
+
+def _ask_for_steps(scope: Scope, node: ast.History) -> None:
+    declaration = f"history {node.name.text}: saga"
+    scope.problems.add(
+        "D640",
+        node.type.span,
+        "a saga must declare its steps",
+        label="a success that skips a step would go unnoticed",
+        help=f"write `{declaration}<1..3>` for the steps 1 to 3,"
+        f" or `{declaration}<Step>` with `enum Step {{ … }}`",
+    )
 
 
 def _wrong_count(scope: Scope, span: Span, word: str, wanted: int) -> None:

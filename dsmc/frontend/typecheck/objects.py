@@ -64,7 +64,7 @@ def _replicas(update: Type, value: Type) -> tuple[Method, ...]:
     )  # fmt: skip
 
 
-def _saga(step: Type = INTEGER) -> tuple[Method, ...]:
+def _saga(step: Type) -> tuple[Method, ...]:
     steps = (Method(name, (step,), None) for name in ("step", "compensate"))
     return (*steps, Method("end", (), None))
 
@@ -91,7 +91,7 @@ OBJECTS: dict[str, Object] = {
     "commit": Object(
         1, lambda _: (Method("vote", (t.BOOL,), None), Method("decide", (t.BOOL,), None)), done=True
     ),
-    "saga": Object(0, _saga, done=True),
+    "saga": Object(1, _saga, done=True),
     "replicas": Object(2, _replicas, done=True),
 }
 

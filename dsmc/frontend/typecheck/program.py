@@ -26,6 +26,7 @@ from dsmc.frontend.typecheck import (
     protocol,
     refinement,
     roles,
+    sagas,
     statements,
     traffic,
     types,
@@ -209,6 +210,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         program = replace(program, declared_servers=servers)
     if not scope.problems:
         program = histories.note_servers(program)
+        sagas.require_begins(scope, program)
     check_modifiers(scope, program)
     return program
 

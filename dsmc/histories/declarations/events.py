@@ -63,7 +63,6 @@ _EACH_REQUEST = Reading(
     "one update answers several requests", words=("each",), premise=Premise.REQUESTS
 )
 _ONE_EFFECT = Reading("a step or a compensation takes effect once too often", "exactly_once")
-_ALL_STEPS = Reading("a saga ends with only some of its steps", premise=Premise.UNDECLARED_STEPS)
 _SETTLED = Reading(
     "a saga is left half done", "all_or_compensated", ("any_order",), Premise.NO_SAGA_OUTCOME
 )
@@ -72,11 +71,6 @@ _DELIVERIES = Unchecked(
     "messages are delivered",
     "add `guarantee reliable({history}, recovered) never stuck`",
     guarantees=("reliable", "uniform", "exactly_once"),
-)
-_SAGA_ENDS = Unchecked(
-    "every accepted saga ends",
-    "record `{recorder}.begin` in the `atomic` or the transaction that first saves it",
-    event="begin",
 )
 
 _broadcast = partial(Declaration, Subject.BROADCAST, needs=(_DELIVERY,))
@@ -247,8 +241,7 @@ DECLARATIONS = (
         needs=(_STEP,),
         progress="A saga that has begun or has a step in effect has ended",
         modifiers=("any_order",),
-        stricter=(_ONE_EFFECT, _ALL_STEPS),
-        unchecked=_SAGA_ENDS,
+        stricter=(_ONE_EFFECT,),
     ),
     Declaration(
         Subject.SAGA,
@@ -258,6 +251,5 @@ DECLARATIONS = (
         "Garcia-Molina and Salem 1987",
         needs=(_STEP,),
         stricter=(_SETTLED,),
-        unchecked=_SAGA_ENDS,
     ),
 )

@@ -81,10 +81,6 @@ class Premise(Enum):
 
     NONE = "nothing"
     REQUESTS = "recorded requests for updates"
-    #: Such a reading is checked as if success needed all steps of the saga.
-    UNDECLARED_STEPS = (
-        "a saga that does not declare its steps, or states success without naming any"
-    )
     RESTART = "a fault that restarts a node"
     DESTINATIONS = "a `send` that names its destinations"
     NO_ATOMICITY = "no `atomicity` whose recoveries or rows decide an unfinished transaction"
@@ -127,12 +123,10 @@ class Unchecked(Frozen):
 
     #: It completes "does not check that".
     progress: str
-    #: How to check it. `{history}` stands for the history's name, and `{recorder}` for the form in events.
+    #: How to check it. `{history}` stands for the history's name.
     remedy: str
     #: The guarantees that check it. Any property about quiescent states or whole runs counts too.
     guarantees: tuple[str, ...] = ()
-    #: If set, only recording this event checks it.
-    event: str = ""
 
 
 #: The remedy is not `available`, which also forbids giving up, and fails if every retry may be lost.

@@ -27,7 +27,7 @@ from dsmc.histories.events.model import FAILURES, Assumptions, Event, Events, Ou
 from dsmc.histories.model import Name, Value
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 from dsmc.histories.observing.saga_repeats import SagaOnce
-from dsmc.histories.observing.sagas import EndRules, SagaEffects
+from dsmc.histories.observing.sagas import SagaEffects
 
 #: The search of one saga gives up after this many states beyond those of a single order.
 MAX_STATES = 50_000
@@ -149,7 +149,7 @@ class SagaJudge:
             self._observer = SagaEffects(
                 assumptions.steps,
                 is_ordered="any_order" not in guarantee.modifiers,
-                ending=EndRules(states_outcomes=_states_outcomes(recording)),
+                states_outcomes=_states_outcomes(recording),
             )
         self._advance = lru_cache(_CACHED_STEPS)(self._step)
 

@@ -84,24 +84,11 @@ class Saga(Frozen):
         return tuple((self.orchestrator, name, step) for step in steps for name in methods)
 
 
-class EndRules(Frozen):
-    """How the end of a saga is judged."""
-
-    #: Some `end` states an outcome. A saga may then go on after a compensation, since its end decides.
-    states_outcomes: bool = False
-    #: A stricter reading: an `end(true)` that names no steps needs all of them, as a plain `end` does.
-    needs_all_steps: bool = False
-    #: A stricter reading: a saga must end even if it has no step in effect.
-    must_end: bool = False
-
-
-_PLAIN_END = EndRules()
-
-
 class AllOrCompensated:
     """Checks that each node's saga succeeds, or compensates all its steps in reverse order.
 
     Success needs all the `required` steps, and is final. Events are checked against the given `clauses`.
+    A saga that `states_outcomes` at its end may go on after a compensation, since that end decides.
     """
 
     def __init__(
@@ -109,9 +96,9 @@ class AllOrCompensated:
         required: Iterable[Value] = (),
         clauses: Collection[Clause] = SAGA_CLAUSES,
         *,
-        ending: EndRules = _PLAIN_END,
+        states_outcomes: bool = False,
     ) -> None:
-        self._ending = ending
+        self._states_outcomes = states_outcomes
         self._clauses = clauses
         self._required = tuple(required)
         self.initial: ObserverState = frozenset[Saga]()
@@ -163,9 +150,6 @@ class AllOrCompensated:
                 clause = f"{saga.name} has begun, but can never end"
                 missing_event = (saga.orchestrator, "never ends")
                 return Breach(_UNFINISHED, clause, saga.cite(_BEGIN, None), missing_event)
-            if self._ending.must_end and not saga.has_ended:
-                cited = saga.cite("compensate", *saga.undone)
-                return Breach(_UNFINISHED, f"{saga.name} has failed, but never ends", cited)
         return None
 
     def describe_repetition(self, state: ObserverState, event: HistoryEvent) -> str:
@@ -186,7 +170,7 @@ class AllOrCompensated:
         newest_first = list(reversed(saga.active))
         if step in newest_first:
             newest_first.remove(step)
-            if self._ending.states_outcomes:  # only then does `end` ask which steps were undone
+            if self._states_outcomes:  # only then does `end` ask which steps were undone
                 saga = replace(saga, undone=saga.undone | {step})
         return replace(saga, active=tuple(reversed(newest_first)))
 
@@ -208,7 +192,7 @@ class AllOrCompensated:
         step = _name_steps(event.value)
         this_event = saga.cite(event.method, event.value)
         match event.method:
-            case "step" if saga.has_failed and not self._ending.states_outcomes:
+            case "step" if saga.has_failed and not self._states_outcomes:
                 clause = f"{node} performed {step} after it had begun to compensate"
                 return Breach(_DURING_COMPENSATION, clause, this_event)
             case "step" if saga.has_ended:
@@ -261,20 +245,20 @@ class AllOrCompensated:
     def _check_stated_end(self, saga: Saga, arguments: Value) -> Breach | None:
         """Return a violation if `end(is_success)` or `end(is_success, needed)` misstates a saga's outcome.
 
-        A success that names no steps needs all that the saga has performed, so it lacks those that were
-        undone. Under the stricter reading, it needs all the required steps.
+        Only a recording can have a success that names no steps. It needs all that the saga has performed,
+        so it lacks those that were undone.
         """
         if isinstance(arguments, tuple):
             is_success, needed = arguments
         else:
             is_success = arguments
-            needed = frozenset(self._required) if self._ending.needs_all_steps else saga.undone
+            needed = saga.undone
         assert isinstance(needed, frozenset)
         return _check_stated_outcome(saga, needed, is_success=bool(is_success))
 
     def _is_untaken_alternative(self, saga: Saga, step: Value) -> bool:
         """Return whether a step is an alternative that was not taken, and so can still be cancelled."""
-        return self._ending.states_outcomes and step not in saga.active
+        return self._states_outcomes and step not in saga.active
 
     def advise(self, state: ObserverState, event: HistoryEvent) -> str:
         """Return a hint for a violating event, in case the saga does this on purpose. It may be empty.
@@ -321,9 +305,9 @@ class SagaEffects(AllOrCompensated):
         clauses: Collection[Clause] = SAGA_CLAUSES,
         *,
         is_ordered: bool,
-        ending: EndRules = _PLAIN_END,
+        states_outcomes: bool = False,
     ) -> None:
-        super().__init__(required, clauses, ending=ending)
+        super().__init__(required, clauses, states_outcomes=states_outcomes)
         self._is_ordered = is_ordered
 
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:

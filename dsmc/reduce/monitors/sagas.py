@@ -16,7 +16,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, read
-from dsmc.ir.history import ANY_ORDER, BEGIN_SAGA, MUST_END, SagaWithSteps, list_required_steps
+from dsmc.ir.history import ANY_ORDER, BEGIN_SAGA
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Observer, Variable
 from dsmc.reduce.monitors.monitor import (
@@ -43,24 +43,19 @@ class _Ending:
 
     def __init__(self, monitor: Monitor, ended: Variable, keys: tuple[t.Type, ...]) -> None:
         self._ended = ended
-        has_begin = monitor.observer.history.has_saga_begin
-        self._underway = monitor.declare("underway", t.BOOL, keys) if has_begin else None
+        self._underway = monitor.declare("underway", t.BOOL, keys)
 
     def begin(self, *saga: x.Expr) -> s.Block:
         """Return the code for a `begin`, which has no effect after the end."""
-        assert self._underway is not None
         return (assign(self._underway, x.negation(read(self._ended, *saga)), *saga),)
 
     def end(self, *saga: x.Expr) -> s.Block:
         """Return the code for an `end`."""
-        code = (assign(self._ended, x.TRUE, *saga),)
-        if self._underway:  # the variable exists only if the spec records `begin`
-            return (*code, assign(self._underway, x.FALSE, *saga))
-        return code
+        return assign(self._ended, x.TRUE, *saga), assign(self._underway, x.FALSE, *saga)
 
     def is_unfinished(self, is_half_done: x.Expr, *saga: x.Expr) -> x.Expr:
         """Return the condition that a run must not stop here: a saga is half done, or has yet to end."""
-        return disj(is_half_done, read(self._underway, *saga)) if self._underway else is_half_done
+        return disj(is_half_done, read(self._underway, *saga))
 
 
 class SagaMonitor(Monitor):
@@ -146,9 +141,6 @@ class SagaMonitor(Monitor):
 
         def is_open(node: x.Expr) -> x.Expr:
             has_no_effect = is_empty(read(self._in_effect, node))
-            if MUST_END in self.observer.promise.words:
-                # With this option, even a saga that has compensated everything has to record its end.
-                has_no_effect = conj(has_no_effect, x.negation(read(self._compensating, node)))
             is_half_done = x.negation(disj(has_no_effect, read(self._ended, node)))
             return self._ending.is_unfinished(is_half_done, node)
 
@@ -244,9 +236,6 @@ class SagaEffectMonitor(Monitor):
             has_no_effect = is_empty(read(self._in_effect, *saga))
             has_ended = read(self._ended, *saga)
             none_compensated = is_empty(read(self._compensated, *saga))
-            if MUST_END in self.observer.promise.words:
-                # With this option, even a saga that has compensated everything has to record its end.
-                has_no_effect = conj(has_no_effect, disj(has_ended, none_compensated))
             has_succeeded = conj(has_ended, none_compensated)
             is_half_done = x.negation(disj(has_no_effect, has_succeeded))
             return self._ending.is_unfinished(is_half_done, *saga)
@@ -309,7 +298,7 @@ class SagaOnceMonitor(Monitor):
 def _misstates_outcome(
     monitor: Monitor, end: Event, in_effect: x.Expr, has_compensated: x.Expr
 ) -> x.Expr:
-    """Return the condition that the outcome in `end(is_success)` or `end(is_success, needed)` may be wrong.
+    """Return the condition that the outcome in `end(false)` or `end(is_success, needed)` may be wrong.
 
     A failure must leave no step in effect. A success must have the needed steps in effect. It also counts
     as wrong after any compensation, which may be a false alarm.
@@ -321,8 +310,6 @@ def _misstates_outcome(
 
     is_success, *needed = end.args  # `needed` is empty, or has one set of steps
     lacks_step = disj(has_compensated, *(monitor.exists(steps, is_missing) for steps in needed))
-    if not needed and isinstance(monitor.observer.promise, SagaWithSteps):
-        lacks_step = disj(lacks_step, x.negation(_has_all_steps(monitor.observer, in_effect)))
     return x.Cond(is_success, lacks_step, is_nonempty(in_effect), t.BOOL)
 
 
@@ -357,7 +344,7 @@ def _make_step_set(monitor: Monitor, number: x.Expr) -> x.Expr:
 def _has_all_steps(observer: Observer, in_effect: x.Expr) -> x.Expr:
     """Return the condition that every step that the saga declares is in effect."""
     tests = []
-    for number in list_required_steps(observer.history, observer.promise):
+    for number in observer.history.list_steps():
         is_tracked = _STEPS.low <= number <= _STEPS.high
         # A step that the set cannot hold counts as missing, which is at worst a false alarm.
         tests.append(has(in_effect, x.Lit(number, _STEPS)) if is_tracked else x.FALSE)

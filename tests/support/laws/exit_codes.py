@@ -81,7 +81,7 @@ def draw_model(report, rng):
         guarantee = observer.promise.property
         parts = [name for name in observer.properties if name != guarantee]
         guarantees |= dict.fromkeys(parts, guarantee)
-        if observer.history.has_saga_begin:
+        if observer.history.is_saga:
             begun.update(parts)
 
     lines = {}

@@ -110,10 +110,7 @@ def check_excuses(subject, _):
             yield confirm("violated", _judge_line(subject, promise, line), line)
         if all(result.word == "holds" and not result.is_qualified for result in results):
             for reading, stricter in find_readings(program, promise):
-                if not reading.edit and reading.premise not in (
-                    Premise.HEALING,
-                    Premise.UNDECLARED_STEPS,
-                ):
+                if not reading.edit and reading.premise is not Premise.HEALING:
                     line = write_guarantee(stricter)
                     yield confirm("holds", _judge_line(subject, promise, line), line)
 

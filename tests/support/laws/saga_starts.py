@@ -1,8 +1,7 @@
-"""The law that `all_or_compensated` has an excuse exactly if a saga can get stuck at its first request.
+"""The law that `all_or_compensated` is violated exactly if a saga can get stuck at its first request.
 
 It applies to the specs of `generator.shapes.sagas`. The oracle is a plain check of a `never stuck` property
-for the end of their sagas, which needs none of the analysis behind the excuse. A saga that records its
-`begin` must violate the guarantee instead.
+for the end of their sagas, which needs no observer.
 """
 
 from __future__ import annotations
@@ -19,10 +18,10 @@ from tests.support.laws.law import Law, confirm, skip
 from tests.support.laws.subject import ORDINARY, list_verdicts
 from tests.support.miniature import ScriptedRuntime, use_runtime
 
-_STRICT = replace(ORDINARY, limits=Limits(states=20_000), hunt=False, fail_on_caveats=True)
-_IN_C = replace(_STRICT, engine="c", reductions=Reductions(after=0))
+_SMALL = replace(ORDINARY, limits=Limits(states=20_000), hunt=False)
+_IN_C = replace(_SMALL, engine="c", reductions=Reductions(after=0))
 _WAYS = {
-    "in Python": replace(_STRICT, engine="python"),
+    "in Python": replace(_SMALL, engine="python"),
     "in C, with reductions": _IN_C,
     "with threads": replace(_IN_C, threads=3, compiler=""),
 }
@@ -43,19 +42,16 @@ def check_saga_starts(subject, _rng):
         miniature = use_runtime(ScriptedRuntime(is_miniature=True))
         with miniature if options.threads > 1 else nullcontext():
             result = check(subject.job, options).result("all_or_compensated_at_rest")
-        if result.word == "unknown" or result.excuse_doubt:
-            yield skip("the reading is undecided")
+        if result.word == "unknown":
+            yield skip("the guarantee is undecided")
         else:
-            is_excused = bool(result.excuses) and ".begin" not in subject.text
-            is_reported = result.word == "violated" or is_excused
-            claimed = "violated" if is_reported else "holds"
-            yield confirm(claimed, expected, way)
+            yield confirm(result.word, expected, way)
 
 
 LAWS = (
     Law(
         "saga-starts",
-        "A saga has an excuse exactly if it can get stuck at its first request.",
+        "A saga violates its guarantee exactly if it can get stuck at its first request.",
         check_saga_starts,
         rate=20.0,
         reads_traces=False,

@@ -92,7 +92,7 @@ def _demand_parts(found: Tolerance) -> Iterator[Surprise]:
     lattice = found.lattice
     profiles = {profile.prop.name: profile for profile in found.profiles}
     for part in list_implied_parts(found.job):
-        if part.is_of_begun_saga or not {part.guarantee, part.name} <= profiles.keys():
+        if part.is_of_saga or not {part.guarantee, part.name} <= profiles.keys():
             continue
         tolerated = profiles[part.guarantee].largest
         if lattice.top in tolerated:

@@ -7,21 +7,19 @@ from collections.abc import Iterator, Sequence
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.results import Result
 from dsmc.checker.review.excuses.half_transactions import learn_shapes
-from dsmc.checker.review.excuses.saga_steps import require_all_steps
 from dsmc.checker.review.excuses.stuck_readings import needs_reading
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import is_temporal, list_properties
 from dsmc.frontend.project import Job
-from dsmc.frontend.readings import StatedReading, find_readings, list_sagas
+from dsmc.frontend.readings import StatedReading, find_readings
 from dsmc.histories.declarations.model import Premise
 from dsmc.ir.history import ProgressForm, Promise
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Quiescent
 
 
 class GetsStuck(Frozen):
-    """Can a property get stuck, or keep turning false? A saga is taken as one that must end."""
+    """Can a property get stuck, or keep turning false?"""
 
     name: str
 
@@ -43,22 +41,10 @@ class BreaksReading(Frozen):
         """Return the question for a reading. Several guarantees may share it."""
         return BreaksReading(stated.promise, stated.reading.premise)
 
-    @property
-    def judges_progress(self) -> bool:
-        """Whether the reading is also judged at rest. Requiring all steps of a saga affects only safety."""
-        return self.premise is not Premise.UNDECLARED_STEPS
 
-
-def list_stuck_candidates(program: Program, results: Sequence[Result]) -> list[str]:
+def list_stuck_candidates(results: Sequence[Result]) -> list[str]:
     """Return the properties that hold at rest, and are yet to be examined for stuck states."""
-    # `never stuck` does not spare a saga the stricter reading in which it must end.
-    sagas = {saga.name_quiescent_part() for saga in list_sagas(program)}
-    names = []
-    for result in results:
-        holds_at_rest = isinstance(result.prop, Quiescent) and result.verdict is Verdict.HOLDS
-        if needs_reading(result) or (holds_at_rest and result.name in sagas):
-            names.append(result.name)
-    return names
+    return [result.name for result in results if needs_reading(result)]
 
 
 def list_shared_readings(
@@ -76,9 +62,7 @@ def list_shared_readings(
         is_about_cycles = promise.progress is ProgressForm.ALWAYS_EVENTUALLY
         if question.premise is Premise.HEALING or is_about_cycles or is_temporal(program, promise):
             continue
-        if question.premise is Premise.UNDECLARED_STEPS:
-            promise = require_all_steps(job, program, promise)
-        elif question.premise is Premise.UNNAMED_KEYS:
+        if question.premise is Premise.UNNAMED_KEYS:
             if not is_exact:
                 continue  # it would learn the shapes of commits that cannot happen
             promise = learn_shapes(promise)

@@ -60,7 +60,7 @@ def diagnose_events(
                 whereabouts = find_whereabouts(trace, entry, None if workers else lane)
                 trace = replace(trace, carriers=whereabouts.in_flight, buffers=whereabouts.buffers)
         details += [_describe_fate(trace, message) for message in missed]
-        if observer.history.has_saga_begin and culprit is None:
+        if observer.history.is_saga and culprit is None:
             if obstacle := describe_obstacle(trace, lane):
                 breach = replace(breach, clause=Phrase(breach.clause, "; ", obstacle))
             details += explain_early_begin(trace, cited, entries)

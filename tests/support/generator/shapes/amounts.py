@@ -514,11 +514,6 @@ HISTORIES = {
         "pick v in Amount; require not used or v != cell; h.send(v); $store; h.deliver(v)",
         "require used; h.deliver($seen)",
     ),
-    "saga": (
-        ("all_or_compensated",),
-        "pick v in Amount; h.step(v); $store",
-        "either { h.compensate($seen) } or { h.end }",
-    ),
     "replicas<Amount, Amount>": (
         ("strong_convergence", "convergent"),
         "pick v in Amount; h.apply(v); $store; h.show($seen)",

@@ -143,15 +143,14 @@ role Leader {{
 
 def saga_effects(either):
     history, first, second = either(
-        ("history h: saga", "1", "2"),
         ("history h: saga<1..2>", "1", "2"),
         ("enum Step { pay, ship }\nhistory h: saga<Step>", "pay", "ship"),
     )
     owner, step = either("o", "(o, 1)"), f"if last then {second} else {first}"
     own = f"h[{owner.replace('o', 'self')}]"
-    needed = "" if history.endswith("saga") else f", {{{first}}}"
-    success, failure = either(("", ""), ("(true)", "(false)"), (f"(true{needed})", "(true)"))
-    begin = either("", f"{own}.begin; ")
+    success, failure = either(
+        ("", ""), (f"(true, {{{first}, {second}}})", "(false)"), (f"(true, {{{first}}})",) * 2
+    )
     undo = either(
         f"{either('seen += last', 'skip')}; h[{owner}].{either('compensate', 'cancel')}({step})",
         f"seen := bool; h[{owner}].compensate({second}); h[{owner}].compensate({first})",
@@ -162,7 +161,7 @@ message Did(last: bool)
 message Undo(last: bool)
 role Runner {{
   stable open: bool = true
-  on start {{ {begin}send Do(false) to Service.1 }}
+  on start {{ {own}.begin; send Do(false) to Service.1 }}
   on Did(last) {{
     if {either("open and last", "open and last", "last")} {{ open := false; {own}.end{success} }}
     if open {{ send Do(true) to Service.1 }}
@@ -186,11 +185,15 @@ role Service {{
 
 def saga(either):
     number = either("place", "place", "3 - place")
-    history = either(
-        "history h: saga", "history h: saga<1..2>", "enum Step { pay, ship }\nhistory h: saga<Step>"
-    )
+    history = either("history h: saga<1..2>", "enum Step { pay, ship }\nhistory h: saga<Step>")
     is_over = either("place == 2", "place == 2 or failed", "failed and place == 0")
-    outcome = either("", "", "(not failed)", "(place > 0)")
+    needed = either("{pay}", "Step") if "Step" in history else either("{1}", "1..2")
+    outcome = either("", "", f"(not failed, {needed})", f"(place > 0, {needed})")
+    opening = either(
+        "start { h.begin }",
+        "action open { h.begin }",
+        "action open when place == 0 { h.begin; failed := true }",
+    )
     if "Step" in history:
         number = f"if {number} == 1 then pay else ship"
     text = f"""{history}
@@ -201,7 +204,7 @@ role Runner[2] {{
   action give_up when {either("place == 1", "place == 1", "place > 0")} {{ failed := true }}
   fair action undo when place > 0 and failed {{ h.{either("compensate", "cancel")}({number}); place -= 1 }}
   fair action close when {is_over} {{ h.end{outcome} }}
-  {either("", "", "action open { h.begin }", "action open when place == 0 { h.begin; failed := true }")}
+  {opening}
 }}"""
     return text, _OF_SAGAS, ["", "crash Runner at most 1", "restart Runner at most 1"]
 

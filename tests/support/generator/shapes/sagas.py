@@ -11,7 +11,7 @@ from typing import NamedTuple
 HEADER = "spec saga_start"
 #: Code for the shop that works forever without a saga. The spec must declare `Ping`.
 HEARTBEAT = "timeout beat { send Ping to self }\non Ping { skip }"
-#: States directly what the stricter readings of the guarantee must find out.
+#: States directly what the guarantee must find out.
 FINISHES = "never stuck finishes { forall o in Shop: o.done or not o.started }"
 ON_CHARGE = "on Charge from o { decide(o); if answers(o) { reply Answer } }"
 _ON_ANSWER = "on Answer when not done { finish() }"
@@ -93,10 +93,9 @@ STYLES = {
 }
 
 
-def write_saga(style, *, is_correct=True, shops=1, extra="", has_begin=False):
+def write_saga(style, *, is_correct=True, shops=1, extra=""):
     """Return the spec of one of the `STYLES`. `extra` is further code of the shop."""
     parts = STYLES[style]
-    begin = "; s[self].begin" if has_begin else ""
     return f"""{HEADER}
         {parts.declarations}
         message Charge
@@ -105,7 +104,7 @@ def write_saga(style, *, is_correct=True, shops=1, extra="", has_begin=False):
         role Shop[{shops}] {{
           var started: bool
           var done: bool
-          action place when not started {{ started := true{begin} }}
+          action place when not started {{ started := true; s[self].begin }}
           proc finish() {{ atomic {{ done := true; s[self].end }} }}
           {parts.shop}
           {extra}
@@ -129,7 +128,7 @@ def write_saga_start(rng):
     style = rng.choice([name for name in STYLES if name != "call"])
     heartbeat = rng.choice(("", HEARTBEAT))
     is_correct = rng.random() < 0.5
-    text = write_saga(style, is_correct=is_correct, extra=heartbeat, has_begin=rng.random() < 0.5)
+    text = write_saga(style, is_correct=is_correct, extra=heartbeat)
 
     progress = rng.choice(("", " never stuck"))
     faults = rng.choice(("", "faults { lose }", "faults { duplicate at most 1 }"))
