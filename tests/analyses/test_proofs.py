@@ -351,3 +351,15 @@ invariant shut { g < 24 }
 """
     (shut, _) = proof_of(spec(text)).results
     assert (shut.word, shut.steps, shut.shortest) == ("violated", 24, True)
+
+
+@pytest.mark.parametrize(
+    ("events", "word"), [("s.step(1)", "holds"), ("s.compensate(1)", "violated")]
+)
+def test_the_safety_of_a_saga_is_proved_without_its_end(spec, events, word):
+    text = f"""history s: saga<1..1>
+        role Shop {{ var done: bool; action go when not done {{ done := true; s.begin; {events}; s.end }} }}
+        guarantee all_or_compensated(s)"""
+    verdicts = {result.name: result.word for result in prove(*load(spec(text))).results}
+    assert verdicts["all_or_compensated"] == word
+    assert verdicts["all_or_compensated_at_rest"] != "holds"

@@ -70,7 +70,9 @@ SPECS = {
     "refines": 'var x: 0..3 = 0\nvar y: bool\naction go { x := 2 }\nrefines p of "counter.dsm" {}',
     "twice": EVENTS % ("broadcast<0..1>", "h.send(1); h.deliver(1); h.deliver(1)", "skip", "reliable"),
     "commit": EVENTS % ("commit<A>", "h.vote(true); h.decide(true)", "h.vote(false)", "atomic_commit"),
-    "saga": EVENTS % ("saga<1..2>", "h.begin; h.step(1); h.step(2); h.compensate(1)", "skip", "all_or_compensated"),
+    "saga": EVENTS % (
+        "saga<1..2>", "h.begin; h.step(1); h.step(2); h.compensate(1)", "skip", "all_or_compensated"
+    ),
     "skew": EVENTS % (
         "transactions<0..1, 0..2> = 0", "h.begin; h.read(0, 0); h.write(1, 1); h.commit",
         "h.begin; h.read(1, 0); h.write(0, 2); h.commit", "serializable",
