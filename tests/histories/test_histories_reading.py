@@ -312,8 +312,40 @@ def test_a_nanosecond_orders_the_events_of_jepsen(tmp_path, line, time):
     assert [other.order for other in record.alternatives] == ["line"]
 
 
-def test_a_time_that_is_not_a_number_counts_as_missing(tmp_path):
-    rows = [(2, "invoke", 3.5), (2, "ok", "##NaN"), (1, "invoke", 1.5), (1, "ok", "5/2")]
+@pytest.mark.parametrize(
+    "time",
+    [
+        "2025-03-04 05:06:07.12345600%d +0000 UTC m=+0.25",
+        "2025-03-04T05:06:0%d.25+01:00[Europe/Paris]",
+        "2025-03-04t05:06:0%d.25z",
+        "Tue, 04 Mar 2025 05:06:0%d GMT",
+        "20250304_05060%d",
+        "%de3",
+    ],
+)
+def test_the_times_of_other_languages_order_the_events(tmp_path, time):
+    rows = [(2, "invoke", 3), (2, "ok", 4), (1, "invoke", 1), (1, "ok", 2)]
+    lines = [JSON_EVENT.format(process, type, f'"{time % digit}"') for process, type, digit in rows]
+    path = tmp_path / "joined"
+    path.write_text("".join(lines))
+    assert [call.event.process for call in read_record(path).calls] == [1, 2]
+
+
+@pytest.mark.parametrize(
+    "time", ["##NaN", "true", "[1 2]", '""', '"soon"', '"03/04/25 05:06"', '"2025-03-04 05:06 IST"']
+)
+def test_an_unreadable_time_is_rejected(tmp_path, time):
+    path = tmp_path / "joined"
+    path.write_text(EDN_EVENT.format(1, "invoke", "nil") + EDN_EVENT.format(1, "ok", time))
+    with pytest.raises(Mistakes) as mistakes:
+        read_record(path)
+    (error,) = mistakes.value.diagnostics
+    assert (error.code, error.span.line) == ("D712", 2)
+    assert error.message.startswith("cannot read the :time")
+
+
+def test_a_time_of_nil_counts_as_missing(tmp_path):
+    rows = [(2, "invoke", 3.5), (2, "ok", "nil"), (1, "invoke", 1.5), (1, "ok", "5/2")]
     path = tmp_path / "joined"
     path.write_text("".join(EDN_EVENT.format(*row) for row in rows))
     assert [call.event.process for call in read_record(path).calls] == [1, 2]

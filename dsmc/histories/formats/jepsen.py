@@ -7,15 +7,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from datetime import UTC, datetime
 from decimal import Decimal
 from math import inf, isnan
 from typing import Any, NoReturn
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.interpreter import parse_integer
 from dsmc.base.limits import polled
+from dsmc.base.line_errors import LineError
 from dsmc.base.source import Source
+from dsmc.base.timestamps import parse_nanoseconds
 from dsmc.histories import words
 from dsmc.histories.formats.mistakes import refuse
 from dsmc.histories.formats.skipped import Skip, discard
@@ -29,8 +29,7 @@ WITH_ARGUMENT = UPDATES | {"contains", "txn"}
 _MAY_HAVE_EFFECT = UPDATES | {"txn", "dequeue", "drain", "acquire", "release", ""}
 NEMESIS = "nemesis"
 """The process that makes the faults: it is no client."""
-_FRACTION = re.compile(r"[0-9]+\.[0-9]+")
-_BELOW_MICROSECONDS = re.compile(r"(?<=[.,][0-9]{6})[0-9]+")
+_NUMERAL = re.compile(r"[-+]?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]{1,3})?")
 
 
 class Event(Frozen):
@@ -224,7 +223,7 @@ def _sort_by(source: Source, history: Sequence[Event], field: str) -> list[Event
 
     An event without the field stays after the previous line and the previous event of its process.
     """
-    stamps = [parse_stamp(event.fields.get(field)) for event in polled(history)]
+    stamps = [read_stamp(source, event.at, event.fields, field) for event in polled(history)]
     if all(stamp is None for stamp in stamps):
         return None
     last: dict[Hashable, tuple[float, str]] = {}
@@ -240,23 +239,21 @@ def _sort_by(source: Source, history: Sequence[Event], field: str) -> list[Event
     return [history[place] for place in sorted(range(len(keys)), key=keys.__getitem__)]
 
 
-def parse_stamp(value: Any) -> Any:
-    """An exact number from a number, its text or an ISO 8601 time; otherwise None."""
-    if isinstance(value, float) and isnan(value):
-        return None
-    if not isinstance(value, str):
-        return value if NUMBER.has(value) or isinstance(value, Decimal) else None
-    if _FRACTION.fullmatch(value):
-        return Decimal(value)
-    try:
-        if value.isdecimal():
-            return parse_integer(value)
-        time = datetime.fromisoformat(value)
-    except ValueError:
-        return None
+def read_stamp(source: Source, at: int, row: Mapping[str, Any], field: str) -> Any:
+    """Return the :time or :index of a row as an exact number, or None if it has none. Raises `Mistakes`.
 
-    seconds = time.replace(tzinfo=time.tzinfo or UTC).timestamp()
-    stamp = Decimal(f"{seconds:.6f}")
-    if digits := _BELOW_MICROSECONDS.search(value):  # `datetime` drops them
-        stamp += Decimal(f"0.000000{digits[0]}")
-    return stamp
+    A value that cannot be read is an error, because the order of the lines might hide a violation.
+    """
+    value = row.get(field)
+    is_nan = isinstance(value, float) and isnan(value)
+    if value is None or isinstance(value, Decimal) or (NUMBER.has(value) and not is_nan):
+        return value
+
+    if isinstance(value, str) and _NUMERAL.fullmatch(value.strip()):
+        return Decimal(value)  # only the order matters, so no unit is guessed
+    try:
+        nanoseconds = parse_nanoseconds(value)
+    except LineError:
+        help = "write a number, or a time with its offset, such as `2025-03-04T05:06:09.25+01:00`"
+        refuse(source, at, f"cannot read the :{field} {words.value(value)}", help)
+    return Decimal(nanoseconds).scaleb(-9)

@@ -65,7 +65,7 @@ def events(source: Source, skip: Skip = discard) -> tuple[jepsen.Event, ...]:
 def read(source: Source, skip: Skip = discard) -> Log:
     """Read a log, and drop its timestamps if the logger's clock was set back. Raises `Mistakes`."""
     rows = _read_rows(source, skip)
-    step = find_clock_step(rows)
+    step = find_clock_step(source, rows)
     if step is None:
         return Log(jepsen.events(source, rows, skip))
 

@@ -13,6 +13,7 @@ from itertools import accumulate
 from typing import NamedTuple
 
 from dsmc.base.limits import polled
+from dsmc.base.source import Source
 from dsmc.histories.formats import edn, jepsen
 
 
@@ -40,9 +41,9 @@ class _Line(NamedTuple):
     writers: list[Hashable]
 
 
-def find_clock_step(rows: Sequence[edn.Map]) -> ClockStep | None:
+def find_clock_step(source: Source, rows: Sequence[edn.Map]) -> ClockStep | None:
     """Return where the clock steps back, or None if it does not, or if logs seem to be joined."""
-    lines = list(_list_stamped(rows))
+    lines = list(_list_stamped(source, rows))
     steps = [i for i in range(1, len(lines)) if lines[i].time < lines[i - 1].time]
     if not steps:
         return None
@@ -62,9 +63,9 @@ def find_clock_step(rows: Sequence[edn.Map]) -> ClockStep | None:
     return ClockStep(offset, LinesDecide.VIOLATIONS)
 
 
-def _list_stamped(rows: Sequence[edn.Map]) -> Iterator[_Line]:
+def _list_stamped(source: Source, rows: Sequence[edn.Map]) -> Iterator[_Line]:
     for row in polled(rows):
-        time = jepsen.parse_stamp(row.get("time"))
+        time = jepsen.read_stamp(source, row.at, row, "time")
         if time is not None:
             fields = [field for field in ("process", "thread") if field in row]
             yield _Line(row.at, time, [(field, row[field]) for field in fields])
