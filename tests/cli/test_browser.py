@@ -275,12 +275,15 @@ def test_explorer(page, spec):
 
 def test_the_server_answers_only_its_own_page():
     with run_explorer(COMMIT) as url:
-        address, origin = urlsplit(url), url.rstrip("/")
+        address = urlsplit(url)
+        origin = f"http://{address.netloc}"
         body = json.dumps({"model": "", "path": "", "text": ""})
 
         def status(path, body=None, **headers):
             with closing(HTTPConnection(address.netloc)) as connection:
-                connection.request("POST" if body else "GET", path, body, headers)
+                connection.request(
+                    "POST" if body else "GET", address.path[:-1] + path, body, headers
+                )
                 return connection.getresponse().status
 
         assert address.hostname == "127.0.0.1"

@@ -87,7 +87,7 @@ def test_explore(folder):
     command = [*DSMC, "explore", "counter.dsm", "--no-open"]
     with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as server:
         try:
-            url = re.search(r"http://127\.0\.0\.1:\d+/", server.stdout.readline())[0]
+            url = re.search(r"http://127\.0\.0\.1:\d+/\w+/", server.stdout.readline())[0]
             with build_opener(ProxyHandler({})).open(url, timeout=60) as page:
                 assert b"<html" in page.read()
         finally:

@@ -37,9 +37,11 @@ def launch_browser():
 
 
 @contextmanager
-def run_explorer(*args):
+def run_explorer(*args, opens=False):
     """Yield the URL of `dsmc explore`, and check that it stops cleanly."""
-    command = [sys.executable, "-m", "dsmc", "explore", "--no-open", *map(str, args)]
+    command = [sys.executable, "-m", "dsmc", "explore", *map(str, args)]
+    if not opens:
+        command.append("--no-open")
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True) as process:
         try:

@@ -1,9 +1,13 @@
-"""The explorer's HTTP server: one page and a JSON API, for a browser on the same machine."""
+"""The explorer's HTTP server: one page and a JSON API, for a browser on the same machine.
+
+Every user of the machine can connect to the port, so each path begins with a random secret.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import json
+import secrets
 import socket
 import threading
 from collections.abc import Callable
@@ -17,9 +21,9 @@ import uvicorn
 from starlette.applications import Starlette
 from starlette.datastructures import Headers
 from starlette.requests import ClientDisconnect, Request
-from starlette.responses import HTMLResponse, PlainTextResponse, Response
+from starlette.responses import HTMLResponse, PlainTextResponse, RedirectResponse, Response
 from starlette.routing import Route
-from starlette.types import Receive, Scope, Send
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
@@ -32,6 +36,7 @@ from dsmc.reports.json import report_bug
 from dsmc.traces.page.document import Data, render_page
 
 _LOOPBACK = "127.0.0.1"
+_SECRET_BYTES = 16
 #: Time limit for one request, such as an expensive expression.
 _REQUEST_SECONDS = 20
 _HEADERS = {
@@ -45,11 +50,12 @@ def serve(workspace: Workspace, port: int, seconds: float, *, opens: bool) -> No
     """Serve until Ctrl-C. Raises `OSError` if the port is taken."""
     with socket.create_server((_LOOPBACK, port)) as listener, suppress(KeyboardInterrupt):
         port = listener.getsockname()[1]
-        url = f"http://{_LOOPBACK}:{port}/"
-        click.echo(f"Exploring {workspace.file} at {url} (Ctrl-C stops)")
-        if opens:
-            threading.Thread(target=open_browser, args=(url,), daemon=True).start()
+        origin = f"http://{_LOOPBACK}:{port}"
         app = _App(workspace, port, seconds)
+        click.echo(f"Exploring {workspace.file} at {origin}/{app.secret}/ (Ctrl-C stops)")
+        if opens:
+            url = f"{origin}/{app.issue_ticket()}/"
+            threading.Thread(target=open_browser, args=(url,), daemon=True).start()
         config = uvicorn.Config(app, log_level="error", lifespan="off", ws="none")
         uvicorn.Server(config).run([listener])
 
@@ -61,18 +67,39 @@ class _App:
         self._hosts = {f"{name}:{port}".removesuffix(":80") for name in (_LOOPBACK, "localhost")}
         self._lock = anyio.Lock()
         self._checks: dict[tuple[str, str], asyncio.Task[Data]] = {}
-        routes = [Route("/", self._page), Route("/api/{method}", self._api, methods=["POST"])]
+        self.secret = secrets.token_hex(_SECRET_BYTES)
+        self._ticket: str | None = None
+        routes = [
+            Route(f"/{self.secret}/", self._page),
+            Route(f"/{self.secret}/api/{{method}}", self._api, methods=["POST"]),
+        ]
         self._routes = Starlette(routes=routes)
 
+    def issue_ticket(self) -> str:
+        """Return a stand-in for the secret that works once, since any user can read a browser's arguments."""
+        self._ticket = secrets.token_hex(_SECRET_BYTES)
+        return self._ticket
+
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Reject DNS rebinding by the Host header, and requests of other sites by Origin."""
+        await self._choose_responder(scope)(scope, receive, send)
+
+    def _choose_responder(self, scope: Scope) -> ASGIApp:
+        """Reject DNS rebinding by the Host header, other sites by Origin, and other users by the secret."""
         headers = Headers(scope=scope)
         host = headers.get("host")
         origin = headers.get("origin")
         is_navigation = origin is None and scope["method"] == "GET"
         is_trusted = host in self._hosts and (is_navigation or origin == f"http://{host}")
-        app = self._routes if is_trusted else PlainTextResponse("wrong Host or Origin", 403)
-        await app(scope, receive, send)
+        if not is_trusted:
+            return PlainTextResponse("wrong Host or Origin", 403)
+
+        given, _, _ = scope["raw_path"].removeprefix(b"/").partition(b"/")
+        if secrets.compare_digest(given, self.secret.encode()):
+            return self._routes
+        if self._ticket and secrets.compare_digest(given, self._ticket.encode()):
+            self._ticket = None
+            return RedirectResponse(f"/{self.secret}/", headers=_HEADERS)
+        return PlainTextResponse("open the whole address that `dsmc explore` has printed", 403)
 
     def _page(self, _: Request) -> Response:
         return HTMLResponse(render_page(self._workspace.file.name, [], live=True), headers=_HEADERS)

@@ -31,7 +31,7 @@ function setMessage(selector, text) {
 async function request(method, { path = "", text = "" } = {}) {
   const model = readAddress().model ?? spec?.model ?? "";
   try {
-    const response = await fetch(`/api/${method}`, { method: "POST", body: JSON.stringify({ model, path, text }) });
+    const response = await fetch(`api/${method}`, { method: "POST", body: JSON.stringify({ model, path, text }) });
     return await response.json();
   } catch {
     version = null; // so that everything is loaded again when the server is back
