@@ -1,4 +1,4 @@
-"""Safe file writes, the search for specs in a folder, and the location of the cache.
+"""Safe file writes, and the search for specs in a folder.
 
 dsmc replaces a file only if the user names it (`write_named_file`) or `may_replace` allows it.
 """
@@ -24,28 +24,6 @@ _CANNOT_RENAME = (errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY)
 _LONG_LIST = 1000
 
 
-def home() -> Path | None:
-    """Return the cache directory, or None if `DSMC_CACHE` is empty or the user has no home."""
-    chosen = os.environ.get("DSMC_CACHE")
-    if chosen is not None:
-        return Path(chosen) if chosen else None
-    import platformdirs
-
-    with suppress(RuntimeError):
-        folder = platformdirs.user_cache_path("dsmc", appauthor=False)
-        return folder if folder.is_absolute() else None
-    return None
-
-
-def find_code_cache() -> Path | None:
-    """Return the directory for compiled C and the compilers' self-tests, or None if none is kept.
-
-    dsmc's own tests set `DSMC_CODE_CACHE`, so that their processes share code but no verdicts.
-    """
-    chosen = os.environ.get("DSMC_CODE_CACHE")
-    return Path(chosen) if chosen else home()
-
-
 @contextmanager
 def name_failures(path: Path) -> Iterator[None]:
     """Make an `OSError` name this file. That of a full disk names none."""
@@ -67,10 +45,13 @@ def make_folder(folder: Path, *, for_file: Path | None = None) -> None:
         raise OSError(error.errno, reason, str(for_file or folder)) from error
 
 
-def write_file(path: Path, text: str | bytes, *, durable: bool = False) -> None:
+def write_file(
+    path: Path, text: str | bytes, *, durable: bool = False, private: bool = False
+) -> None:
     """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it.
 
     A `durable` write has reached the disk when this returns, so it survives a power failure.
+    A `private` file is closed to other users, whatever its mode was.
     """
     temporary = path.parent / f".{path.name[:80]}.{os.urandom(4).hex()}"
     data = _encode(text)
@@ -78,8 +59,10 @@ def write_file(path: Path, text: str | bytes, *, durable: bool = False) -> None:
     announce(Write(path, data))
     try:
         with name_failures(path):
-            with os.fdopen(os.open(temporary, _CREATE, 0o666), "wb") as file:
-                _copy_permissions(path, temporary)
+            descriptor = os.open(temporary, _CREATE, 0o600 if private else 0o666)
+            with os.fdopen(descriptor, "wb") as file:
+                if not private:
+                    _copy_permissions(path, temporary)
                 file.write(data)
                 if durable:
                     file.flush()

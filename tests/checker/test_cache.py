@@ -8,12 +8,10 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import platformdirs
 import pytest
 from click.testing import CliRunner
 
 import dsmc.checker.strategies.apart
-from dsmc.base.files import home
 from dsmc.base.limits import LimitReached
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache import key
@@ -337,13 +335,6 @@ def test_many_at_once(folder: Path) -> None:
     with ThreadPoolExecutor(4) as pool:
         assert all(pool.map(lambda n: all(work(n)), range(4)))
     assert sum(Store(folder).sizes()) <= 1 << 16
-
-
-def test_where_it_is(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delenv("DSMC_CACHE")
-    assert home() == platformdirs.user_cache_path("dsmc", appauthor=False)
-    monkeypatch.setenv("DSMC_CACHE", "")
-    assert home() is None
 
 
 # ---------------------------------------------------------------- the last counterexample

@@ -17,13 +17,13 @@ import click
 def cache(clear: bool, prepare: bool) -> None:
     """Show the location and size of the cache, or clear it."""
     from dsmc.backends.c.toolchain import objects, outcomes
-    from dsmc.base.files import home
+    from dsmc.base.cache_folder import find_cache
     from dsmc.checker.cache.store import cache as users
     from dsmc.frontend.syntax import tables
 
     stores = users()
     if stores is None:
-        click.echo("Caching is off: DSMC_CACHE is empty, or there is no home directory.")
+        click.echo("Caching is off: DSMC_CACHE is empty, or there is no private folder for it.")
         return
     kept = (*stores, objects, outcomes, tables)
     if clear:
@@ -32,14 +32,14 @@ def cache(clear: bool, prepare: bool) -> None:
     if prepare:
         _prepare()
     sizes = [size for store in kept for size in store.sizes()]
-    click.echo(f"{home()}: {len(sizes)} file{'s' * (len(sizes) != 1)}, {_told(sum(sizes))}")
+    click.echo(f"{find_cache()}: {len(sizes)} file{'s' * (len(sizes) != 1)}, {_told(sum(sizes))}")
 
 
 def _prepare() -> None:
     from dsmc.backends.c.toolchain import build, outcomes
     from dsmc.backends.c.toolchain.tier import survey_compilers
     from dsmc.backends.c.toolchain.tinycc import CompileError
-    from dsmc.base.files import home
+    from dsmc.base.cache_folder import find_cache
 
     outcomes.forget_failures()
     working, failures = survey_compilers()
@@ -54,7 +54,7 @@ def _prepare() -> None:
     for failure in failures:
         click.echo(f"note: {failure}", err=True)
     if not kept:
-        raise click.ClickException(f"cannot write the compiled runtime to {home()}")
+        raise click.ClickException(f"cannot write the compiled runtime to {find_cache()}")
 
 
 def _told(size: int) -> str:

@@ -87,7 +87,7 @@ class _TreePickler(pickle.Pickler):
 
 
 class _TreeUnpickler(pickle.Unpickler):
-    """Loads only syntax, because the cache directory may be shared."""
+    """Loads only syntax, so that a stored tree cannot run code."""
 
     def __init__(self, body: bytes, source: Source) -> None:
         super().__init__(io.BytesIO(body))

@@ -15,8 +15,9 @@ import functools
 import hashlib
 import io
 import pickle
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -26,7 +27,8 @@ from lark.grammar import Rule
 from lark.parsers.lalr_analysis import Reduce, Shift
 from lark.parsers.lalr_parser import LALR_Parser
 
-from dsmc.base.files import home, write_file
+from dsmc.base.cache_folder import find_cache, read_cached
+from dsmc.base.files import write_file
 
 #: Without a writable cache directory the tables are stored with the bytecode. Like it, they depend
 #: only on the installed sources.
@@ -49,7 +51,7 @@ def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
     """Load the parser from shipped or cached tables. Build and cache them if none fit."""
     name = _name_tables(grammar, options)
     shipped = Path(__file__).parent / _SHIPPED / name
-    for body in _read_undamaged([shipped, *_list_paths(name)]):
+    for body in chain(_read_undamaged(shipped, Path.read_bytes), read_stored(name)):
         with suppress(pickle.UnpicklingError):
             saved = _unpickle(body)
             saved["data"]["options"]["_plugins"] = {"LALR_Parser": _LazyParser}
@@ -77,32 +79,31 @@ def _name_tables(grammar: str, options: dict[str, Any]) -> str:
 
 def read_stored(name: str) -> Iterator[bytes]:
     """Yield the content of each undamaged file that was stored under a name."""
-    return _read_undamaged(_list_paths(name))
+    if cache := find_cache():
+        yield from _read_undamaged(cache / name, read_cached)
+    yield from _read_undamaged(_BYTECODE / name, Path.read_bytes)
 
 
 def store(name: str, body: bytes) -> None:
     """Write a file with a checksum to the first folder that allows it, if there is one."""
-    for path in _list_paths(name):
+    if cache := find_cache():
         with suppress(OSError):
-            _write_with_checksum(path, body)
-            break
+            _write_with_checksum(cache / name, body, private=True)
+            return
+    with suppress(OSError):
+        _write_with_checksum(_BYTECODE / name, body)
 
 
-def _read_undamaged(paths: Iterable[Path]) -> Iterator[bytes]:
-    for path in paths:
-        with suppress(OSError):
-            checksum, _, body = path.read_bytes().partition(b"\n")
-            if checksum == _checksum(body):
-                yield body
+def _read_undamaged(path: Path, read: Callable[[Path], bytes]) -> Iterator[bytes]:
+    with suppress(OSError):
+        checksum, _, body = read(path).partition(b"\n")
+        if checksum == _checksum(body):
+            yield body
 
 
-def _write_with_checksum(path: Path, body: bytes) -> None:
+def _write_with_checksum(path: Path, body: bytes, *, private: bool = False) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_file(path, _checksum(body) + b"\n" + body)
-
-
-def _list_paths(name: str) -> list[Path]:
-    return [folder / name for folder in (home(), _BYTECODE) if folder is not None]
+    write_file(path, _checksum(body) + b"\n" + body, private=private)
 
 
 def sizes() -> list[int]:
@@ -117,7 +118,7 @@ def clear() -> None:
 
 
 def _list_files() -> list[Path]:
-    folder = home()
+    folder = find_cache()
     return [] if folder is None else [p for name in _NAMES for p in folder.glob(name)]
 
 

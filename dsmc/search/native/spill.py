@@ -9,7 +9,7 @@ from __future__ import annotations
 import tempfile
 from typing import IO
 
-from dsmc.base.files import home
+from dsmc.base.cache_folder import find_cache
 from dsmc.search.native.binding import Search
 
 #: The least number of words of new states that are worth spilling.
@@ -47,7 +47,4 @@ class SpillFile:
 
 def _create_file() -> IO[bytes]:
     """Open a temporary file in dsmc's own folder, since the system's may be in memory."""
-    folder = home()
-    if folder is not None:
-        folder.mkdir(parents=True, exist_ok=True)
-    return tempfile.TemporaryFile(dir=folder)
+    return tempfile.TemporaryFile(dir=find_cache())

@@ -1,6 +1,6 @@
 """What the system's compiler made, kept in the user's folder for caches.
 
-The folder may be shared, damaged, read-only or full: what cannot be read is not there, what cannot be
+The folder may be damaged, read-only or full: what cannot be read is not there, what cannot be
 written is not kept, and neither is an error. An object is moved into its place when it is whole, and
 beside it stands its hash: one that is cut off or was changed is not there.
 """
@@ -18,7 +18,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from dsmc.base.files import find_code_cache
+from dsmc.base.cache_folder import find_code_cache, read_cached
+from dsmc.base.files import write_file
 
 #: All objects together take no more than this; then those not used for longest are removed.
 BOUND = 200 << 20
@@ -54,7 +55,7 @@ def find(key: str) -> Path | None:
         return None
     path = place / f"{key}.so"
     try:
-        whole = path.with_suffix(".sum").read_text() == _digest(path)
+        whole = read_cached(path.with_suffix(".sum")).decode() == _digest(path)
     except (OSError, ValueError):
         return None
     with suppress(OSError):
@@ -69,7 +70,7 @@ def work_folder() -> Path:
     place = folder()
     with suppress(OSError):
         if place is not None:
-            place.mkdir(mode=0o700, parents=True, exist_ok=True)
+            place.mkdir(mode=0o700, exist_ok=True)
             _try_room(place)
             return Path(tempfile.mkdtemp(prefix=_WORK, dir=place))
     return Path(tempfile.mkdtemp(prefix=f"dsmc-{_WORK}"))
@@ -89,7 +90,8 @@ def keep(made: Path, key: str) -> None:
         return
     note = made.with_suffix(".sum")
     with suppress(OSError):
-        note.write_text(_digest(made))
+        made.chmod(0o600)
+        write_file(note, _digest(made), private=True)
         made.replace(place / f"{key}.so")
         note.replace(place / f"{key}.sum")
         _prune(place)
@@ -109,7 +111,7 @@ def clear() -> None:
 
 
 def _digest(path: Path) -> str:
-    return hashlib.sha256(path.read_bytes()).hexdigest()
+    return hashlib.sha256(read_cached(path)).hexdigest()
 
 
 def _prune(place: Path) -> None:

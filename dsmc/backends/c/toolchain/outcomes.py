@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from dsmc.backends.c.toolchain.probe import Outcome, Status
-from dsmc.base.files import find_code_cache, write_file
+from dsmc.base.cache_folder import find_code_cache, read_cached
+from dsmc.base.files import write_file
 
 #: For how many seconds an outcome counts. A crash may come from a lack of memory, and a timeout from
 #: load.
@@ -61,8 +62,8 @@ def remember(key: str, outcome: Outcome) -> None:
     if folder is None or outcome.status not in _LIFETIMES:
         return
     with suppress(OSError):
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        write_file(folder / f"{key}.json", json.dumps(record))
+        folder.mkdir(mode=0o700, exist_ok=True)
+        write_file(folder / f"{key}.json", json.dumps(record), private=True)
         oldest_first = sorted(_list_files(), key=lambda path: path.stat().st_mtime)
         for path in oldest_first[:-_MOST_FILES]:
             path.unlink()
@@ -111,7 +112,7 @@ def _list_files() -> list[Path]:
 def _read(path: Path) -> _Record | None:
     """Return the record in a file, or None if the file is missing or damaged."""
     try:
-        (status, detail, is_native), when = json.loads(path.read_bytes())
+        (status, detail, is_native), when = json.loads(read_cached(path))
         record = _Record(Outcome(Status(status), str(detail), bool(is_native)), float(when))
     except (OSError, ValueError, TypeError):
         return None
