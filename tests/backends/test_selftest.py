@@ -370,7 +370,7 @@ def test_ctrl_c_kills_the_child_and_condemns_nothing(monkeypatch, cache):
         patched.setattr(selftest, "poll", interrupt)
         with pytest.raises(KeyboardInterrupt):
             selftest.require_tinycc(break_runtime("for (;;);"))
-    assert (outcomes._records, cache.exists()) == ({}, False)
+    assert (outcomes._records, list(cache.iterdir())) == ({}, [])
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM, signal.SIGINT])

@@ -332,7 +332,8 @@ def test_the_times_of_other_languages_order_the_events(tmp_path, time):
 
 
 @pytest.mark.parametrize(
-    "time", ["##NaN", "true", "[1 2]", '""', '"soon"', '"03/04/25 05:06"', '"2025-03-04 05:06 IST"']
+    "time",
+    ["##NaN", "true", "{[1] 2}", '""', '"soon"', '"03/04/25 05:06"', '"2025-03-04 05:06 IST"'],
 )
 def test_an_unreadable_time_is_rejected(tmp_path, time):
     path = tmp_path / "joined"

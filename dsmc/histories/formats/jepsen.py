@@ -249,10 +249,11 @@ def read_stamp(source: Source, at: int, row: Mapping[str, Any], field: str) -> A
     if value is None or isinstance(value, Decimal) or (NUMBER.has(value) and not is_nan):
         return value
 
-    if isinstance(value, str) and _NUMERAL.fullmatch(value.strip()):
-        return Decimal(value)  # only the order matters, so no unit is guessed
+    text = str(value)
+    if _NUMERAL.fullmatch(text.strip()):
+        return Decimal(text)  # only the order matters, so no unit is guessed
     try:
-        nanoseconds = parse_nanoseconds(value)
+        nanoseconds = parse_nanoseconds(text)
     except LineError:
         help = "write a number, or a time with its offset, such as `2025-03-04T05:06:09.25+01:00`"
         refuse(source, at, f"cannot read the :{field} {words.value(value)}", help)
