@@ -62,7 +62,8 @@ class _Tarjan(Generic[N]):
 
     def _find_unvisited(self, node: N, targets: Iterator[N]) -> N | None:
         """Advance to a node's next unvisited successor. Those on the stack lower its low-link."""
-        index, lowlink = self.index, self._lowlink
+        index = self.index
+        lowlink = self._lowlink
         for target in targets:
             if target not in index:
                 return target

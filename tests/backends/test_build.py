@@ -149,7 +149,7 @@ def test_another_processor_makes_another_object(monkeypatch: pytest.MonkeyPatch)
 
 
 MANY = f"""
-from dsmc.backends.c import build
+from dsmc.backends.c.toolchain import build
 text = "int answer(void) {{ return 42; }} " + "int filler[100000] = {{1}};"
 library = build.ready(text, {FLAGS}) or build.order(text, {FLAGS}).library()
 assert library.answer() == 42
