@@ -30,11 +30,11 @@ REMARKS = {
     "avail_other_update": "guarantee available(c, each)",
     "causal_side_channel": "D884",
     "commit_blocking_polls": "guarantee atomic_commit(k, ac5) never stuck",
-    "commit_endless_polling": "guarantee atomic_commit(k, ac5) never stuck",
+    "commit_endless_polling": "guarantee no_blocking(k) never stuck",
     "commit_in_doubt": "D807",
-    "commit_lost_decision": "guarantee atomic_commit(k, ac5)",
-    "commit_silent_abort": "guarantee atomic_commit(k, ac5)",
-    "commit_unlogged_prepare": "guarantee atomic_commit(k, ac5)",
+    "commit_lost_decision": "guarantee no_blocking(k)",
+    "commit_silent_abort": "guarantee no_blocking(k)",
+    "commit_unlogged_prepare": "guarantee no_blocking(k)",
     "conv_endless_repair": "guarantee convergent(c) never stuck",
     "conv_no_catch_up": "D807",
     "fifo_stale_copy": "guarantee no_duplication(b)",
@@ -68,8 +68,8 @@ REMARKS_ON_FIXES = {
     # It declares no partition.
     "avail_no_failover": {"D861"},
     # Both are atomic, but a shard waits forever if the other never votes.
-    "commit_timeout": {"guarantee atomic_commit(k, ac5)"},
-    "commit_unlogged_prepare": {"guarantee atomic_commit(k, ac5)"},
+    "commit_timeout": {"guarantee no_blocking(k)"},
+    "commit_unlogged_prepare": {"guarantee no_blocking(k)"},
 }
 
 AVAILABILITY = ["available", "available majority", "available sticky"]
@@ -83,7 +83,7 @@ SEPARATED = {
     "commit_first_yes": ["atomicity", "atomic_commit", "atomic_commit ac1", "atomic_commit ac2"],
     "commit_needless_abort": ["atomic_commit ac3"],
     "commit_presumed_abort": ["atomic_commit ac4"],
-    "commit_silent_abort": ["atomic_commit ac5"],
+    "commit_silent_abort": ["atomic_commit ac5", "no_blocking"],
     "conv_arrival_order": ["convergent", "strong_convergence"],
     "conv_unreplicated": ["convergent"],
     "fifo_no_numbers": ["fifo_order"],

@@ -86,7 +86,7 @@ def test_a_needless_acceptance_fails(list_failures):
     text = STREAM % f"{ONE_DUPLICATE}; expect fifo_order excuses no_duplication"
     text = text.replace("duplicate at most 1", "lose M at most 1 when n == 2")
     (failure,) = list_failures(text)
-    assert failure.found == "it excuses no run"
+    assert failure.found == "it excuses no run; delete the line"
     assert not list_failures(text, is_strict=False)
 
 

@@ -153,6 +153,9 @@ COMMIT = (
         "atomic_commit(h, ac4)": "invariant forall p in P: p.decided.len < 2",
         "atomic_commit(h, ac5)": "quiescent forall p in P: p.crashed or p.decided != {}",
         "atomic_commit(h, ac5, recovered)": "quiescent forall p in P: not p.up or p.decided != {}",
+        "no_blocking(h)": "quiescent forall p in P: p.crashed or true not in p.votes or p.decided != {}",
+        "no_blocking(h, recovered)": "quiescent forall p in P:"
+        " not p.up or true not in p.votes or p.decided != {}",
     },
 )
 REPLICAS = (

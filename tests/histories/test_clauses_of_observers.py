@@ -46,6 +46,7 @@ def observe_isolation(name):
 
 OBSERVERS = {
     "commit": lambda clause: AtomicCommit("ab", (clause,)),
+    "no_blocking": lambda: AtomicCommit("ab", (), "no_blocking"),
     "broadcast": lambda name, *words: Broadcast(name, "ab", is_global="global" in words),
     "per_key": lambda name: PerKey(Broadcast(name, "ab")),
     "strong_convergence": StrongConvergence,

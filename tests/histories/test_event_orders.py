@@ -157,7 +157,7 @@ def test_commits(guarantee):
         voters = sorted({*named, *(event.node for event in history if event.name == "vote")})
         if all(event.name not in ("vote", "decide") for event in history):
             continue
-        if variant == "ac5":
+        if guarantee.declaration.progress:
             holds = definitions.is_complete_commit(history, voters, name, guarantee.modifiers)
         else:
             orders = list_orders(history, in_node_order(history))

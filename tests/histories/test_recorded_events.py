@@ -158,6 +158,16 @@ def test_a_stated_success_may_skip_a_step_as_in_a_spec(check):
     assert "False success" in end([True, ["ship"]]).stdout
 
 
+def test_only_a_node_that_voted_yes_can_be_blocked():
+    def judge(vote, guarantee):
+        rows = [make_row("a", "vote", vote, id="t"), make_row("c", "decide", False, id="t")]
+        return judge_rows(rows, guarantee, nodes=["a", "b"], complete=True)
+
+    assert judge(True, "no_blocking") == "violated"
+    assert judge(False, "no_blocking") == "holds"
+    assert judge(False, "atomic_commit_ac5") == "violated"
+
+
 def test_the_voters_are_inferred_for_each_transaction():
     def commit(id, voters, deciders, outcome=True):
         votes = [make_row(node, "vote", True, id=id) for node in voters]

@@ -530,6 +530,12 @@ def has_decided(recorder, record, correct):
     return all(decisions.get(node) for node in recorder.types[0].values if node in correct)
 
 
+@AT_REST(("commit", "no_blocking"))
+def is_unblocked(recorder, record, correct):
+    votes = list_events(record, "vote")
+    return has_decided(recorder, record, {node for node in correct if True in votes.get(node, ())})
+
+
 @ALWAYS(("replicas", "strong_convergence"))
 def converges_strongly(recorder, record, variants):
     shown = {}

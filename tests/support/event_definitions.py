@@ -143,13 +143,17 @@ def is_safe_commit(history, group, name, words):
         "ac3": all(e.value for e in decisions) or has_cause or not is_unanimous,
         "ac4": True not in conflicts,
     }
+    if name == "no_blocking":
+        return True
     if name == "atomicity":
         del conditions["ac3"]
     return all(conditions.get(part, True) for part in words or conditions)
 
 
 def is_complete_commit(history, group, name, words):
-    correct = (node for node in group if is_correct(history, node, words))
+    correct = [node for node in group if is_correct(history, node, words)]
+    if name == "no_blocking":
+        correct = [node for node in correct if True in list_values(history, "vote", node)]
     return all(list_values(history, "decide", node) for node in correct)
 
 

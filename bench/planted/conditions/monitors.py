@@ -147,6 +147,9 @@ FAULTS = {
     "monitors: all have decided": Fault(
         f"{_NOTICED}[undecided]", Skip(_COMMITMENT, "CommitMonitor.is_unfinished", "x.FALSE")
     ),
+    "monitors: no node votes yes": Fault(
+        f"{_NOTICED}[blocked]", Edit(_COMMITMENT, "(when(is_yes, approve),)", "()")
+    ),
     "monitors: the number of a step is small": Fault(
         f"{_TEST}a_monitor_rings_when_it_loses_track[step]",
         Edit(_SAGAS, "x.equal(step, number)", "x.equal(step, x.number(0))"),

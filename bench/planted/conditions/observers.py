@@ -48,6 +48,10 @@ _EDITS: dict[str, Edit | Skip] = {
     "commit: a restarted node decides": Edit(
         _COMMITMENT, "state.crashed - state.recovered", "state.crashed"
     ),
+    "no_blocking: a yes voter decides": Edit(_COMMITMENT, "NO_BLOCKING in self._parts", "False"),
+    "no_blocking: a later no vote frees nobody": Edit(
+        _COMMITMENT, "Choice(node, True) in state.votes", "state.has_voted_yes(node)"
+    ),
     "broadcast: no duplicate": Skip(_DELIVERY, "_check_duplication", "None"),
     "broadcast: a message was sent": Skip(_DELIVERY, "_check_creation", "None"),
     "broadcast: it was sent to the node": Edit(

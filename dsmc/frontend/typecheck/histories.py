@@ -20,6 +20,7 @@ from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarantees, kept_keys
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.histories.declarations import DECLARATIONS, expand_guarantee, judges_recoveries
+from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.ir import types as t
 from dsmc.ir.history import (
     ANY_ORDER,
@@ -311,9 +312,11 @@ def _is_known(
         help = explain_mismatch(scope, node.name, of, names)
         scope.unknown(node.name, _named(node), what, names, help=help)
         return False
-    if of.object == "commit" and RECOVERED in words and "ac5" not in words:
-        help = f"write `atomic_commit({of.name}, ac5, recovered)`"
-        scope.problems.add("D303", node.span, "`recovered` applies only to `ac5`", help=help)
+    requires_decisions = node.name == NO_BLOCKING or "ac5" in words
+    if of.object == "commit" and RECOVERED in words and not requires_decisions:
+        message = "`recovered` applies only to `ac5` and `no_blocking`"
+        help = f"add `guarantee no_blocking({of.name}, recovered)`"
+        scope.problems.add("D303", node.span, message, help=help)
         return False
     if of.object == "saga" and ANY_ORDER in words and ANY_ORDER in forms and not of.delegated:
         message = f"`{ANY_ORDER}` applies only to a saga whose events name the orchestrator"

@@ -73,7 +73,7 @@ Expectation: TypeAlias = (
 
 
 class AcceptExcuse(Node):
-    """`expect atomicity excuses atomic_commit_ac5`"""
+    """`expect atomicity excuses no_blocking`"""
 
     name: str
     excuse: str

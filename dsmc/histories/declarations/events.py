@@ -17,6 +17,8 @@ from dsmc.histories.declarations.model import (
     Unchecked,
 )
 
+NO_BLOCKING = "no_blocking"
+
 _SEND = Need("no message is sent", "does", ("send",))
 _OWN_SEND = Need("no node sends a message to itself", "does", ("send",), is_to_sender=True)
 _DELIVERY = Need("no message is delivered", "does", ("deliver",))
@@ -57,7 +59,8 @@ _NO_GAP = Reading("a node skips a message that another has delivered", "uniform_
 _NO_CYCLE = Reading(
     "the orders of several nodes form a cycle", words=("global",), premise=Premise.DESTINATIONS
 )
-_TERMINATION = Reading("a voter never decides", "atomic_commit", ("ac5",))
+#: AC5 would ask too much. A node that never voted holds nothing, and presumed abort tells it no outcome.
+_VOTERS_DECIDE = Reading("a node votes yes and never decides", NO_BLOCKING)
 _EVENTUAL_DELIVERY = Reading("the replicas end with different values", "convergent")
 _EACH_REQUEST = Reading(
     "one update answers several requests", words=("each",), premise=Premise.REQUESTS
@@ -178,10 +181,13 @@ DECLARATIONS = (
         "atomicity",
         "All decisions agree and are final, and commit requires unanimous yes votes: ac1, ac2 and ac4",
         parts=("ac1", "ac2", "ac4"),
-        stricter=(_TERMINATION,),
+        stricter=(_VOTERS_DECIDE,),
     ),
     _commit(
-        "atomic_commit", "ac1 to ac4", parts=("ac1", "ac2", "ac3", "ac4"), stricter=(_TERMINATION,)
+        "atomic_commit",
+        "ac1 to ac4",
+        parts=("ac1", "ac2", "ac3", "ac4"),
+        stricter=(_VOTERS_DECIDE,),
     ),
     _commit("atomic_commit ac1", "All decisions agree"),
     _commit("atomic_commit ac2", "Commit requires unanimous yes votes"),
@@ -196,8 +202,19 @@ DECLARATIONS = (
         "atomic_commit ac5",
         "",
         progress="All correct nodes have decided",
+        implies=(NO_BLOCKING,),
         modifiers=("recovered",),
         stricter=(_RECOVERED,),
+    ),
+    _commit(
+        NO_BLOCKING,
+        "",
+        source="Bernstein, Hadzilacos and Goodman 1987 (AC5), weakened",
+        needs=(_VOTE,),
+        progress="Every correct node that has voted yes has decided",
+        modifiers=("recovered",),
+        stricter=(_RECOVERED,),
+        is_opt_in=True,
     ),
     Declaration(
         Subject.REPLICAS,

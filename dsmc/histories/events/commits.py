@@ -18,6 +18,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import islice
 
 from dsmc.histories.declarations.clauses import NON_TRIVIALITY
+from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.histories.events.guarantees import Guarantee
 from dsmc.histories.events.model import Assumptions, Event, Events, Outcome, replay
 from dsmc.histories.model import Value
@@ -32,7 +33,7 @@ _BEFORE_COMMIT, _AFTER_COMMIT, _AFTER_VETO = range(3)
 
 
 class CommitJudge:
-    """Checks `atomicity`, `atomic_commit` or one of its clauses. See `Judge`."""
+    """Checks `atomicity`, `atomic_commit`, one of its clauses, or `no_blocking`. See `Judge`."""
 
     def __init__(self, recording: Events, guarantee: Guarantee, assumptions: Assumptions) -> None:
         self._recording = recording
@@ -90,20 +91,26 @@ class CommitJudge:
 
     def _judge_among(self, voters: Sequence[Value], events: Sequence[Event]) -> Outcome:
         """Return the outcome in the best order. It has an omission if a voter has not decided."""
-        declaration = self._guarantee.declaration
-        # Every guarantee lists the blocked transactions, although only AC5 forbids them.
-        clauses = [*(declaration.parts or [declaration.variant]), "ac5"]
-        decisions = {event.value for event in events if event.method == "decide"}
-        if declaration.parts and len(decisions) > 1:
-            # The disagreement is certain, and a needless abort must not hide it.
-            clauses = [clause for clause in clauses if clause != NON_TRIVIALITY.name]
-        observer = AtomicCommit(voters, tuple(clauses))
+        observer = self._build_observer(voters, events)
         counts_restarts = "recovered" in self._guarantee.modifiers
         outcomes = [
             replay(observer, order, counts_restarts=counts_restarts)
             for order in _list_best_orders(events)
         ]
         return next((outcome for outcome in outcomes if not outcome.breach), outcomes[0])
+
+    def _build_observer(self, voters: Sequence[Value], events: Sequence[Event]) -> AtomicCommit:
+        declaration = self._guarantee.declaration
+        if declaration.name == NO_BLOCKING:
+            return AtomicCommit(voters, (), NO_BLOCKING)
+
+        # Each other guarantee lists the blocked transactions, although only AC5 forbids them.
+        clauses = [*(declaration.parts or [declaration.variant]), "ac5"]
+        decisions = {event.value for event in events if event.method == "decide"}
+        if declaration.parts and len(decisions) > 1:
+            # The disagreement is certain, and a needless abort must not hide it.
+            clauses = [clause for clause in clauses if clause != NON_TRIVIALITY.name]
+        return AtomicCommit(voters, tuple(clauses))
 
 
 def _list_voters(events: Iterable[Event]) -> list[Value]:

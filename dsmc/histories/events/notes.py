@@ -10,6 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import polled
 from dsmc.histories.budget import LIMITS, Budget
 from dsmc.histories.declarations import Subject
+from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.histories.events.findings import name_ids
 from dsmc.histories.events.guarantees import Guarantee
 from dsmc.histories.events.model import Assumptions, Event, Events
@@ -49,8 +50,11 @@ def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions
 
     if guarantee.declaration.name == "all_or_compensated":
         notes += _note_steps(recording, assumptions.steps)
-    elif subject is Subject.COMMIT and not assumptions.nodes:
-        notes.append("without --nodes, a voter that has no vote in the recording goes unnoticed")
+    elif subject is Subject.COMMIT:
+        if not assumptions.nodes and guarantee.declaration.name != NO_BLOCKING:
+            notes.append(
+                "without --nodes, a voter that has no vote in the recording goes unnoticed"
+            )
     elif guarantee.declaration.progress and not assumptions.nodes:
         notes.append("without --nodes, a member that delivers nothing goes unnoticed")
     elif guarantee.declaration.progress and subject is Subject.BROADCAST:

@@ -1,4 +1,4 @@
-"""The monitor of atomic commitment. Its checks are the parts AC1 to AC5 of `atomic_commit`.
+"""The monitor of atomic commitment. Its checks are the parts of `atomic_commit`, and `no_blocking`.
 
 Its state is a function of the observer's state, so an event that leaves the observer unchanged leaves the
 monitor unchanged too.
@@ -6,12 +6,13 @@ monitor unchanged too.
 
 from __future__ import annotations
 
-from dsmc.histories.declarations import Subject, list_parts
+from dsmc.histories.declarations.events import NO_BLOCKING
+from dsmc.histories.observing.commitment import list_conditions
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, read
-from dsmc.ir.history import FAULT
+from dsmc.ir.history import FAULT, RECOVERED
 from dsmc.ir.system import Observer
 from dsmc.reduce.monitors.monitor import (
     Checks,
@@ -19,6 +20,7 @@ from dsmc.reduce.monitors.monitor import (
     Monitor,
     add,
     has,
+    intersect,
     is_subset,
     minus,
     singleton,
@@ -35,7 +37,9 @@ _NO_NEEDLESS_ABORT = "ac3"
 _FINALITY = "ac4"
 #: In the end, every correct member has decided.
 _TERMINATION = "ac5"
-_CONDITIONS = (_AGREEMENT, _UNANIMITY, _NO_NEEDLESS_ABORT, _FINALITY, _TERMINATION)
+#: The checks that require decisions. `NO_BLOCKING` requires them only of the members that have voted yes.
+_PROGRESS = frozenset({_TERMINATION, NO_BLOCKING})
+_CONDITIONS = frozenset({_AGREEMENT, _UNANIMITY, _NO_NEEDLESS_ABORT, _FINALITY, *_PROGRESS})
 
 
 class CommitMonitor(Monitor):
@@ -47,24 +51,19 @@ class CommitMonitor(Monitor):
         if observer.history.object != "commit":
             return False
         promise = observer.promise
-        conditions = list_parts(Subject.COMMIT, promise.guarantee, promise.words)
-        names = [condition.variant for condition in conditions]  # such as "ac1"
-        return all(name in _CONDITIONS for name in names)
+        return list_conditions(promise.guarantee, promise.words) <= _CONDITIONS
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
-        """Return the sets of checks to try: the conditions AC1 to AC5, then those with network faults too.
+        """Return the sets of checks to try: the guarantee's conditions, then those with network faults too.
 
         A fault such as a lost message only excuses an abort. Ignoring it risks a false alarm, but lets
         other reductions remove the fault's steps.
         """
-        # `atomic_commit(h, ac1, ac2)` selects two conditions, and `atomic_commit(h)` all of its own.
-        selected_names = observer.promise.words
-        if selected_names:
-            conditions = frozenset(selected_names)
-        else:
-            all_conditions = list_parts(Subject.COMMIT, observer.promise.guarantee)
-            conditions = frozenset(condition.variant for condition in all_conditions)  # "ac1", ...
+        promise = observer.promise
+        conditions = list_conditions(promise.guarantee, promise.words)
+        if RECOVERED in promise.words:
+            conditions |= {RECOVERED}  # it is told of restarts, so it shares no monitor that is not
 
         event_kinds = {event_type.kind for event_type in observer.occasions}
         if FAULT in event_kinds:
@@ -104,16 +103,18 @@ class CommitMonitor(Monitor):
     def _crash_or_recover(self, event: Event) -> s.Block:
         """Return code that records a fault, and that a node need not decide while it is down."""
         code = self._record_fault()
-        if _TERMINATION in self.checks:
+        if self.checks & _PROGRESS:
             is_crash = x.Lit(event.kind == "crash", t.BOOL)
             code += (assign(self._excused, is_crash, event.node),)
         return code
 
     def _vote(self, node: x.Expr, is_yes: x.Expr) -> s.Block:
         """Return code that records a vote, if any check depends on votes."""
+        approve = add(self._in_favour, singleton(node))
+        if NO_BLOCKING in self.checks:
+            return (when(is_yes, approve),)
         if not self.checks & {_UNANIMITY, _NO_NEEDLESS_ABORT}:
             return ()
-        approve = add(self._in_favour, singleton(node))
         veto = when(has(self.members, node), assign(self._vetoed, x.TRUE))
         return (s.If(is_yes, (approve,), (veto,)),)
 
@@ -132,7 +133,7 @@ class CommitMonitor(Monitor):
 
         if self.checks & {_AGREEMENT, _FINALITY, _NO_NEEDLESS_ABORT}:
             code.append(add(self._outcomes, singleton(is_commit)))
-        if _TERMINATION in self.checks:
+        if self.checks & _PROGRESS:
             code.append(add(self._decided, singleton(node)))
         return tuple(code)
 
@@ -155,6 +156,8 @@ class CommitMonitor(Monitor):
         return self._record_fault() if FAULT in self.checks else ()
 
     def is_unfinished(self) -> x.Expr:
-        """Return the condition that a correct member has not decided."""
+        """Return the condition that a correct member has not decided, although it must."""
         undecided = minus(self.members, read(self._decided))
+        if NO_BLOCKING in self.checks:
+            undecided = intersect(undecided, read(self._in_favour))
         return self.exists(undecided, lambda node: x.negation(read(self._excused, node)))

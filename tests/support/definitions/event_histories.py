@@ -111,6 +111,8 @@ SETTINGS = {
             "atomic_commit(h)",
             *(f"atomic_commit(h, ac{number})" for number in range(1, 6)),
             "atomic_commit(h, ac3, ac5, recovered)",
+            "no_blocking(h)",
+            "no_blocking(h, recovered)",
         ],
         definitions.is_safe_commit,
         definitions.is_complete_commit,

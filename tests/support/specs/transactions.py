@@ -34,7 +34,7 @@ UNDECIDED_VOTER = """spec undecided
 history k: commit<Shard>
 message Abort
 role Coordinator { on start { send Abort to Shard } }
-role Shard { on Abort { k.decide(false) } }
+role Shard { on start { k.vote(true) }; on Abort { k.decide(false) } }
 faults { lose at most 1 }
 guarantee atomicity(k)
 """

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from dsmc.base.caveats import CaveatKind
 from dsmc.base.frozen import replace
@@ -114,5 +114,14 @@ def _refuse_needless_excuse(report: Report, line: AcceptExcuse) -> Iterator[Surp
     # Released models had to accept D807 of `convergent` even where a search now refutes it.
     may_be_refuted = line.excuse == "D807"
     if results and line.excuse not in names and not (may_have_more or may_be_refuted):
-        found = f"it excuses {', '.join(names) or 'no run'}"
+        found = f"it excuses {', '.join(names) or 'no run'}; {_suggest_edit(report, line, names)}"
         yield Surprise(f"{line.name} excuses {line.excuse}", found, span=line.span)
+
+
+def _suggest_edit(report: Report, line: AcceptExcuse, excuses: Iterable[str]) -> str:
+    """Say what to do with a line that accepts none of the `excuses` of its property."""
+    accepted = list_accepted_excuses(report.job, line.name)
+    lines = [f"`expect {line.name} excuses {name}`" for name in excuses if name not in accepted]
+    if not lines:
+        return "delete the line"
+    return f"to accept that, replace the line by {' and '.join(lines)}"

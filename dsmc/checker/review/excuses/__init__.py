@@ -2,7 +2,7 @@
 
 Many definitions are lenient on purpose. `atomicity(k)` holds if one shard commits and another never
 decides, because no two decisions differ. Its declaration therefore lists a *stricter reading*,
-`atomic_commit(k, ac5)`. If that is violated, the result gets an `Excuse`, which names the line to write.
+`no_blocking(k)`. If that is violated, the result gets an `Excuse`, which names the line to write.
 
 `search` checks a reading in a system of its own, after all verdicts are known. So no verdict or state count
 depends on it, and the exit code only with `--strict`. `review` chooses the readings,

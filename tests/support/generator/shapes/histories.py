@@ -138,7 +138,8 @@ role Leader {{
     parts = ("", ", ac1", ", ac2", ", ac3", ", ac4", ", ac5", ", ac1, ac5, recovered")
     faults = ["", "lose", "restart Leader at most 1", "restart Member at most 1"]
     faults += [bound or "duplicate", "partition at most 1 heals", "pause Member at most 1"]
-    return text, ["atomicity(h)", *(f"atomic_commit(h{part})" for part in parts)], faults
+    names = ["atomicity(h)", "no_blocking(h)", "no_blocking(h, recovered)"]
+    return text, [*names, *(f"atomic_commit(h{part})" for part in parts)], faults
 
 
 def saga_effects(either):
