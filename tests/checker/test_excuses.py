@@ -17,7 +17,7 @@ from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.html import render_section
 from tests.support.specs.transactions import UNDECIDED_VOTER
 
-RUN = "a run in which Shard voted yes but never decides"
+RUN = "a run in which Shard voted yes and never decides"
 STATEMENT = "guarantee no_blocking(k)"
 LINE = f"excuses {RUN}; `{STATEMENT}` forbids that"
 
@@ -50,7 +50,7 @@ def test_the_reports_of_a_suite_have_the_excuse(run_dsmc, spec, tmp_path):
     assert done.exit_code == 0
     assert f"atomicity holds, but {LINE}" in done.output
     for path in files.values():
-        assert path.read_text().count("Shard voted yes but never decides") == 1
+        assert path.read_text().count("Shard voted yes and never decides") == 1
 
     (data,) = json.loads(run_dsmc(*command, "--json").stdout)
     assert data["properties"][0]["excuses"] == [
@@ -136,4 +136,4 @@ def test_github_gets_an_annotation_and_a_summary(run_dsmc, spec, tmp_path):
     (annotation,) = (line for line in done.output.splitlines() if line.startswith("::warning"))
     assert ",line=7," in annotation
     assert annotation.endswith(LINE)
-    assert "Shard voted yes but never decides" in summary.read_text()
+    assert "Shard voted yes and never decides" in summary.read_text()

@@ -62,7 +62,7 @@ def test_a_stated_ac5_requires_a_decision_of_a_shard_that_never_voted(spec):
 def test_a_blocked_voter_fails_a_strict_check(run_dsmc, spec):
     done = run_dsmc("check", spec(SILENT + "model m { expect all hold }"), "--strict")
     assert done.exit_code == 1
-    assert "voted yes but never decides" in done.output
+    assert "voted yes and never decides" in done.output
     assert "`expect atomicity excuses no_blocking`" in done.output
 
 
