@@ -10,7 +10,7 @@ import pytest
 
 from dsmc import Options, Overrides, Reductions, check, load
 from dsmc.base.frozen import replace
-from dsmc.checker.checkpoints import lost_self_loops
+from dsmc.checker.checkpoints.corrections.detectors import lost_self_loops
 from dsmc.reduce.plan import at_once
 from tests.support.common import ROOT, words
 from tests.support.results import has_note

@@ -60,7 +60,7 @@ def resume(tmp_path):
         ("own_cause-finished", "causal_order holds", "its own cause"),
         ("veto-42", "small holds", "the no vote of a non-member"),
         ("keys-finished", "monotonic_writes holds", "unknown for several keys"),
-        ("selected-3", "no_deadlock holds", "the guarantees that it did not select"),
+        ("selected-3", "no_deadlock holds", "the search started again"),  # its system differs
     ],
 )
 def test_invalid_work_is_discarded_and_the_correction_is_named(resume, folder, verdict, correction):

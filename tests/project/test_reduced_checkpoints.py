@@ -11,10 +11,9 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
-from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
-from dsmc.reduce.plan import SWITCHES, Generation, at_once
+from dsmc.reduce.plan import SWITCHES, at_once
 from tests.support.checkpoints import OPTIONS, restore_monotonic_reads
-from tests.support.common import ROOT, system_of, words
+from tests.support.common import ROOT, words
 from tests.support.results import has_note
 
 DATA = ROOT / "tests/data/reduced_checkpoints"
@@ -111,7 +110,7 @@ def test_a_finished_proof_is_used(resume, version, spec, reductions, verdict):
 
 
 @pytest.mark.parametrize(
-    ("folder", "spec", "reductions", "correction"),
+    ("folder", "spec", "reductions", "note"),
     [
         ("246d402c", "calls", RELEASED, "the postponement of a crash"),
         ("plain/cf67bfbe", "observed", Reductions.none(), "the order in which a session wrote"),
@@ -119,37 +118,15 @@ def test_a_finished_proof_is_used(resume, version, spec, reductions, verdict):
         ("finished/246d402c", "voting", RELEASED, "could hide range errors"),
         ("finished/cf67bfbe", "capture", RELEASED, "could capture a name"),  # a false proof
         ("finished/cf67bfbe", "saga", Reductions.none(), "compensation after success"),  # another
-        ("finished/cf67bfbe", "jump", RELEASED, "lacked steps at jumps"),
-        ("plain/cf67bfbe", "jump", Reductions.none(), "lacked steps at jumps"),
+        ("finished/cf67bfbe", "jump", RELEASED, "was not used"),
+        ("plain/cf67bfbe", "jump", Reductions.none(), "the search started again"),
     ],
 )
-def test_only_a_correction_discards_work_and_it_is_named(
-    resume, folder, spec, reductions, correction
-):
+def test_work_that_may_be_wrong_is_discarded_with_a_note(resume, folder, spec, reductions, note):
     report = resume(folder, spec, reductions)
     assert not report.statistics.earlier
-    assert has_note(report, correction)
+    assert has_note(report, note)
     assert words(report) == check_afresh(spec)
-
-
-@pytest.mark.parametrize(
-    ("declarations", "correction"),
-    [
-        ("eventually done { x }", "a liveness goal could capture"),
-        ("role B { process { await x } }\ninvariant no_deadlock { true }", "an implicit one"),
-        ("faults { fail setting at most 1 }", "`enabled` counted"),
-    ],
-)
-def test_a_correction_is_named_only_for_specs_that_it_may_affect(declarations, correction):
-    def is_named(text):
-        listed = list_corrections(Generation.RELEASE_CF67BFBE, Scope.ANY, system_of(text))
-        return any(correction in one for one in listed)
-
-    plain = (
-        "spec s\nvar x: bool\nrole A { action a { try { setting: x := true } catch { skip } } }\n"
-    )
-    assert is_named(plain + declarations)
-    assert not is_named(plain)
 
 
 def test_the_states_of_a_corrected_observer_are_not_loaded(resume):

@@ -35,7 +35,7 @@ def _ignore_identity_field(field: str) -> Fault:
 FAULTS = {
     "checkpoints: a saved liveness proof had all self-loops": Fault(
         "checker/test_lost_self_loops.py::test_a_false_proof_is_not_resumed[494818c6]",
-        Skip("checker.checkpoints.lost_self_loops", "may_affect", "False"),
+        Skip("checker.checkpoints.corrections.detectors.lost_self_loops", "may_affect", "False"),
     ),
     "omitted variables: nothing reads them": Fault(
         f"{_OMITTED}a_used_variable_is_stored[property]", Skip(_UNUSED, "_list_expressions", "()")

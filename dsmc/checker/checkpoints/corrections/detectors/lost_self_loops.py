@@ -2,7 +2,7 @@
 
 A step that changes only what a reduction hides is a self-loop of the reduced graph, and may form a fair
 cycle. In these releases only the first thread kept such steps. Their saved states are right, so unlike
-the rows of `corrections.py`, this correction discards only results.
+the rows of `corrections.table`, this correction discards only results.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.backends.c.codegen.support import list_expressions
-from dsmc.checker.checkpoints.spec_features import (
+from dsmc.checker.checkpoints.corrections.detectors.spec_features import (
     enables_constant,
     has_fault,
     has_property,

@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import Node
-from dsmc.checker.checkpoints.spec_features import has_fault, has_property, list_nodes, list_words
+from dsmc.checker.checkpoints.corrections.detectors.spec_features import (
+    has_fault,
+    has_property,
+    list_nodes,
+    list_words,
+)
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.backlogs import may_miss_receipts
 from dsmc.frontend.lower.requests import is_majority

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from dsmc.checker.checkpoints.inputs import list_own_files, normalise
-from dsmc.checker.checkpoints.spec_features import (
+from dsmc.checker.checkpoints.corrections.detectors.spec_features import (
     enables_constant,
     has_fault,
     has_property,
@@ -14,6 +13,7 @@ from dsmc.checker.checkpoints.spec_features import (
     list_words,
     uses_library,
 )
+from dsmc.checker.checkpoints.inputs import list_own_files, normalise
 from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.faults.occurred import FAULT_OCCURRED

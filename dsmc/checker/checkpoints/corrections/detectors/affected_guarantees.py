@@ -6,7 +6,7 @@ from itertools import product
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.worlds import make_world
-from dsmc.checker.checkpoints.spec_features import list_words
+from dsmc.checker.checkpoints.corrections.detectors.spec_features import list_words
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
 from dsmc.frontend.project import Job

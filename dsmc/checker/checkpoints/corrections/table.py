@@ -1,34 +1,33 @@
-"""The wrong results of earlier versions, for which alone saved states or proofs are discarded.
+"""A row for each wrong result of an earlier version, with the detector of the specs that it may affect.
 
-Saved work names the corrections that its writer had. A later one discards it if it applies to the spec.
 Any change of states or verdicts must be listed here, or a wrong proof would be reused. That includes
 changes of the library, because a resumed check uses the library text with which it began.
-
-This module lists them. The modules that it imports find the specs to which each one applies.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 
 from dsmc.backends.choices import may_count_beyond_32_bits
 from dsmc.base.frozen import Frozen
-from dsmc.checker.checkpoints import (
+from dsmc.checker.checkpoints.corrections.detectors import (
     affected_code,
     affected_components,
     affected_faults,
     affected_guarantees,
     first_tests,
     lost_paths,
-    lost_self_loops,
     missed_steps,
     overflows,
     spellings,
     unseen_events,
 )
-from dsmc.checker.checkpoints.failed_calls import may_miscount_calls
-from dsmc.checker.checkpoints.slow_timeouts import may_have_extra_timeouts, may_lack_timeouts
-from dsmc.checker.checkpoints.spec_features import enables_constant
+from dsmc.checker.checkpoints.corrections.detectors.failed_calls import may_miscount_calls
+from dsmc.checker.checkpoints.corrections.detectors.slow_timeouts import (
+    may_have_extra_timeouts,
+    may_lack_timeouts,
+)
+from dsmc.checker.checkpoints.corrections.detectors.spec_features import enables_constant
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 
@@ -567,32 +566,3 @@ CORRECTIONS: tuple[Correction, ...] = (
         is_in_system=False,
     ),
 )
-
-
-def list_names() -> tuple[str, ...]:
-    """Return the names of all errors that this version has corrected. They are stored with new work.
-
-    A later version can then tell which of its own corrections that work lacks.
-    """
-    return (*(correction.name for correction in CORRECTIONS), lost_self_loops.NAME)
-
-
-def list_corrections(job: Job, system: System, known: Collection[str] = ()) -> list[Correction]:
-    """Return the corrected errors of earlier versions that may affect a spec, apart from the `known` ones."""
-    return [
-        correction
-        for correction in CORRECTIONS
-        if correction.name not in known and correction.applies(job, system)
-    ]
-
-
-def select_for(corrections: Collection[Correction], switches: Collection[str]) -> list[Correction]:
-    """Return the corrections that concern a search which used the reductions named in `switches`.
-
-    A correction of some reductions concerns only the searches with one of them, and any other concerns all.
-    """
-    return [
-        correction
-        for correction in corrections
-        if not correction.switches or not set(switches).isdisjoint(correction.switches)
-    ]
