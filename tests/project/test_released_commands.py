@@ -16,7 +16,7 @@ from tests.support.common import ROOT
 from tests.support.warm import serve_commands
 
 #: CI runs all commands of this release. Of earlier ones, it runs those that read stored data.
-NEWEST = "release_fe982d26"
+NEWEST = "release_641832e44"
 #: The names of the commands that read stored data from outside the folder `stored/`.
 STORED_DATA = re.compile("checkpoint|history|itf|log_|regression|scenario|stored")
 
