@@ -68,7 +68,7 @@ def observes_versions_read(system: y.System) -> bool:
 
 
 def observes_non_triviality(system: y.System) -> bool:
-    """Return whether an observer of commits checks that a commit needs all votes to be yes."""
+    """Return whether an observer of commits checks that every abort has a reason."""
     promises = (one.promise for one in system.observers if one.history.object == "commit")
     parts = (part for p in promises for part in list_parts(Subject.COMMIT, p.guarantee, p.words))
     return any(part.variant == "ac3" for part in parts)
