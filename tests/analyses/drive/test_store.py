@@ -77,3 +77,27 @@ def test_results_errors_and_notifications_reach_the_code(spec):
         check(HastyWriter, Watcher)
     with pytest.raises(CodeMismatch, match="differs in `version`"):
         check(Writer, StubbornWatcher)
+
+
+@pytest.mark.parametrize("budget", [0, 1])
+def test_an_operation_with_joined_events_is_called_once(spec, budget):
+    path = spec(f"""import "std/store.dsm"
+    use kv: Store<1..2, 1..2> {{ const UNKNOWN_OUTCOMES = {budget} }}
+    ghost saved: 0..2 = 0
+    role Writer[2] {{
+      process {{
+        try {{ atomic {{ kv.put(2, 2); saved += 1 }} }} catch unknown_outcome {{ kv.get(1) }}
+        kv.get(2)
+      }}
+    }}""")
+
+    class Saver(Writer):
+        def process(self):
+            try:
+                self.kv.put(2, 2)
+            except TimeoutError:
+                self.recover()
+            self.kv.get(2)
+
+    report = check_code(path, {"Writer": Saver}, compare=["operations"], runs=60, out=path.parent)
+    assert report.not_compared == ()
