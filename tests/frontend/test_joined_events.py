@@ -213,7 +213,10 @@ CASES = {
             LOSES,
             "history trip: saga<1..1>",
             write_writer(
-                catch("atomic { kv.put(1, 1); trip.step(1) }; trip.end(true)", "trip.end(false)")
+                catch(
+                    "trip.begin; atomic { kv.put(1, 1); trip.step(1) }; trip.end(true, {1})",
+                    "trip.end(false)",
+                )
             ),
             "guarantee all_or_compensated(trip)",
         ),

@@ -18,6 +18,7 @@ def find_warnings(spec):
         var charged: bool = false
         role R {{ var busy: bool = false
           process {{ {code} }}
+          on start {{ s.begin }}
           on Done {{ skip }}
         }}
         {faults}"""
@@ -59,7 +60,7 @@ def test_an_event_that_stands_for_the_rows_is_reported(find_warnings, code):
         f"{SAVE}; charged := true; s.step(1)",
         f"{SAVE}; send Done to self; s.step(1)",
         f"{SAVE}; atomic {{ s.step(1) }}",
-        f"{SAVE}; s.end",
+        f"{SAVE}; s.end(false)",
         f"for k in 1..2 {{ s.step(k); {SAVE} }}",
         f"try {{ {SAVE}; if busy {{ throw }} }} catch {{ s.compensate(1) }}",
         "try { db.begin(); db.write(1, true); risk: db.commit() } catch { s.compensate(1) }",
