@@ -2,11 +2,13 @@
 
 import pytest
 
-from dsmc import load
+from dsmc import check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.variants import derive
 from dsmc.reduce.monitors.rewrite import add_monitors
+from tests.support.meaning.assertions import assert_interpreter_agrees
 from tests.support.monitors import violated
 from tests.support.sagas import in_effect, write_run
 
@@ -89,8 +91,6 @@ def test_a_compensated_saga_must_end(checked, giving_up, word):
         ("", "s.begin; s.step(1); s.end", "D640", "history s: saga<1..3>"),
         ("<1..2>", "s.step(1); s.end", "D641", "s.begin"),
         ("<1..2>", "s[self].step(1)", "D641", "s[self].begin"),
-        ("<1..2>", "s.begin; s.end(true)", "D642", "s.end(true, 1..2)"),
-        ("<Step>", "s.begin; s[self].end(paid)", "D642", "s[self].end(paid, {pay, ship})"),
     ],
 )
 def test_a_missing_declaration_is_an_error_that_shows_the_line(lowered, steps, events, code, line):
@@ -103,8 +103,26 @@ def test_a_missing_declaration_is_an_error_that_shows_the_line(lowered, steps, e
     assert error.code == code
     assert f"`{line}`" in error.help
 
-    if code == "D642":
-        assert lowered(text.replace(events, f"s.begin; {line}"))
+
+@pytest.mark.parametrize(
+    ("events", "word"),
+    [
+        ("s.step(1); s.step(2); s.end(true)", "holds"),
+        ("s.step(1); s.end(true)", "violated"),
+        ("s.step(1); s.end(s_ok)", "violated"),
+        ("s.step(1); s.end(true, {1})", "holds"),
+    ],
+)
+def test_a_success_needs_every_step_unless_it_names_some(spec, events, word):
+    text = f"""history s: saga<1..2>
+        role Shop {{ var s_ok: bool = true; process {{ s.begin; {events} }} }}
+        guarantee all_or_compensated(s)"""
+    (job,) = load(spec(text))
+    assert check(job).result("all_or_compensated").word == word
+    assert_interpreter_agrees(text)
+
+    corrections = [one.name for one in list_corrections(job, derive(job).system)]
+    assert ("unnamed-success" in corrections) == ("{1}" not in events)
 
 
 @pytest.mark.parametrize("arguments", ["a", "true, a", "true, {a}, {b}", "success: true"])

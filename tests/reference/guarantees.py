@@ -575,7 +575,8 @@ def replay_saga(recorder, events, variants):
             active += step
         elif name == "end" and step:
             has_ended = True
-            is_legal &= set(step[1]) <= set(active) if step[0] else not active
+            needed = step[1] if len(step) > 1 else recorder.types[0].values
+            is_legal &= set(needed) <= set(active) if step[0] else not active
         elif name == "end":
             has_ended = True
             is_complete = set(active) == set(recorder.types[0].values)

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, messages, recovery, sagas
+from dsmc.frontend.typecheck import expressions, messages, recovery
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.objects import is_done
@@ -130,8 +130,10 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
         answer(scope, a, ghost, wanted, f"the argument of `{method.name}`", held=of.type)
         for a, wanted in zip(plain, asked, strict=True)
     )
-    if of.is_saga and method.name == "end" and len(args) == 1:
-        sagas.require_needed_steps(scope, of, call, *args)
+    if of.is_saga and method.name == "end" and len(args) == 1 and args != (x.FALSE,):
+        args += (
+            x.whole(of.methods[0].asks[0]),
+        )  # a success needs every step, unless it names some
     if of.has_keys:
         args = (x.Make(method.asks[0], args).at(call.span),)
     args += tuple(_check_destinations(scope, one, ghost) for one in destinations)

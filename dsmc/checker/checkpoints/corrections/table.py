@@ -177,6 +177,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         affected_faults.tears_by_default,
     ),
     Correction(
+        "unnamed-success",
+        "a saga's success that names no steps needed none of them",
+        affected_guarantees.has_unnamed_success,
+    ),
+    Correction(
         "mutated-empty-action",
         "`mutate` ran no code for a component's action that the constants turn off",
         affected_components.mutates_component,

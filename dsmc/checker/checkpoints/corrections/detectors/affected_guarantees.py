@@ -6,10 +6,11 @@ from itertools import product
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.worlds import make_world
-from dsmc.checker.checkpoints.corrections.detectors.spec_features import list_words
+from dsmc.checker.checkpoints.corrections.detectors.spec_features import list_nodes, list_words
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
 from dsmc.frontend.project import Job
+from dsmc.frontend.syntax import ast
 from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.histories.observing.database.cycles import SEARCH_RULES
 from dsmc.ir.evaluate import evaluate
@@ -178,3 +179,10 @@ def may_hide_failed_observer(_: Job, system: System) -> bool:
     """
     has_explore_while = system.within != TRUE
     return bool(system.observers) and has_explore_while
+
+
+def has_unnamed_success(job: Job, _: System) -> bool:
+    """Return whether a saga may end with an outcome other than `false`, without naming its steps."""
+    calls = (node for node in list_nodes(job) if isinstance(node, ast.Call))
+    ends = (call.arguments for call in calls if call.function.span.text.endswith(".end"))
+    return any(len(given) == 1 and given[0].span.text != "false" for given in ends)
