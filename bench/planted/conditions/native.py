@@ -147,7 +147,6 @@ FAULTS = {
         f"{_NATIVE}an_edited_state_is_rejected",
         Edit("search.native.checkpoint.folder", "!= manifest.files.get(name)", "is None"),
     ),
-    "checkpoints: the inputs are the same": _ignore_identity_field("check"),
     "checkpoints: the system is the same": _ignore_identity_field("model"),
     "checkpoints: the properties are the same": _ignore_identity_field("question"),
     "checkpoints: the encoding is the same": _ignore_identity_field("encoding"),

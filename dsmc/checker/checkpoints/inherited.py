@@ -48,17 +48,18 @@ _FIRST_PUMP_BUDGET = 500
 _PUMP_BUDGET_FACTOR = 8
 
 
-def label_properties(system: System) -> tuple[str, ...]:
+def label_properties(system: System, edit: Callable[[str], str] = str) -> tuple[str, ...]:
     """Return a label for each property, by which another version of dsmc can recognise it.
 
     It depends on neither the lowering nor line numbers. So an assertion is identified by a hash of the
-    source text up to it, and not by its generated name.
+    source text up to it, and not by its generated name. `edit` changes that text first.
     """
     labels = []
     for prop in system.properties:
         name = prop.name
         if isinstance(prop, Assertion):
-            name = hash_text(f"{normalise(prop.span.source.text[: prop.span.end])} {prop.doc}")[:16]
+            text = edit(normalise(prop.span.source.text[: prop.span.end]))
+            name = hash_text(f"{text} {prop.doc}")[:16]
         labels.append(f"{type(prop).__name__} {name}")
     return tuple(labels)
 

@@ -74,7 +74,7 @@ class ResumeNotes:
         }
 
     def _may_be_outdated(self, folder: Path, saved: Manifest, provenance: Provenance) -> bool:
-        """Return whether a saved search has an earlier format or other options, and may need a note."""
+        """Return whether a saved search has format 3, other inputs or other options, and may need a note."""
         if not (saved.identity.get("check") and saved.extent.transitions):
             return False
 
@@ -84,7 +84,9 @@ class ResumeNotes:
         is_in_first_folder = not folder.name.startswith("search-") or folder == self._work.path
         if is_in_first_folder and (begins_unreduced or self._work.is_unreduced):
             return False
-        return not saved.has_system or saved.identity["allowed"] != provenance.allowed
+        if not saved.has_system or saved.identity["check"] != provenance.check:
+            return True
+        return saved.identity["allowed"] != provenance.allowed
 
     def add(self, note: str) -> None:
         """Add a note to the report."""

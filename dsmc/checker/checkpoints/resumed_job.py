@@ -14,8 +14,9 @@ from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.checker.checkpoints.inputs import identify_inputs
 from dsmc.checker.checkpoints.location import locate_work
-from dsmc.checker.checkpoints.saved_library import list_texts, replace_library
+from dsmc.checker.checkpoints.saved_library import list_texts, read_library, replace_library
 from dsmc.checker.checkpoints.saved_work import SavedWork
+from dsmc.checker.checkpoints.upgraded_specs import identify_former_inputs
 from dsmc.checker.expectations import refuse_unknown
 from dsmc.checker.options import Options
 from dsmc.frontend.compile import compile_job
@@ -34,6 +35,8 @@ def restore_job(job: Job, system: System, options: Options) -> Job:
     except OSError:  # `open_folder` reports it
         return job
     library = work.find_library(identify_inputs(job, options), job, system)
+    if library is None:
+        library = read_library(work.path, identify_former_inputs(job, options))
     if work.began_in_format3(system):
         job = replace(job, specialises=False, postpones_crashes=True)
         system = compile_job(job, options.properties)

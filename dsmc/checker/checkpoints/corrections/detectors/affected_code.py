@@ -22,6 +22,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.expr import Lit
 from dsmc.ir.faults import THROWING
+from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import STANDSTILL, Construct, NoDeadlock, System, is_time_passes
 from dsmc.ir.types import BOOL
@@ -65,11 +66,17 @@ def has_undeclared_timed_thread(job: Job, _: System) -> bool:
     Earlier versions took such a thread to be punctual, and so left out the runs in which it is late.
     """
     program = unchosen(job)
-    uncalled = {proc.name: proc.body for proc in program.procs}
     threads = (process for code in program.codes for process in code.processes)
-    bodies = [thread.body for thread in threads if thread.is_punctual is None]
-    for body in bodies:  # the list grows by the procedures that are called
-        for statement in s.walk(body):
+    undeclared = (thread for thread in threads if thread.is_punctual is None)
+    return any(may_wait_for_duration(thread.body, program) for thread in undeclared)
+
+
+def may_wait_for_duration(body: s.Block, program: Program) -> bool:
+    """Return whether some code, or a procedure that it calls, has a wait with a duration."""
+    uncalled = {proc.name: proc.body for proc in program.procs}
+    bodies = [body]
+    for block in bodies:  # the list grows by the procedures that are called
+        for statement in s.walk(block):
             if isinstance(statement, s.CallProc) and statement.procedure in uncalled:
                 bodies.append(uncalled.pop(statement.procedure))
     return any(map(has_duration, bodies))
