@@ -18,9 +18,10 @@ from bench.ladder.cases import Case, list_verdict_cases
 from bench.peers.workloads import ROOT
 from bench.verdicts.worker import limit_cpu
 from bench.wide.__main__ import FILES, MODELS
-from dsmc import Options, Report, Result, Verdict, check, load
+from dsmc import Options, Report, Result, Verdict, load
 from dsmc.analyses.prove import prove
 from dsmc.base.work import measure_work
+from dsmc.checker.api import check
 from dsmc.checker.results import Aim, LogEntry
 from dsmc.frontend.project import Job
 

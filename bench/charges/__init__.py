@@ -15,7 +15,8 @@ from unittest.mock import patch
 from bench.baseline.rows import load_job, name_technique
 from bench.ladder.cases import Case
 from bench.verdicts.worker import limit_cpu
-from dsmc import Options, check
+from dsmc import Options
+from dsmc.checker.api import check
 from dsmc.checker.results import LogEntry
 
 #: A phase is mispriced if it takes over this many seconds or units, and the two differ by over this factor.

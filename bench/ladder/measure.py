@@ -15,7 +15,8 @@ from bench.peers import spin
 from bench.peers.dsmc_check import invoke, reported
 from bench.peers.tools import Measured, Verdict, built
 from bench.peers.workloads import HERE, workloads
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.reduce.plan import NO_REDUCTIONS
 

@@ -26,8 +26,9 @@ from bench.ladder.cases import SHIPPED, Case, list_verdict_cases
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.reduce.plan import SWITCHES, Reductions
 from dsmc.search.temporal import shortcuts
 

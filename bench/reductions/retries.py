@@ -10,7 +10,8 @@ from unittest.mock import patch
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
-from dsmc import Options, Overrides, Verdict, check, load
+from dsmc import Options, Overrides, Verdict, load
+from dsmc.checker.api import check
 from dsmc.reduce.plan import Reductions
 
 _DESIGNS = Path(__file__).parents[2] / "tests/data/retries"

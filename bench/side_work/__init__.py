@@ -18,7 +18,8 @@ from typing import Any
 from unittest.mock import patch
 
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
-from dsmc import Limits, Options, Report, Verdict, check, load
+from dsmc import Limits, Options, Report, Verdict, load
+from dsmc.checker.api import check
 from dsmc.checker.cache import store
 from dsmc.checker.nested.purposes import REVIEWS
 from dsmc.checker.plan.schedule import Share, SideWorkKind, list_shares

@@ -18,6 +18,7 @@ from bench.peers.dsmc_check import CHECK, reported
 from bench.peers.page import render_section, table
 from bench.wide.engines import GRACE
 from dsmc.backends.c.headers import read_header
+from dsmc.checker import api
 from dsmc.search.handles.space import HandleSpace
 
 _FOLDER = Path(__file__).parent
@@ -157,7 +158,7 @@ def ablate(mechanism: Mechanism, limit: float) -> list[str]:
         (job,) = (job for job in dsmc.load(mechanism.spec) if mechanism.model in ("", job.name))
         began = time.process_time()
         with setting:
-            statistics = dsmc.check(job, options).statistics
+            statistics = api.check(job, options).statistics
         more = "" if statistics.complete else ">"
         cells += [f"{more}{statistics.states:,}", f"{more}{time.process_time() - began:.1f}"]
     return cells

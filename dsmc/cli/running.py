@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
 
 import click
 
+from dsmc.base.diagnostics import refuse_errors
+from dsmc.base.diagnostics.severity import Severity
 from dsmc.base.files import format_json
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
@@ -185,7 +187,7 @@ class _Asked(Generic[A]):
         except Mistakes as mistakes:
             self.codes.append(MISTAKE)
             if new := self._new(mistakes.diagnostics):
-                complain(Mistakes(new))
+                complain(Mistakes(new), self._printed_warnings)
                 self._reporter.add_errors(file, Mistakes(new))
             return None
 
@@ -204,19 +206,23 @@ class _Asked(Generic[A]):
         limits = Limits(seconds=params.get("max_time"), memory=params.get("max_memory"))
 
         def analyse() -> tuple[A, Basis]:
-            if self._warns_early:
-                self._warn(find_early_warnings(job, limits))
+            early = find_early_warnings(job, limits) if self._warns_early else ()
+            self._warn(early)
             found = ask(job)
-            return found, base(found)
+            basis = base(found)
+            if code(found) != SURPRISE:  # a counterexample is real in spite of a doubt
+                refuse_errors((*early, *basis.warnings))
+            return found, basis
 
         answer = self.of(job.path, analyse)
         if answer is None:
             return
         found, basis = answer
-        keep(codes={code(found): code(found)})
+        exit_code = worst([code(found), choose_code_of_doubts(basis.warnings)])
+        keep(codes={exit_code: exit_code})
         self._reporter.add(found, basis)
         self._warn(basis.warnings)
-        self.codes.append(code(found))
+        self.codes.append(exit_code)
         if found.interrupted:
             raise _ReportedInterrupt
 
@@ -346,6 +352,12 @@ def code_of(report: Report | Proof | Tolerance) -> int:
     return LIMIT if report.surprises else OK
 
 
+def choose_code_of_doubts(diagnostics: Iterable[Diagnostic]) -> int:
+    """Return the exit code that some warnings call for, whatever the verdicts are."""
+    codes = {Severity.VIOLATION: SURPRISE, Severity.UNKNOWN: LIMIT}
+    return worst([OK, *(codes.get(diagnostic.severity, OK) for diagnostic in diagnostics)])
+
+
 def show_progress(analyse: Callable[[Job, Watcher], A]) -> Callable[[Job], A]:
     """Return the analysis with a progress line for its searches."""
     from dsmc.cli.process.progress import progress
@@ -359,8 +371,8 @@ def show_progress(analyse: Callable[[Job, Watcher], A]) -> Callable[[Job], A]:
 
 def check_with_progress(job: Job, options: Options, cache: Cache | None) -> Report:
     """Check a job, showing the progress of its search."""
-    from dsmc.checker.api import check as check_job
+    from dsmc.checker.api import check_design
     from dsmc.cli.process.progress import progress
 
     with progress(job.name or str(job.path)) as watch:
-        return check_job(job, options, watch, cache)
+        return check_design(job, options, watch, cache)

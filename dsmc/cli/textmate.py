@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from dsmc.frontend.syntax.layout import NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
+from dsmc.frontend.syntax.layout import ALLOW, NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
 from dsmc.frontend.syntax.literals import NUMBER
 from dsmc.frontend.syntax.parser import keywords, reserved_words
 from dsmc.frontend.typecheck.models import OUTCOMES
@@ -35,6 +35,7 @@ def render_grammar() -> str:
         "keyword.control.wait": TIMED_WAIT,
         "keyword.control.punctual": PUNCTUAL,
         "keyword.control.servers": SERVERS,
+        "keyword.control.allow": ALLOW,
         "keyword.control.stuck": NEVER_STUCK,
         "keyword.control": _match_words(reserved_words()),
         "keyword.control.contextual": _match_words(contextual | faults) + _NOT_A_NAME,

@@ -60,6 +60,8 @@ TORN = "with torn writes"
 UNTORN = "without torn writes"
 #: The modifier of an outage that stops all its roles at once.
 TOGETHER = "together"
+#: The modifier of an outage whose roles share only its budget.
+SEPARATELY = "separately"
 _OF_NODE = Trait.IMMEDIATE | Trait.SCRIPTED | Trait.MONOTONE
 FAULTS: dict[str, FaultForm] = {
     "crash": FaultForm(
@@ -78,7 +80,7 @@ FAULTS: dict[str, FaultForm] = {
     ),
     "outage": FaultForm(
         Takes.ROLE,
-        (TOGETHER, "between steps", TORN, UNTORN),
+        (TOGETHER, SEPARATELY, "between steps", TORN, UNTORN),
         "All nodes of a role stop at once and recover later.",
         ("outage", "outages"),
         _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,

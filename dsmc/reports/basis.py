@@ -7,8 +7,6 @@ import textwrap
 from collections.abc import Callable, Container, Iterable
 from typing import TYPE_CHECKING, Any
 
-import click
-
 from dsmc.base.budget import hurry
 from dsmc.base.caveats import Caveat, select_caveats
 from dsmc.base.defects import contain_defect
@@ -25,7 +23,8 @@ from dsmc.checker.options import Report
 from dsmc.checker.results import SKIPPED_REVIEWS, Result
 from dsmc.checker.review.loop import INTERNAL_ERROR, describe_missing_review
 from dsmc.checker.review.unseen_rows import list_unseen_rows
-from dsmc.checker.review.warnings import find_warnings
+from dsmc.checker.review.warnings import describe_unfinished, find_warnings
+from dsmc.checker.verdicts import relies_on_all_runs
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import quote_span
@@ -190,11 +189,13 @@ def find_basis(
     except (LimitReached, MemoryError) as error:
         reason = stop_of(error)
 
-    missing = describe_missing_review("warnings", reason)
-    click.echo(f"{job.path}: {missing}", err=True)
     with hurry():
         configuration = configuration or read_configuration(job)
-    return Basis(configuration, tuple(reported), (*caveats, missing))
+    if results and not relies_on_all_runs(results):
+        return Basis(
+            configuration, reported, (*caveats, describe_missing_review("warnings", reason))
+        )
+    return Basis(configuration, (*reported, describe_unfinished(reason)), caveats)
 
 
 def name_warning(warning: Diagnostic) -> str:

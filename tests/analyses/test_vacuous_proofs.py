@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Options, check
+from dsmc import Options
 from dsmc.analyses.prove import prove
+from dsmc.checker.api import check
 from dsmc.reports.commands.check import proof_text
 from dsmc.reports.json import proof_data
 from tests.support.generator import load_text

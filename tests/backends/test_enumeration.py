@@ -3,6 +3,7 @@
 import pytest
 
 import dsmc
+from dsmc.checker import api
 from dsmc.ir import types as t
 from tests.support.common import size
 
@@ -24,7 +25,7 @@ def test_a_parameter_takes_every_value(spec, engine, type, count):
     text = f"type T = {type}\nvar v: T\naction put(w in T) {{ v := w }}\ninvariant ok {{ v == v }}"
     (job,) = dsmc.load(spec(text))
     options = dsmc.Options(engine=engine, reductions=dsmc.Reductions.none())
-    assert size(dsmc.check(job, options)) == (count, count * count)
+    assert size(api.check(job, options)) == (count, count * count)
 
 
 @pytest.mark.parametrize("engine", ["python", "c"])
@@ -38,4 +39,4 @@ def test_bags_as_elements_and_keys(spec, engine):
     """
     (job,) = dsmc.load(spec(text))
     options = dsmc.Options(engine=engine, reductions=dsmc.Reductions.none())
-    assert size(dsmc.check(job, options)) == (8, 24)
+    assert size(api.check(job, options)) == (8, 24)

@@ -3,6 +3,7 @@
 import pytest
 
 import dsmc
+from dsmc.checker import api
 from dsmc.ir import types as t
 from dsmc.reduce.plan import NO_REDUCTIONS
 
@@ -36,5 +37,5 @@ def test_only_the_elements_are_visited(tmp_path, monkeypatch, text, engine):
     monkeypatch.setattr(t, "values", refuse_huge_type)
     (tmp_path / "spec.dsm").write_text(text)
     (job,) = dsmc.load(tmp_path / "spec.dsm")
-    report = dsmc.check(job, dsmc.Options(engine=engine, reductions=NO_REDUCTIONS))
+    report = api.check(job, dsmc.Options(engine=engine, reductions=NO_REDUCTIONS))
     assert report.results[0].verdict is dsmc.Verdict.HOLDS

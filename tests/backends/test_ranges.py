@@ -9,8 +9,8 @@ from collections.abc import Callable
 
 import pytest
 
-from dsmc import Options, SpecError, check, load
-from dsmc.checker.api import Report
+from dsmc import Options, SpecError, load
+from dsmc.checker.api import Report, check
 from tests.support.common import words
 
 pytestmark = [pytest.mark.quick, pytest.mark.verdicts]

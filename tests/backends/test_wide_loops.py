@@ -8,6 +8,7 @@ from dsmc.backends.python.access import Pool
 from dsmc.backends.python.emitter import Emitter
 from dsmc.base import limits
 from dsmc.base.resources import resident_bytes
+from dsmc.checker import api
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import evaluate
@@ -37,7 +38,7 @@ def make_range(last):
 def test_a_wide_loop_ends_at_a_limit(loop, spec):
     (job,) = dsmc.load(spec(HEAD + LOOPS[loop]))
     allowed = dsmc.Limits(seconds=0.2, memory=resident_bytes() + (100 << 20))
-    report = dsmc.check(job, dsmc.Options(limits=allowed, engine="python", threads=1))
+    report = api.check(job, dsmc.Options(limits=allowed, engine="python", threads=1))
     assert report.result("small").verdict is dsmc.Verdict.UNKNOWN
     assert "the limit of" in report.statistics.stopped
 

@@ -15,8 +15,8 @@ from bench.peers.spin import Spin
 from bench.peers.table import Row, cell, is_wrong, render
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import SYSTEMS, Size, System, Tier, Workload, workloads
-from dsmc import Options, Overrides, check, load
-from dsmc.checker.api import Report, compile_job
+from dsmc import Options, Overrides, load
+from dsmc.checker.api import Report, check, compile_job
 from dsmc.frontend.project import Job
 from dsmc.ir.types import fixed
 

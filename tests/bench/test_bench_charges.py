@@ -4,7 +4,8 @@ import pytest
 
 from bench.charges import Phase, Profile, list_phases
 from bench.charges.__main__ import render_row
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 
 
 def test_only_large_phases_that_are_far_off_are_listed():

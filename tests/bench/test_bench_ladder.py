@@ -12,7 +12,8 @@ from bench.ladder.measure import Outcome, Result, read_outcome
 from bench.ladder.tables import find_failures, render_spin, render_verdicts
 from bench.peers import spin
 from bench.peers.tools import Measured, Verdict, built
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.reduce.plan import NO_REDUCTIONS
 
 CASES = {c.name: c for c in (*list_verdict_cases(quick=False), *list_spin_cases(quick=False))}

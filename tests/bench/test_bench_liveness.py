@@ -13,7 +13,8 @@ from bench.peers.processes import run
 from bench.peers.spin import Promela, verdict_of, verifier
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import Tier
-from dsmc import Options, Overrides, check, load
+from dsmc import Options, Overrides, load
+from dsmc.checker.api import check
 
 QUESTION = next(q for q in questions() if q.size.tier is Tier.SHORT)
 STATES = QUESTION.size.states

@@ -7,7 +7,8 @@ import pytest
 
 from bench.side_work import MECHANISMS, Run, disable, has_gain, list_verdicts
 from bench.side_work.__main__ import render_row
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
+from dsmc.checker.api import check
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.reduce.plan import NO_REDUCTIONS

@@ -4,6 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.base.limits import LimitReached
+from dsmc.checker import api
 
 SPEC = """
 history tx: transactions<0..0, 0..1>
@@ -33,9 +34,9 @@ def job(tmp_path):
 
 
 def test_the_names_are_those_of_a_finished_check(job, monkeypatch):
-    finished = dsmc.check(job, dsmc.Options(limits=dsmc.Limits(states=100)))
+    finished = api.check(job, dsmc.Options(limits=dsmc.Limits(states=100)))
     monkeypatch.setattr("dsmc.checker.known.KnownResults.begin", reach_limit)
-    abandoned = dsmc.check(job)
+    abandoned = api.check(job)
     assert {result.verdict for result in abandoned.results} == {dsmc.Verdict.UNKNOWN}
     names = {result.name for result in abandoned.results}
     assert names == {result.name for result in finished.results}
@@ -44,7 +45,7 @@ def test_the_names_are_those_of_a_finished_check(job, monkeypatch):
 
 def test_guarantees_are_listed_as_written_if_the_types_are_not_checked_in_time(job, monkeypatch):
     monkeypatch.setattr("dsmc.frontend.compile.check_spec", reach_limit)
-    names = [result.name for result in dsmc.check(job).results]
+    names = [result.name for result in api.check(job).results]
     assert names == [
         "trivial",
         "no_deadlock",

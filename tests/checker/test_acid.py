@@ -5,7 +5,7 @@ import pytest
 from dsmc import Mistakes
 from dsmc.analyses.families import list_families
 from dsmc.checker.api import Options, check, load, program_of
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.histories.observing import recovery
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from tests.support.common import words
@@ -73,14 +73,14 @@ def test_isolation_is_diagnosed_across_a_recovery(spec):
 
 
 def test_acid_reports_four_letters(run_dsmc, spec):
-    text = STORE.format(code=f"{BOTH}; tx.read(1, 1); tx.commit; tx.recover(shard)", values="0..2")
+    code = f"{BOTH}; tx.read(1, 1); tx.commit; tx.recover(shard); tx.recover(rows)"
+    text = STORE.format(code=code, values="0..2")
     path = spec(text + "invariant small { Store.rows[1] < 2 }")
     output = run_dsmc("check", path).output
     assert "A  atomicity    holds\n" in output
     assert "C  consistency  holds (small)\n" in output
     assert "I  isolation    holds\n" in output
     assert "D  durability   violated in 1 step\n" in output
-    assert "D868" in output
 
     output = run_dsmc("check", path, "-p", "acid").output
     assert "name each: atomicity, serializable, durability" in output
@@ -105,7 +105,7 @@ def test_a_recovery_takes_one_map(spec, code):
 )
 def test_writes_that_hide_a_torn_transaction_get_a_warning(spec, code, is_warned):
     job = load_store(spec, f"tx.begin; {code}; tx.commit; tx.recover(rows)")
-    assert ("D865" in [warning.code for warning in warnings(job)]) == is_warned
+    assert ("D865" in [warning.code for warning in estimate_warnings(job)]) == is_warned
 
 
 @pytest.mark.parametrize("code", ["tx.begin", "tx.recover(rows)"])
@@ -202,4 +202,4 @@ def test_shards_that_apply_a_write_on_their_own_can_disagree(spec, second_answer
 def test_a_lone_store_that_omits_lost_rows_gets_a_warning(spec, rows, stores, is_warned, values):
     text = STORE.format(code=f"{BOTH}; tx.commit; tx.recover({rows})", values=values)
     (job,) = load(spec(text.replace("role Store", f"role Store[{stores}]")))
-    assert ("D866" in [warning.code for warning in warnings(job)]) == is_warned
+    assert ("D866" in [warning.code for warning in estimate_warnings(job)]) == is_warned

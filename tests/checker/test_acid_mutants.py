@@ -17,8 +17,9 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from dsmc import Options, Verdict, check, load
+from dsmc import Options, Verdict, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from tests import reference
 from tests.support.common import ROOT, words
 from tests.support.store_mutants import make_mutants

@@ -6,7 +6,7 @@ from dsmc import Mistakes
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.strategies.stuck.proofs import Recurrence
 from dsmc.checker.strategies.stuck.search import StuckSearch
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.histories.observing import attribution
 from dsmc.histories.verdict import Undecided
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
@@ -212,7 +212,7 @@ def test_a_misspelt_history_is_blamed_and_not_the_rows(spec):
 
 
 def list_codes(spec, text):
-    return [warning.code for warning in warnings(load(spec(text))[0])]
+    return [warning.code for warning in estimate_warnings(load(spec(text))[0])]
 
 
 @pytest.mark.parametrize(
@@ -243,20 +243,6 @@ def test_rows_are_offered_unless_a_recovery_lists_all_keys(spec, own, rows, coun
 )
 def test_rows_that_omit_lost_keys_get_a_warning(spec, rows, is_warned):
     assert ("D866" in list_codes(spec, write_in_place(rows))) == is_warned
-
-
-@pytest.mark.parametrize(("effect", "is_warned"), [("row := 1", True), ("staged := 1", False)])
-def test_shards_that_record_a_write_as_they_store_it_get_a_warning(spec, effect, is_warned):
-    text = f"""history tx: transactions<Shard, 0..1> = 0
-    message Put
-    role Client {{ on start {{ tx.begin; broadcast Put to Shard }} }}
-    role Shard[2] {{
-      stable row: 0..1
-      stable staged: 0..1
-      on Put from c {{ tx[c].write(self, 1); {effect} }}
-    }}
-    guarantee acid(tx, [s: s.row for s in Shard])"""
-    assert ("D865" in list_codes(spec, text)) == is_warned
 
 
 @pytest.mark.slow

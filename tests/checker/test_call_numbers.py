@@ -2,8 +2,8 @@
 
 import pytest
 
-from dsmc import Options, check, load
-from dsmc.checker.api import compile_job
+from dsmc import Options, load
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.compile import program_of

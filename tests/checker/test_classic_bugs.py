@@ -8,8 +8,8 @@ import re
 
 import pytest
 
-from dsmc import Options, Overrides, check, load
-from dsmc.checker.api import check_variant, program_of
+from dsmc import Options, Overrides, load
+from dsmc.checker.api import check, check_variant, program_of
 from dsmc.checker.results import Vacuous
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.guarantees import find_subject, list_properties, state_guarantee

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Limits, Options, Overrides, Reductions, Verdict, check, load
+from dsmc import Limits, Options, Overrides, Reductions, Verdict, load
 from dsmc.backends.python.observed_values import estimate_observer_calls
+from dsmc.checker.api import check
 from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.explanation_budget import ExplanationBudget

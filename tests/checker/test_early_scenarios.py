@@ -4,6 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.base.limits import LimitReached
+from dsmc.checker import api
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies import apart
 from tests.support.common import words
@@ -30,7 +31,7 @@ def test_they_are_decided_although_the_search_uses_all_the_time(spec, monkeypatc
 
     monkeypatch.setattr(Runner, "decide", use_all_time)
     monkeypatch.setattr(apart.Apart, "__init__", create_with_clock)
-    assert words(dsmc.check(dsmc.load(spec(TILL))[0])) == VERDICTS
+    assert words(api.check(dsmc.load(spec(TILL))[0])) == VERDICTS
 
 
 @pytest.mark.parametrize(
@@ -44,4 +45,4 @@ def test_a_slow_scenario_is_tried_again_but_not_after_ctrl_c(spec, monkeypatch, 
         raise stop
 
     monkeypatch.setattr(apart, "enact", stop_once)
-    assert words(dsmc.check(dsmc.load(spec(TILL))[0]))["sales"] == verdict
+    assert words(api.check(dsmc.load(spec(TILL))[0]))["sales"] == verdict

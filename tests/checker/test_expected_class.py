@@ -4,9 +4,10 @@ import json
 
 import pytest
 
-from dsmc import Mistakes, Options, Overrides, check, load
+from dsmc import Mistakes, Options, Overrides, load
 from dsmc.analyses.cap import cap
 from dsmc.analyses.mutation.run import Fate, mutate
+from dsmc.checker.api import check
 from tests.support.common import ROOT
 
 STORE = (ROOT / "tests/data/laws/availability/any_replica.dsm").read_text()

@@ -5,8 +5,9 @@ import re
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.reduce.plan import at_once, only
 from dsmc.reports.basis import get_basis

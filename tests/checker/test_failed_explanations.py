@@ -4,6 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.base.defects import STRICT
+from dsmc.checker import api
 from dsmc.frontend.project import Overrides
 from tests.support.common import ROOT, words
 
@@ -42,10 +43,10 @@ def test_the_verdicts_survive_a_bug_unless_the_check_is_strict(stage, spec, monk
     monkeypatch.setattr(f"dsmc.{stage}", fail)
     (job,) = dsmc.load(spec(CHARGE))
     with pytest.raises((StopIteration, RuntimeError)):
-        dsmc.check(job)
+        api.check(job)
 
     monkeypatch.delenv(STRICT)
-    report = dsmc.check(job, announce=lambda _: None)
+    report = api.check(job, announce=lambda _: None)
     assert words(report) == VERDICTS
     assert "D847" in [warning.code for warning in report.warnings]
 
@@ -76,5 +77,5 @@ def test_a_command_reports_a_violation_that_it_cannot_show(
 def test_a_lasso_that_satisfies_the_formula_in_a_replay_is_no_error():
     path = ROOT / "tests/data/repairs/advised_liveness.dsm"
     (job,) = dsmc.load(path, Overrides(("FIXED=true",)))
-    report = dsmc.check(job, announce=lambda _: None)
+    report = api.check(job, announce=lambda _: None)
     assert words(report)["appended"] != "violated"

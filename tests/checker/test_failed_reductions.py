@@ -4,9 +4,10 @@ import json
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.analyses.selfcheck import WAYS, selfcheck
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.run.incidents import STRICT
 from dsmc.checker.run.reduced import search as reduced_search
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError

@@ -8,6 +8,7 @@ import dsmc
 from dsmc.base.defects import STRICT
 from dsmc.base.limits import LimitReached
 from dsmc.checker import api
+from dsmc.checker.doubts import apply_doubts
 from dsmc.checker.review import table
 
 TILL = """
@@ -43,11 +44,9 @@ def run(run_dsmc):
 @pytest.mark.parametrize(
     ("command", "review"),
     [
-        ("check", WARNINGS),
         ("check", EXCUSES),
         ("check", HANDLERS),
         ("test", DEAD_CODE),
-        ("prove", WARNINGS),
     ],
 )
 def test_the_verdict_stays(run, command, review, spec, break_review):
@@ -55,6 +54,15 @@ def test_the_verdict_stays(run, command, review, spec, break_review):
     result = run(command, spec(TILL + MODEL))
     assert result.exit_code == 0, result.output
     assert "D847" in result.output
+
+
+@pytest.mark.parametrize("command", ["check", "prove"])
+def test_nothing_holds_without_the_search_for_doubts(run, command, spec, break_review):
+    break_review(WARNINGS)
+    result = run(command, spec(TILL + MODEL))
+    assert result.exit_code == 3, result.output
+    assert "D847" in result.output
+    assert "unknown (see D849)" in result.output
 
 
 @pytest.mark.parametrize("error", [KeyError, MemoryError])
@@ -110,11 +118,12 @@ def test_a_failed_row_keeps_the_verdicts_and_makes_a_strict_check_unknown(
 
     (job,) = dsmc.load(spec(REGISTER))
     for switches in SWITCHES:
-        report = dsmc.check(job, dsmc.Options(fail_on_caveats=True, **switches))
+        report = api.check(job, dsmc.Options(fail_on_caveats=True, **switches))
         if calls:
             break
     assert calls
     assert {result.word for result in report.results} == {"holds"}
+    report = apply_doubts(report)
     assert report.surprises
     assert all(unmet.unknown for unmet in report.surprises)
     assert ("D847" in [warning.code for warning in report.warnings]) == isinstance(error, KeyError)

@@ -4,7 +4,8 @@ from random import Random
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from tests.support.generator.shapes.retries import write_endless_retries
 from tests.support.laws.law import AGREES
 from tests.support.laws.subject import Spec, open_subject

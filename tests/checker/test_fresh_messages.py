@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.plan.schedule import VACUITY_WORK
 from dsmc.checker.review import antecedents

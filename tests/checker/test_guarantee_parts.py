@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 
 #: One loss keeps the saga from ending.
 SAGA = """history s: saga<1..1>

@@ -11,8 +11,8 @@ from dsmc.checker.coverage.faults import describe_fault
 from dsmc.checker.review.hazards import sample, searches
 from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.outcome import Limits
-from dsmc.frontend.compile import warnings
 from dsmc.frontend.lower import lower
+from dsmc.frontend.static_warnings import estimate_warnings
 from tests.support.generator import generate, load_text
 
 
@@ -339,7 +339,7 @@ def test_a_pitfall_is_reported_only_where_it_matters(codes, text, expected):
 @pytest.mark.parametrize("code", ["D804", "D805", "D806", "D807", "D809", "D810", "D812"])
 def test_the_front_end_gives_the_editor_what_needs_no_search(spec, code):
     (job,) = load(spec(CODES[code].wrong))
-    assert [warning.code for warning in warnings(job)] == [code]
+    assert [warning.code for warning in estimate_warnings(job)] == [code]
 
 
 @pytest.mark.parametrize("network", ["unordered", "fifo"])

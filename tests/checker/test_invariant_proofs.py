@@ -6,9 +6,10 @@ import sys
 import click
 import pytest
 
-from dsmc import Limits, Options, Overrides, check, load
+from dsmc import Limits, Options, Overrides, load
 from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
+from dsmc.checker.api import check
 from dsmc.checker.run.incidents import STRICT
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
@@ -138,7 +139,7 @@ def test_ctrl_c_during_the_proof_ends_the_check(spec, monkeypatch):
 def test_a_short_check_does_not_import_the_learner():
     code = """import sys, dsmc
 (job, *_) = dsmc.load("specs/paxos.dsm", dsmc.Overrides(("PROPOSERS=3",)))
-assert dsmc.check(job).statistics.applied
+assert api.check(job).statistics.applied
 sys.exit("dsmc.search.invariants" in sys.modules)"""
     assert subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=False).returncode == 0
 

@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
+from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.explanations.kinds import collect, faults
 from dsmc.reduce.plan import at_once

@@ -7,8 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from dsmc import Options, check
+from dsmc import Options
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.cache.findings import as_data, from_data
 from dsmc.checker.coverage.vacuity import Probed
 from dsmc.checker.findings import Findings, skip_search

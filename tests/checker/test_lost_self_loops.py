@@ -8,8 +8,9 @@ import shutil
 
 import pytest
 
-from dsmc import Options, Overrides, Reductions, check, load
+from dsmc import Options, Overrides, Reductions, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.checkpoints.corrections.detectors import lost_self_loops
 from dsmc.reduce.plan import at_once
 from tests.support.common import ROOT, words

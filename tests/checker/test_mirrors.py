@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.analyses.simulation import simulate
+from dsmc.checker.api import check
 from dsmc.checker.strategies.stuck import mirrors
 from dsmc.engine.simulate import Plan
 from tests.support.common import ROOT, words

@@ -5,11 +5,11 @@ from random import Random
 
 import pytest
 
-from dsmc import Limits, Options, Overrides, check, load
+from dsmc import Limits, Options, Overrides, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.engine.outcome import Run
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions

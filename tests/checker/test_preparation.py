@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
 from dsmc.base.frozen import replace
 from dsmc.base.work import limit_work, measure_work
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.analyses import Reanalyser
 from dsmc.checker.plan.query import Query, Question

@@ -5,6 +5,7 @@ import json
 import pytest
 
 import dsmc
+from dsmc.checker import api
 
 pytestmark = pytest.mark.quick
 
@@ -25,9 +26,7 @@ invariant agreement { forall p in Peer: p.phase == idle }
 
 @pytest.fixture
 def report(spec):
-    return dsmc.check(
-        *dsmc.load(spec(SPEC)), dsmc.Options(properties="agreement", explore_all=True)
-    )
+    return api.check(*dsmc.load(spec(SPEC)), dsmc.Options(properties="agreement", explore_all=True))
 
 
 def test_a_misspelt_property_does_not_end_an_iteration(report):
@@ -63,7 +62,7 @@ def test_rendering(report):
 
 def test_an_error_names_its_place(spec):
     with pytest.raises(dsmc.SpecError, match=r"spec\.dsm:2:15: error\[D201\].*did you mean `flag`"):
-        dsmc.check(*dsmc.load(spec("var flag: bool\ninvariant i { flg }")))
+        api.check(*dsmc.load(spec("var flag: bool\ninvariant i { flg }")))
     assert dsmc.SpecError is dsmc.Mistakes
 
 
@@ -78,4 +77,4 @@ def test_overrides_of_the_wrong_type_are_rejected_with_an_example(wrong):
 @pytest.mark.parametrize("wrong", ["spec.dsm", ()])
 def test_check_says_that_it_takes_a_job(wrong):
     with pytest.raises(TypeError, match="one of the jobs that load"):
-        dsmc.check(wrong)
+        api.check(wrong)

@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Mistakes, Options, check, load
+from dsmc import Mistakes, Options, load
+from dsmc.checker.api import check
 from dsmc.checker.review.excuses import half_transactions
 from tests.support.common import ROOT
 
@@ -27,8 +28,8 @@ def run(spec):
 
 
 def list_remarks(report):
-    """Return the anomalies, the names of the excuses, and the warning that they replace."""
-    remarks = {warning.code for warning in report.warnings} & {"D865"}
+    """Return the anomalies and the names of the excuses."""
+    remarks = set()
     for result in report.results:
         assert result.word != "unknown"
         assert not result.excuse_doubt

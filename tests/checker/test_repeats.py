@@ -2,10 +2,10 @@
 
 import pytest
 
-from dsmc import Limits, Options, Overrides, check, load
+from dsmc import Limits, Options, Overrides, load
 from dsmc.base.frozen import replace
 from dsmc.checker import api
-from dsmc.checker.api import program_of
+from dsmc.checker.api import check, program_of
 from dsmc.checker.explanations.smaller import trials
 from dsmc.checker.explanations.smaller.dimensions import list_dimensions
 from dsmc.checker.inputs.endless_calls import infer_endless_calls

@@ -4,8 +4,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.explanations.advice.next_steps import list_next_steps
 from dsmc.checker.explanations.counts import show_largest_search
 from dsmc.checker.explanations.smaller.instances import proves_all

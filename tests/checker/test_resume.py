@@ -6,10 +6,11 @@ import shutil
 
 import pytest
 
-from dsmc import Limits, Mistakes, Options, Reductions, check, load
+from dsmc import Limits, Mistakes, Options, Reductions, load
 from dsmc.backends import observing
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.checkpoints import checkpointing
 from dsmc.frontend.compile import compile_job

@@ -7,7 +7,8 @@ import re
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
+from dsmc.checker.api import check
 from tests.support.common import ROOT
 
 #: A send whose receivers a timeout can name too.

@@ -2,9 +2,10 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.reduce.plan import Reductions
 from tests.support.generator.shapes.sagas import HEARTBEAT, STYLES, write_saga
 from tests.support.laws.stuck import decide_by_interpreter

@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.reduce.plan import Reductions, at_once
 
 #: `acked` becomes a record, which forgets that an acknowledgement has arrived.

@@ -1,9 +1,10 @@
-"""A note names each loop over a set whose order may matter, and the manual says how to try every order."""
+"""A loop over a set is an error if a verdict relies on its order. The manual says how to try every order."""
 
 import pytest
 
 import dsmc
-from dsmc.base.caveats import CaveatKind
+from dsmc.checker import api
+from dsmc.checker.review.set_order import check_set_order
 
 SPEC = """message Item(n: 1..2) {network}
 role Sink {{ on Item(_) {{ }} }}
@@ -25,15 +26,17 @@ quiescent ends_high {{ Host.latest != 1 }}
 def check(spec):
     def run(code, kind="on start", network="", faults=""):
         text = SPEC.format(code=code, kind=kind, network=network, faults=faults)
-        return dsmc.check(*dsmc.load(spec(text)))
+        return api.check(*dsmc.load(spec(text)))
 
     return run
 
 
-def list_noted_lines(report):
-    notes = [caveat for caveat in report.caveats if "ascending order" in caveat]
-    assert all(note.kind is CaveatKind.ASSUMPTION for note in notes)
-    return [note.span.line for note in notes]
+def list_doubted_lines(report):
+    return [warning.span.line for warning in report.warnings if warning.code == "D881"]
+
+
+def list_suspected_lines(report):
+    return [doubt.span.line for doubt in check_set_order(report.job)]
 
 
 @pytest.mark.parametrize("kind", ["on start", "process"])
@@ -50,10 +53,24 @@ def list_noted_lines(report):
         "[k for k in held]",
     ],
 )
-def test_a_loop_that_does_not_commute_gets_a_note(check, domain, kind):
-    report = check(f"for n in {domain} {{ take(n) }}", kind)
-    assert list_noted_lines(report) == [10]
-    assert not report.surprises
+@pytest.mark.parametrize(("call", "lines"), [("take(n)", [10]), ("take(n); latest := 2", [])])
+def test_only_an_order_that_changes_a_verdict_is_an_error(check, domain, kind, call, lines):
+    report = check(f"for n in {domain} {{ {call}; queue := [n] }}", kind)
+    assert list_suspected_lines(report) == [10]
+    assert [warning.span.line for warning in report.warnings if warning.code != "D802"] == lines
+
+
+def test_every_order_is_tried(check):
+    code = "for n in {0, 1, 2} { if latest == 0 and seen == {2} { latest := n }; if n > 0 { seen += n } }"
+    assert list_doubted_lines(check(code)) == [10]
+
+
+@pytest.mark.parametrize(("key", "lines"), [("k", []), ("1", [2])])
+def test_writes_of_different_keys_commute(spec, key, lines):
+    text = f"""history tx: transactions<1..2, 0..2> = 0
+    role A {{ on start {{ tx.begin; for k in {{1, 2}} {{ tx.write({key}, k) }}; tx.commit }} }}
+    guarantee serializable(tx)"""
+    assert [doubt.span.line for doubt in check_set_order(*dsmc.load(spec(text)))] == lines
 
 
 @pytest.mark.parametrize(
@@ -67,15 +84,15 @@ def test_a_loop_that_does_not_commute_gets_a_note(check, domain, kind):
         "if false { for n in held { take(n) } }",
     ],
 )
-def test_another_loop_gets_none(check, code):
-    assert list_noted_lines(check(code)) == []
+def test_another_loop_is_not_suspected(check, code):
+    assert list_suspected_lines(check(code)) == []
 
 
 @pytest.mark.parametrize(("network", "lines"), [("", []), ("fifo", [10])])
 def test_the_order_of_sends_matters_only_on_a_queue(check, network, lines):
     code = "for n in held { send Item(n) to Sink }"
     report = check(code, network=network, faults="faults { crash Host at most 1 }")
-    assert list_noted_lines(report) == lines
+    assert list_suspected_lines(report) == lines
 
 
 def test_a_loop_with_pick_tries_every_order(check):

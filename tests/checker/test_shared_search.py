@@ -4,8 +4,9 @@ from random import Random
 
 import pytest
 
-from dsmc import Limits, Options, Overrides, check, load
+from dsmc import Limits, Options, Overrides, load
 from dsmc.base.defects import STRICT
+from dsmc.checker.api import check
 from dsmc.checker.review import shared_search
 from dsmc.frontend import lower
 from tests.support.common import ROOT, is_many_profile

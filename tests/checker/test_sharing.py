@@ -2,9 +2,10 @@
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check
+from dsmc import Limits, Options, Reductions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run import hunts
 from dsmc.checker.strategies import counterexamples, side_checks

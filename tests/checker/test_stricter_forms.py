@@ -4,7 +4,8 @@ from typing import NamedTuple
 
 import pytest
 
-from dsmc import Mistakes, Options, Reductions, check, load
+from dsmc import Mistakes, Options, Reductions, load
+from dsmc.checker.api import check
 from dsmc.frontend.compile import compile_job
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text

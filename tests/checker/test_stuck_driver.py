@@ -4,9 +4,9 @@ import math
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
-from dsmc.checker.api import compile_job, program_of
+from dsmc.checker.api import check, compile_job, program_of
 from dsmc.checker.ledger import Proved
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.plan.schedule import SideWorkKind

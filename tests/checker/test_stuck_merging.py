@@ -2,9 +2,9 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.strategies.stuck.search import LABEL
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from tests.support import generator

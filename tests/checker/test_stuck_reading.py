@@ -5,7 +5,8 @@ The designs in `tests/data/stuck/` are model-labelled.
 
 import pytest
 
-from dsmc import Options, Overrides, check, load
+from dsmc import Options, Overrides, load
+from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.plan import schedule
 from dsmc.checker.results import Vacuous

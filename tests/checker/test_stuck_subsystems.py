@@ -4,7 +4,8 @@ import random
 
 import pytest
 
-from dsmc import Options, Overrides, check, load
+from dsmc import Options, Overrides, load
+from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import Reductions
 from tests.support.common import ROOT

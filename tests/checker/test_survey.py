@@ -3,6 +3,7 @@
 import pytest
 
 import dsmc
+from dsmc.checker import api
 from dsmc.checker.coverage import probing, walks
 from dsmc.checker.review import covering
 from dsmc.checker.review.hazards import examination
@@ -47,7 +48,7 @@ def choose_options(engine):
 def test_one_system_answers_events_handlers_and_faults(engine, spec, lowered, monkeypatch):
     monkeypatch.delattr(covering, "search_points")
     monkeypatch.delattr(examination, "Sample")
-    report = dsmc.check(*dsmc.load(spec(STORE)), choose_options(engine))
+    report = api.check(*dsmc.load(spec(STORE)), choose_options(engine))
     assert len(lowered) == 1
     assert not report.result("linearizable").vacuity
     assert not any(caveat.kind.is_warning for caveat in report.caveats)
@@ -62,7 +63,7 @@ def test_a_strict_check_reuses_the_runs_for_dead_code(engine, spec, lowered):
 
 def test_c_needs_no_runs_in_python(spec, monkeypatch):
     monkeypatch.delattr(walks, "_walk_in_python")
-    report = dsmc.check(*dsmc.load(spec(STORE)), choose_options("c"))
+    report = api.check(*dsmc.load(spec(STORE)), choose_options("c"))
     assert not any(caveat.kind.is_warning for caveat in report.caveats)
 
 
@@ -70,7 +71,7 @@ def test_c_needs_no_runs_in_python(spec, monkeypatch):
 def test_a_search_decides_what_no_run_shows(engine, spec):
     text = STORE.replace("process {", "var idle: bool = true\n  process { if not idle {")
     text = text.replace("-> 1\n  }", "-> 1\n  } }")
-    report = dsmc.check(*dsmc.load(spec(text)), choose_options(engine))
+    report = api.check(*dsmc.load(spec(text)), choose_options(engine))
     assert report.result("linearizable").vacuity.whole
     assert report.unused_handlers.certain
     assert [point.name for point in report.unused_handlers.never] == [

@@ -13,6 +13,7 @@ from dsmc.analyses.prove import prove
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.python.machine import numbered
 from dsmc.base.caching import cached_property
+from dsmc.checker import api
 from dsmc.frontend.compile import compile_job
 from dsmc.histories.budget import Budget
 from dsmc.histories.formats.reading import read_transactions
@@ -58,7 +59,7 @@ def describe(results):
 
 
 def check(name, model="", **options):
-    report = dsmc.check(load(name, model), dsmc.Options(**{"threads": 1, **options}))
+    report = api.check(load(name, model), dsmc.Options(**{"threads": 1, **options}))
     attempts = [(a.reason, a.statistics and a.statistics.states) for a in report.attempts]
     counts = report.statistics.states, report.statistics.transitions
     return describe(report.results), counts, attempts, report.warnings
@@ -66,7 +67,7 @@ def check(name, model="", **options):
 
 def run_out_of_time(path):
     options = dsmc.Options(engine="z3", limits=dsmc.Limits(seconds=0.3))
-    report = dsmc.check(load(path), options)
+    report = api.check(load(path), options)
     assert report.result("fermat").verdict is dsmc.Verdict.UNKNOWN
     return report.interrupted
 
@@ -144,7 +145,7 @@ def use(name):
     barrier.wait()
     getattr(dsmc, name)
     options = dsmc.Options(engine="z3" if name == "load" else "c", threads=1, depth=3)
-    return dsmc.check(dsmc.load(sys.argv[1])[0], options).result("small").steps
+    return api.check(dsmc.load(sys.argv[1])[0], options).result("small").steps
 
 before, barrier = describe_process(), threading.Barrier(4)
 sys.setswitchinterval(1e-4)

@@ -4,7 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from dsmc import Limits, Options, Overrides, Reductions, SpecError, check, load
+from dsmc import Limits, Options, Overrides, Reductions, SpecError, load
+from dsmc.checker.api import check
 from dsmc.checker.explanations.smaller.confirming import ConfirmedRuns
 from dsmc.checker.explanations.smaller.dimensions import list_dimensions, lower_values
 from dsmc.checker.explanations.smaller.trials import Trials

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.plan.schedule import SideWorkKind
 from tests.support.common import ROOT
 from tests.support.hunts import run_at_once

@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.checker.review.excuses import review
 from dsmc.engine.stop import raise_stop, time_limit
 

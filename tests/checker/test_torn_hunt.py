@@ -1,6 +1,7 @@
 """The hunt among crashes that keep one unsynced entry finds bugs early, and proves nothing."""
 
 import dsmc
+from dsmc.checker import api
 from tests.support.common import ROOT, words
 
 FEW_WRITES = """role Store {
@@ -19,7 +20,7 @@ scenario keeps_two { ...; expect kept() == 2 }
 
 
 def test_one_of_twenty_entries_is_found_among_few_states():
-    report = dsmc.check(dsmc.load(ROOT / "bench/side_work/torn_rows.dsm")[0])
+    report = api.check(dsmc.load(ROOT / "bench/side_work/torn_rows.dsm")[0])
     assert words(report) == {"whole": "violated"}
     assert report.statistics.states < 100
     assert not report.result("whole").shortest
@@ -27,6 +28,6 @@ def test_one_of_twenty_entries_is_found_among_few_states():
 
 def test_the_hunt_changes_no_verdict(spec):
     (job,) = dsmc.load(spec(FEW_WRITES))
-    hunted = dsmc.check(job)
+    hunted = api.check(job)
     assert any("one unsynced entry" in note for note in hunted.notes)
-    assert words(hunted) == words(dsmc.check(job, dsmc.Options(hunt=False)))
+    assert words(hunted) == words(api.check(job, dsmc.Options(hunt=False)))

@@ -8,7 +8,8 @@ from typing import NamedTuple
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.histories.declarations import DECLARATIONS
 
 STREAM = """message Data(n: 1..2)

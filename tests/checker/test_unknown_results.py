@@ -6,9 +6,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
 from dsmc.base.phases import phase, time_phases
+from dsmc.checker.api import check
 from dsmc.checker.explanations.advice.next_steps import list_next_steps
 from dsmc.checker.explanations.explosion import explain_explosion
 from dsmc.checker.explanations.time_spent import list_activities

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Options, Reductions, check, load
+from dsmc import Options, Reductions, load
 from dsmc.analyses.prove import prove
+from dsmc.checker.api import check
 from tests.support.common import words
 
 DRAFT = """role P[2] {

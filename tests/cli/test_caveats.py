@@ -143,4 +143,4 @@ def test_a_shared_caveat_is_one_annotation_after_the_diagnostics(run_dsmc, monke
     warnings = [line for line in result.stdout.splitlines() if line.startswith("::warning")]
     (excuse,) = [line for line in warnings if "excused-run" in line]
     assert "losses_1, losses_2" in excuse
-    assert any("D892" in line for line in warnings[: warnings.index(excuse)])
+    assert any("D803" in line for line in warnings[: warnings.index(excuse)])

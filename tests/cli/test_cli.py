@@ -155,7 +155,7 @@ def test_a_bug_of_ours(counter: Path, monkeypatch: pytest.MonkeyPatch, tmp_path:
     def broken(*_: object) -> None:
         raise ZeroDivisionError("the details")
 
-    monkeypatch.setattr(dsmc.checker.api, "check", broken)
+    monkeypatch.setattr(dsmc.checker.api, "check_design", broken)
     monkeypatch.setattr(sys, "argv", ["dsmc", "check", str(counter)])
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     with pytest.raises(SystemExit) as caught:
@@ -171,7 +171,7 @@ def test_a_bug_is_told_without_a_traceback(
     def broken(*_: object) -> None:
         raise ZeroDivisionError("the details")
 
-    monkeypatch.setattr(dsmc.checker.api, "check", broken)
+    monkeypatch.setattr(dsmc.checker.api, "check_design", broken)
     monkeypatch.setattr(sys, "argv", ["dsmc", "check", str(counter)])
     monkeypatch.setattr("tempfile.tempdir", str(counter.parent.absolute()))
     with pytest.raises(SystemExit):
@@ -317,8 +317,9 @@ def test_json(models: Path) -> None:
 
 @pytest.mark.parametrize(
     ("command", "where"),
-    [("test", "checker.api.check"), ("check", "checker.api.check"), ("prove", "analyses.prove.prove"),
-     ("simulate", "analyses.simulation.simulate"), ("cap", "analyses.cap.cap")],
+    [("test", "checker.api.check_design"), ("check", "checker.api.check_design"),
+     ("prove", "analyses.prove.prove"), ("simulate", "analyses.simulation.simulate"),
+     ("cap", "analyses.cap.cap")],
 )  # fmt: skip
 @pytest.mark.parametrize("as_json", [False, True])
 def test_ctrl_c_between_models(

@@ -176,11 +176,11 @@ def test_the_summary_names_a_spec_that_no_model_checks(models):
 def test_a_failing_model_is_searched_once_and_ctrl_c_stops_pytest(models, monkeypatch):
     reports = []
 
-    def check_until_interrupt(job, options, cache, check=api.check):
+    def check_until_interrupt(job, options, cache, check=api.check_design):
         reports.append(replace(check(job, options), interrupted=job.name == "b"))
         return reports[-1]
 
-    monkeypatch.setattr(api, "check", check_until_interrupt)
+    monkeypatch.setattr(api, "check_design", check_until_interrupt)
     text = "".join(f'model {name} of "counter.dsm" {{ expect all hold }}\n' for name in "abc")
     (models.path / "models.dsm").write_text(text)
     assert models.runpytest(no_reraise_ctrlc=True).ret == pytest.ExitCode.INTERRUPTED

@@ -99,7 +99,7 @@ def test_junit(run):
 
 
 def test_an_interrupted_run_does_not_look_successful(run, monkeypatch):
-    monkeypatch.setattr(api, "check", interrupted(api.check, after=1))
+    monkeypatch.setattr(api, "check_design", interrupted(api.check_design, after=1))
     assert run("--junit", "junit.xml").exit_code == 3
     suite, _ = read_junit("junit.xml")
     assert (suite.tests, suite.errors) == (4, 3)
@@ -186,12 +186,12 @@ def test_update_skips_wrong_verdicts_and_incomplete_searches(run, file, lines, c
 
 
 def test_update_keeps_an_edit_made_during_the_run(run, file, monkeypatch):
-    def edit_and_check(*args, check=api.check):
+    def edit_and_check(*args, check=api.check_design):
         file.write_text("edited")
         return check(*args)
 
     file.write_text(SPEC + "model m { expect states 7 }\n")
-    monkeypatch.setattr(api, "check", edit_and_check)
+    monkeypatch.setattr(api, "check_design", edit_and_check)
     result = run("--update")
     assert (result.exit_code, file.read_text()) == (2, "edited")
     assert "changed during the run" in result.stderr

@@ -1,4 +1,4 @@
-"""A strict run fails if the properties of a spec are left unchecked because it has no model."""
+"""`dsmc test` fails if the properties of a spec are left unchecked because it has no model."""
 
 from pathlib import Path
 
@@ -22,11 +22,9 @@ def _write_another_spec(pytester):
 
 
 @pytest.mark.parametrize("text", PROPERTIES)
-def test_only_a_strict_run_fails(run_dsmc, text):
+def test_the_run_fails(run_dsmc, text):
     Path("orphan.dsm").write_text(text)
-    assert run_dsmc("test").exit_code == 0
-
-    result = run_dsmc("test", "--strict", "--junit", "junit.xml")
+    result = run_dsmc("test", "--junit", "junit.xml")
     assert result.exit_code == 2
     assert "error[D726]: no model checks the properties of orphan.dsm" in result.stderr
     assert "no model checks" in Path("junit.xml").read_text()
@@ -76,8 +74,6 @@ def test_a_file_that_does_not_load_may_have_the_missing_model(run_dsmc):
 
 def test_pytest_fails_as_well(pytester):
     Path("orphan.dsm").write_text(PROPERTIES[0])
-    pytester.runpytest().assert_outcomes(passed=1)
-
-    result = pytester.runpytest("--dsmc-strict")
+    result = pytester.runpytest()
     result.assert_outcomes(passed=1, failed=1)
     result.stdout.fnmatch_lines(["*no model checks the properties of orphan.dsm"])

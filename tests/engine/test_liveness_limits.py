@@ -4,6 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.base.limits import Interrupts, LimitReached, make_interrupter
+from dsmc.checker import api
 from dsmc.engine.liveness import patterns
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.search.native.binding import graph
@@ -24,7 +25,7 @@ def check_upload(tmp_path):
 
     def check(engine):
         options = dsmc.Options(engine=engine, reductions=NO_REDUCTIONS, hunt=False)
-        return dsmc.check(job, options).result("uploaded")
+        return api.check(job, options).result("uploaded")
 
     return check
 

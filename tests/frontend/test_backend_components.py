@@ -2,9 +2,9 @@
 
 import pytest
 
-from dsmc import check, load
+from dsmc import load
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from tests.support.common import words
 
 DATABASE = 'import "std/database.dsm"\nuse db: Database<0..1, 0..2>\ninit { db.rows[0] := 0 }\n'

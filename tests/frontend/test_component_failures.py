@@ -4,8 +4,9 @@ import json
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import check
 from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text

@@ -2,10 +2,10 @@
 
 import pytest
 
-from dsmc import check, load
+from dsmc import load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
-from dsmc.checker.api import compile_job, warnings
+from dsmc.checker.api import check, compile_job, warnings
 from dsmc.checker.details.configuration import read_configuration
 from dsmc.frontend.project import Overrides, load_draft
 from dsmc.frontend.syntax.format import format_source

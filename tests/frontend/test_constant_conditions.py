@@ -5,9 +5,9 @@ import pytest
 from dsmc import Mistakes, load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job, unchosen
-from dsmc.frontend.pitfalls import find_pitfalls
 from tests.support.common import words
 from tests.support.meaning.assertions import assert_interpreter_agrees
+from tests.support.spec_files import find_pitfalls
 
 HEADER = """enum Mode { plain, backoff, jitter }
 const MODE = %s

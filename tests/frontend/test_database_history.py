@@ -4,11 +4,11 @@ from importlib import resources
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Node, replace
-from dsmc.checker.api import compile_job
-from dsmc.frontend.compile import warnings
+from dsmc.checker.api import check, compile_job
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax import ast
 from dsmc.reports.acid import describe_acid
 from tests.support.common import words
@@ -222,7 +222,9 @@ def test_errors(lowered, line, code):
 
 def test_only_direct_writes_after_the_start_get_a_warning(spec):
     (job,) = load(spec(write_clients("db.write(0, 1); db.rows -= 1")))
-    assert [one.span.text for one in warnings(job) if one.code == "D867"] == ["db.rows -= 1"]
+    assert [one.span.text for one in estimate_warnings(job) if one.code == "D867"] == [
+        "db.rows -= 1"
+    ]
 
 
 def test_a_misspelt_database_is_suggested(lowered):

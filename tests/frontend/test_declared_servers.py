@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import check, load
+from dsmc import load
+from dsmc.checker.api import check
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower.servers import find_cap_topology
 from tests.support.meaning.compare import compare

@@ -29,6 +29,7 @@ NO_EXAMPLE = {
     *(f"D61{n}" for n in range(7)),
     "D818",
     "D847",
+    "D849",
     *(f"D82{n}" for n in range(7)),
     *(code for code in CODES if code.startswith("D7")),
 }

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import check, load
+from dsmc import load
 from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import check
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.static_warnings import list_static_warnings

@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc.base.source import Source
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax.parser import parse
 from tests.support.common import MODELS, SPECS, jobs_of
 from tests.support.spec_files import list_diagnostics
@@ -104,4 +104,6 @@ def test_no_shipped_comment_reads_as_code():
     for path in (*SPECS, *MODELS):
         parsed = parse(Source.read(path))
         if parsed.inequalities or "#include" in parsed.source.text:
-            assert "D835" not in [warning.code for warning in warnings(jobs_of(path)[0])], path
+            assert "D835" not in [
+                warning.code for warning in estimate_warnings(jobs_of(path)[0])
+            ], path

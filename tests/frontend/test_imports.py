@@ -6,9 +6,9 @@ import shutil
 
 import pytest
 
-from dsmc import check, load
+from dsmc import load
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import compile_job, program_of, warnings
+from dsmc.checker.api import check, compile_job, program_of, warnings
 from dsmc.checker.details.configuration import read_configuration
 from dsmc.frontend.project import Overrides, load_draft
 from dsmc.ir.print import print_system

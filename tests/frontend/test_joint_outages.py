@@ -3,6 +3,7 @@
 import pytest
 
 import dsmc
+from dsmc.checker import api
 from dsmc.checker.api import compile_job
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reduce.monitors.rewrite import has_restarting_client
@@ -37,7 +38,7 @@ scenario within { ...; expect A.n == 0; ...; outage B.1; expect A.n == 1 and B.1
 
 
 def check_text(spec, text, **options):
-    return dsmc.check(dsmc.load(spec(text))[0], dsmc.Options(**options))
+    return api.check(dsmc.load(spec(text))[0], dsmc.Options(**options))
 
 
 @pytest.mark.parametrize(

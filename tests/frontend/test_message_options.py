@@ -4,7 +4,8 @@ import re
 
 import pytest
 
-from dsmc import Mistakes, Options, check, load
+from dsmc import Mistakes, Options, load
+from dsmc.checker.api import check
 from dsmc.frontend.compile import program_of
 from dsmc.ir.protocol import MESSAGE_OPTIONS
 

@@ -2,9 +2,11 @@
 
 import pytest
 
-from dsmc import check, load
+from dsmc import load
 from dsmc.base.diagnostics import Mistakes
-from dsmc.frontend.compile import compile_job, warnings
+from dsmc.checker.api import check
+from dsmc.frontend.compile import compile_job
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.ir.faults import FAULTS, TORN, Takes
 
 STORAGE = ("stable", "buffered", "ghost")
@@ -236,7 +238,7 @@ def build(spec):
     def run(text, part):
         try:
             (job,) = load(spec(text.replace("@", part)))
-            return {w.code for w in warnings(job)}, (compile_job(job), job.settings)
+            return {w.code for w in estimate_warnings(job)}, (compile_job(job), job.settings)
         except Mistakes as mistakes:
             return {error.code for error in mistakes.diagnostics}, None
 
@@ -269,7 +271,7 @@ def test_a_modifier_without_effect_gets_a_diagnostic(build, text, default, modif
 
 def test_one_model_that_keeps_the_faults_is_enough(spec):
     text = FAULTY + "faults { lose }\nmodel calm { faults {} }\nmodel as_declared {}"
-    assert not [w for job in load(spec(text)) for w in warnings(job) if w.code == "D840"]
+    assert not [w for job in load(spec(text)) for w in estimate_warnings(job) if w.code == "D840"]
 
 
 def test_a_check_reports_the_warnings(spec):

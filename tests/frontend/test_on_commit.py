@@ -10,7 +10,7 @@ from dsmc import load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
 from dsmc.cli.textmate import render_grammar
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.highlight import DsmLexer
 from tests.support.meaning.compare import compare
@@ -39,7 +39,7 @@ def failed(checked, spec):
 
 
 def list_warnings(spec, text):
-    return [one for one in warnings(*load(spec(text))) if one.code in ("D850", "D851")]
+    return [one for one in estimate_warnings(*load(spec(text))) if one.code in ("D850", "D851")]
 
 
 @pytest.mark.not_in_ci(
@@ -186,7 +186,7 @@ def test_an_instance_in_an_imported_file_gets_its_warnings(spec, tmp_path):
     library.write_text(spec(BOOK + text).read_text())
     importer = tmp_path / "importer.dsm"
     importer.write_text('spec importer\nimport "library.dsm"\n')
-    assert [warning.code for warning in warnings(*load(importer))].count("D850") == 1
+    assert [warning.code for warning in estimate_warnings(*load(importer))].count("D850") == 1
 
 
 @pytest.mark.parametrize("update", ["g += 1", "on commit { g += 1 }"])

@@ -4,7 +4,7 @@ import pytest
 
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import load, program_of
-from dsmc.frontend.pitfalls import find_pitfalls
+from tests.support.spec_files import find_pitfalls
 
 pytestmark = pytest.mark.quick
 
@@ -19,14 +19,14 @@ def list_codes(spec):
 
 
 STORE = """history tx: transactions<1..2, 0..1> = 0
-message Put(k: 1..2)
 role Store {
   stable rows: map<1..2, 0..1>
   var small: bool = false
   proc put(k: 1..2) { atomic { tx.write(k, 1); rows[k] := 1 } }
+  on restart { tx.recover(rows) }
   CODE
 }
-guarantee atomicity(tx, Store.rows)
+guarantee atomicity(tx)
 """
 
 
@@ -43,20 +43,6 @@ guarantee atomicity(tx, Store.rows)
 )
 def test_a_commit_ends_only_its_own_path(list_codes, code, is_torn):
     text = STORE.replace("CODE", f"on start {{ tx.begin; {code} }}")
-    assert ("D865" in list_codes(text)) == is_torn
-
-
-@pytest.mark.parametrize(
-    ("code", "is_torn"),
-    [
-        ("if small { tx.write(k, 0) } else { tx.write(k, 1) }", True),
-        ("tx.write(k, 1); if k == 2 { tx.commit }", True),
-        ("tx.begin; tx.write(k, 1); tx.commit", False),
-        ("tx.write(1, 1); tx.write(2, 1)", False),
-    ],
-)
-def test_a_handler_with_one_write_on_each_path(list_codes, code, is_torn):
-    text = STORE.replace("CODE", f"on Put(k) {{ {code}; rows[k] := 1 }}")
     assert ("D865" in list_codes(text)) == is_torn
 
 

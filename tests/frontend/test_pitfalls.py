@@ -6,8 +6,8 @@ from dsmc.analyses.simulation import simulate
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.checker.api import Options, check, load, program_of, warnings
 from dsmc.engine.simulate import Plan
-from dsmc.frontend.pitfalls import find_pitfalls
 from tests.support.common import system_of, words
+from tests.support.spec_files import find_pitfalls
 
 ACKS = """message Ack
 message Last

@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import load
 from dsmc.base.diagnostics import Mistakes
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 from tests.support.common import words
 
 POOL = """message Job(n: 1..2)
@@ -62,7 +62,7 @@ def test_any_worker_answers_a_message_to_the_pool(checked, faults, word):
 
 
 def is_warned(path):
-    return "D856" in [warning.code for warning in warnings(*load(path))]
+    return "D856" in [warning.code for warning in estimate_warnings(*load(path))]
 
 
 @pytest.mark.parametrize(
@@ -90,15 +90,34 @@ def test_separate_groups_do_not_compete(spec, code, competes):
         use log: Topic<Worker, bool> {{ const GROUPS = 2 }}
         history b: broadcast<bool>
         role Worker[2] {{ on log.deliver(_, _, item) {{ b.deliver(item) }}\n{code} }}
-        guarantee no_duplication(b)"""
+        guarantee fifo_order(b)"""
     assert is_warned(spec(text)) == competes
+
+
+@pytest.mark.parametrize(
+    ("receiver", "guarantees", "is_asked"),
+    [
+        ("b", "no_duplication(b)", True),
+        ("b", "no_duplication(b); guarantee no_creation(b)", True),
+        ("b", "no_duplication(b); guarantee reliable(b)", False),
+        ("b[self]", "no_duplication(b)", False),
+        ("b[Worker]", "no_duplication(b)", False),
+    ],
+)
+def test_a_lone_no_duplication_needs_its_receiver(spec, receiver, guarantees, is_asked):
+    text = f"""message Job
+        history b: broadcast<bool>
+        role Api {{ on start {{ b.send(true); broadcast Job to Worker }} }}
+        role Worker[2] {{ on Job {{ {receiver}.deliver(true) }} }}
+        guarantee {guarantees}"""
+    assert is_warned(spec(text)) == is_asked
 
 
 @pytest.mark.parametrize(
     ("event", "code"),
     [
         ("b[Api].deliver", "D531"),
-        ("b[self].deliver", "D531"),
+        ("b[self].deliver(true, 1); b[Worker].deliver", "D630"),
         ("b[Worker].send", "D531"),
         ("b.deliver(true, 1); b[Worker].deliver", "D630"),
     ],
@@ -111,5 +130,7 @@ def test_a_wrong_receiver_is_rejected(lowered, event, code):
 
 def test_a_delivery_for_another_node_needs_a_synchronous_message(lowered):
     with pytest.raises(Mistakes) as caught:
-        lowered(POOL.format(FIRST, "reliable(b)").replace("b[Worker].deliver", "b[self].deliver"))
+        lowered(
+            POOL.format(FIRST, "reliable(b)").replace("b[Worker].deliver", "b[Worker.1].deliver")
+        )
     assert "send it a `synchronous` message" in caught.value.diagnostics[0].help

@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Overrides, check, load
+from dsmc import Overrides, load
+from dsmc.checker.api import check
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job
 

@@ -5,8 +5,10 @@ from random import Random
 
 import pytest
 
-from dsmc import Mistakes, Options, Overrides, Reductions, check, load
-from dsmc.frontend.compile import compile_job, warnings
+from dsmc import Mistakes, Options, Overrides, Reductions, load
+from dsmc.checker.api import check
+from dsmc.frontend.compile import compile_job
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.reduce.plan import NO_REDUCTIONS
 from tests.support.generator.shapes.stores import asks_all, write_faultless_store, write_store
 from tests.support.meaning.compare import compare
@@ -95,7 +97,7 @@ def test_which_splits_are_formed(spec, groups, is_formed):
     text = f"{TIERS}faults {{ partition servers at most 1 }}\nscenario s {{ partition {groups} }}"
     (job,) = load(spec(text))
     assert (check(job, Options(properties=("s",))).result("s").word == "possible") == is_formed
-    assert ("D812" not in [warning.code for warning in warnings(job)]) == is_formed
+    assert ("D812" not in [warning.code for warning in estimate_warnings(job)]) == is_formed
 
 
 def test_the_servers_do_not_depend_on_the_selected_properties(spec):

@@ -104,12 +104,17 @@ def test_transactions_have_sessions_too(checked, other):
 
 
 @pytest.mark.parametrize("command", ["classify", "cap"])
-def test_an_analysis_warns_of_guarantees_that_the_spec_does_not_declare(run_dsmc, spec, command):
+def test_an_analysis_doubts_guarantees_that_the_spec_does_not_declare(run_dsmc, spec, command):
     path = spec(
         write(SPLIT, "")
         .replace("role Server", "role Server[2]")
         .replace("to Server", "to Server.1")
     )
+    result = run_dsmc(command, path, "--threads", "1")
+    assert result.exit_code == 2
+    assert "error[D853]" in result.output
+
+    path.write_text(path.read_text().replace("begin h.read", "allow D853 begin h.read"))
     output = run_dsmc(command, path, "--threads", "1").output
-    assert "D853" in output
+    assert "D853" not in output
     assert command == "cap" or "sequential (in part vacuously)" in output

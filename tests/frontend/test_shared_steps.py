@@ -6,10 +6,10 @@ from dsmc import check_code
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.pitfalls import find_pitfalls
 from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
+from tests.support.spec_files import find_pitfalls
 
 pytestmark = pytest.mark.verdicts
 

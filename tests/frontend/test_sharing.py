@@ -5,10 +5,10 @@ from unittest import mock
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.base.budget import count_steps, get_steps_left
 from dsmc.base.frozen import replace
-from dsmc.checker.api import program_of
+from dsmc.checker.api import check, program_of
 from dsmc.frontend import lower
 from dsmc.frontend.lower.procs import inline_procs, procs
 

@@ -4,6 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.base import budget
+from dsmc.checker import api
 from dsmc.frontend import lower, project
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.syntax import parser
@@ -38,7 +39,7 @@ def load(tmp_path):
 
 def expect_refusal(job):
     with pytest.raises(dsmc.SpecError) as raised:
-        dsmc.check(job)
+        api.check(job)
     (error,) = raised.value.diagnostics
     assert error.code == "D419"
     assert error.span.source.name.endswith(".dsm")
@@ -104,7 +105,7 @@ def test_a_spec_that_is_refined_twice_is_handled_once(load, monkeypatch):
 def test_other_constants_give_another_abstract_spec(load):
     load("const N = 0\nvar n: 0..2 = 0\naction up when n < N { n += 1 }", "abstract")
     refines = (f'refines r{n} of "abstract.dsm" {{ const N = {n} }}' for n in (2, 1))
-    report = dsmc.check(load(COUNTER + "\n".join(refines)))
+    report = api.check(load(COUNTER + "\n".join(refines)))
     assert [report.result(name).word for name in ("r2", "r1")] == ["holds", "violated"]
 
 

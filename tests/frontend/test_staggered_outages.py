@@ -2,8 +2,8 @@
 
 import pytest
 
-from dsmc import Mistakes, check, load
-from dsmc.checker.api import compile_job
+from dsmc import Mistakes, load
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.ir.system import Purpose
 from dsmc.traces.scenarios.export import export_scenario, reproduces

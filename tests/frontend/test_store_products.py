@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc.frontend.compile import load, unchosen, warnings
+from dsmc.frontend.compile import load, unchosen
+from dsmc.frontend.static_warnings import estimate_warnings
 
 SPEC = """import "std/store.dsm"
 const BUG = false
@@ -22,7 +23,7 @@ role Worker[2] {
 def list_warned(path):
     (job,) = load(path)
     unchosen(job)  # a spec with errors has no warnings
-    return [warning.span.text for warning in warnings(job) if warning.code == "D892"]
+    return [warning.span.text for warning in estimate_warnings(job) if warning.code == "D892"]
 
 
 @pytest.mark.not_in_ci(but=["if not s3.delete(0) { won := true }", "send Token"])

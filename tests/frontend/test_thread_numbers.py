@@ -3,14 +3,14 @@
 import pytest
 
 from dsmc import load
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 
 QUEUE = 'import "std/queue.dsm"\nuse q: Queue<A, bool>\nmessage Go\nvar done: bool\n'
 OTHER_THREADS = ["on q.deliver(ok) { done := ok }", "on Go { await done }"]
 
 
 def list_warned(spec, text):
-    return [one.span.text for one in warnings(*load(spec(text))) if one.code == "D852"]
+    return [one.span.text for one in estimate_warnings(*load(spec(text))) if one.code == "D852"]
 
 
 def write_role(other, code):

@@ -2,11 +2,11 @@
 
 import pytest
 
-from dsmc import check, load
+from dsmc import load
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import compile_job
-from dsmc.frontend.compile import warnings
+from dsmc.checker.api import check, compile_job
 from dsmc.frontend.project import Overrides
+from dsmc.frontend.static_warnings import estimate_warnings
 from tests.support.common import words
 
 pytestmark = pytest.mark.verdicts
@@ -257,4 +257,4 @@ def test_an_idle_timeout_is_at_no_label(checked):
 def test_a_scenario_names_a_label_at_which_no_thread_pauses(spec, code):
     (job,) = load(spec(f"role A {{ var x: bool; {code} }}\nscenario s {{ A.1 step here }}"))
     assert check(job).results[0].verdict.value == "holds"
-    assert not warnings(job)
+    assert not estimate_warnings(job)

@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
+from dsmc.checker.api import check
 from dsmc.checker.details.configuration import evaluate_configuration
 from tests.support.common import words
 

@@ -5,7 +5,7 @@ import pytest
 from dsmc import load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 from tests.support.results import list_failed
 from tests.support.specs.transactions import BOOK
 
@@ -85,7 +85,7 @@ def test_updates_that_the_commit_would_hide_take_effect_at_once(checked, code, w
 )
 def test_a_saga_event_just_after_the_commit_is_reported(spec, code, warns):
     text = f"history trip: saga<1..1>\nrole R {{ process {{ trip.begin; db.start(); {code} }} }}"
-    assert ("D851" in [one.code for one in warnings(*load(spec(BOOK + text)))]) == warns
+    assert ("D851" in [one.code for one in estimate_warnings(*load(spec(BOOK + text)))]) == warns
 
 
 def test_a_later_transaction_may_take_an_update_back(checked):
@@ -154,7 +154,9 @@ def test_a_wait_names_the_holder_of_the_lock(checked):
 )
 def test_a_statement_that_needs_a_transaction_is_reported_outside_one(spec, code, warns):
     text = f"use apart: Ledger<bool>\nuse joined: Ledger<0..1> with db\nrole R {{ process {{ {code} }} }}"
-    found = [one.span.text for one in warnings(*load(spec(BOOK + text))) if one.code == "D850"]
+    found = [
+        one.span.text for one in estimate_warnings(*load(spec(BOOK + text))) if one.code == "D850"
+    ]
     assert found == ["db.stage(true)"] * warns
 
 

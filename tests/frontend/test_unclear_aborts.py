@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc.checker.api import load
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 
 FOLLOWER = """record Row { value: 0..1, version: 0..1 }
 message Update
@@ -43,7 +43,7 @@ CLEAR = [
 
 
 def list_codes(spec, text):
-    return [one.code for one in warnings(*load(spec(text))) if one.code == "D854"]
+    return [one.code for one in estimate_warnings(*load(spec(text))) if one.code == "D854"]
 
 
 @pytest.mark.parametrize("code", [*UNCLEAR, *CLEAR])

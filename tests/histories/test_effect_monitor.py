@@ -6,7 +6,8 @@ from random import Random
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
+from dsmc.checker.api import check
 from dsmc.checker.audit.reductions import audit_reductions
 from dsmc.histories.observing.effect_monitor import MOST_RUNNING, EffectMonitor
 from dsmc.histories.observing.effects import EffectObserver

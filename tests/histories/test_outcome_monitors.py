@@ -4,7 +4,8 @@ from random import Random
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
+from dsmc.checker.api import check
 from dsmc.histories.observing.observers import VIOLATED
 from dsmc.histories.observing.outcome_monitors import (
     LatestMonitor,

@@ -5,9 +5,9 @@ import random
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.analyses.families import list_families
-from dsmc.checker.api import program_of
+from dsmc.checker.api import check, program_of
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import guarantee
 from dsmc.histories.linearization import narrowing

@@ -4,6 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.base.frozen import replace
+from dsmc.checker import api
 from dsmc.reduce.plan import Reductions
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -25,7 +26,7 @@ WAYS = {
 def check(spec):
     def run(text, way="python"):
         (job,) = dsmc.load(spec(text))
-        return dsmc.check(job, WAYS[way])
+        return api.check(job, WAYS[way])
 
     return run
 
@@ -232,7 +233,6 @@ def test_a_dependency_through_a_lock_is_an_excuse(check, signal, sibling, is_not
     result = report.result("causal_order")
     assert result.word == "holds"
     assert ("D884" in list_codes(report)) == is_noticed
-    assert ("D884" in [excuse.name for excuse in result.excuses]) == is_noticed
 
 
 def test_a_delivery_of_a_waiting_answer_gets_a_warning(check):

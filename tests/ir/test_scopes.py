@@ -6,6 +6,7 @@ import pytest
 
 import dsmc
 from dsmc.base.frozen import replace
+from dsmc.checker import api
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower import lower
 from dsmc.ir import expr as x
@@ -112,7 +113,7 @@ def test_passes_keep_equal_names_of_different_declarations_apart(path):
 )
 def test_a_reduced_search_keeps_names_apart(name, expected):
     (job,) = dsmc.load(DATA / f"{name}.dsm")
-    report = dsmc.check(job, dsmc.Options(minimise=False))
+    report = api.check(job, dsmc.Options(minimise=False))
     assert expected.items() <= words(report).items()
 
 
@@ -121,7 +122,7 @@ def test_the_range_check_yields_its_name(spec, chosen):
     text = "var n: 0..1\naction up { n += 1 }\nreachable no_range_error { n == 1 }\n"
     text += "invariant open { n >= 0 }\n"
     (job,) = dsmc.load(spec(text))
-    found = words(dsmc.check(job, dsmc.Options(properties=chosen)))
+    found = words(api.check(job, dsmc.Options(properties=chosen)))
     assert found.pop("no_range_error'") == "violated"
     assert found == ({} if chosen else {"no_range_error": "reachable", "open": "unknown"})
 

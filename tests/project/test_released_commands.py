@@ -27,6 +27,11 @@ PREPARATIONS = {
     ("release_c78c0539", "json_keys"): (
         "sed -i.old 's/late := true/late := self.index >= 0/' tables.dsm"
     ),
+    # A report lists a doubt among its warnings only if the check also finds a violation.
+    ("release_494818c6", "warnings_and_codes"): "echo 'invariant fails { false }' >> marker.dsm",
+    ("release_33818787", "outage_together"): (
+        "! dsmc check power.dsm -m one_role --faults 'outage Primary, Backup at most 1'"
+    ),
 }
 #: The upgrade steps of the changelog, for the specs of a release that need them.
 UPGRADES = {
@@ -35,7 +40,8 @@ UPGRADES = {
     ],
     "release_246d402c": ["sed -i.old 's/trip.step(reserve)/trip.begin; &/' histories.dsm"],
     "release_33818787": [
-        "sed -i.old -E 's/s.self..step.(1|flight)/s.begin; &/' accepted.dsm loose.dsm trips.dsm"
+        "sed -i.old 's/outage Primary, Backup at most 1/& separately/' power.dsm",
+        "sed -i.old -E 's/s.self..step.(1|flight)/s.begin; &/' accepted.dsm loose.dsm trips.dsm",
     ],
     "release_d6a2fc16": [
         "sed -i.old 's/process {/punctual &/' beat.dsm kilns.dsm spin.dsm timed_calls.dsm"
@@ -47,8 +53,16 @@ UPGRADES = {
     ],
     "release_2e621c92": [
         "sed -i.old '/^faults/s/at most 1/& without torn writes/g' commit.dsm",
+        "sed -i.old 's/acid(tx)/acid(tx, [s: s.balance for s in Shard])/' commit.dsm",
         "sed -i.old 's/orders.begin/s[self].begin; &/; s/end(true/&, {charge}/' charge.dsm",
     ],
+}
+#: The cases that assert only that a doubt lets a check pass.
+RETIRED = {
+    ("release_2e621c92", "rollback_warning"),
+    ("release_d6a2fc16", "unmarked_ghost"),
+    ("release_2e621c92", "spec_without_model"),
+    ("release_fe982d26", "set_order"),
 }
 
 
@@ -56,6 +70,8 @@ def list_cases():
     for release in sorted(ROOT.glob("tests/data/release_*")):
         for line in (release / "cases.tsv").read_text().splitlines()[1:]:
             name, command, *row = line.split("\t")
+            if (release.name, name) in RETIRED:
+                continue
             if preparation := PREPARATIONS.get((release.name, name)):
                 command = f"{preparation} && {command}"
             command = "; ".join([*UPGRADES.get(release.name, ()), command])

@@ -4,7 +4,8 @@ import random
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order, symmetry

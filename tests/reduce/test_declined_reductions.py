@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
+from dsmc.checker.api import check
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import reductions_text
 from tests.support.specs.reductions import REFUSALS

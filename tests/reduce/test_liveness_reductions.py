@@ -3,8 +3,9 @@
 import pytest
 
 from bench.ladder.cases import SPECS
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from tests.support.common import words

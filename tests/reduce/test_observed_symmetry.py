@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.reduce.plan import at_once, only
 from tests.support.common import words
 

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.reduce.declined import collect_declined
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.protocol.network import Network

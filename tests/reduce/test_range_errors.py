@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.errors import excludes_range_errors
 from dsmc.reduce.interface import list_switches

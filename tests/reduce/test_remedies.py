@@ -4,7 +4,8 @@ from typing import NamedTuple
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
+from dsmc.checker.api import check
 from dsmc.checker.explanations.advice.refusals import list_declined, list_declined_delays
 from dsmc.reduce.declined import Remedy
 from tests.support.specs.reductions import REFUSALS

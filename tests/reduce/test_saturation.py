@@ -5,10 +5,10 @@ from random import Random
 
 import pytest
 
-from dsmc import Options, check
+from dsmc import Options
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.ir import system as y
 from dsmc.reduce.declined import collect_declined
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once, only

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.api import check
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.reduce.plan import at_once, only

@@ -35,6 +35,7 @@ MODIFIERS = (
     "with torn writes",
     "without torn writes",
     "together",
+    "separately",
     "servers",
     "asymmetric",
     "heals",

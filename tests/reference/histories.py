@@ -440,6 +440,8 @@ def split_event(call):
     history, index = (
         (callee.of.of, callee.of.key) if isinstance(callee.of, ast.Index) else (callee.of, None)
     )
+    if callee.name.text == "deliver" and isinstance(index, ast.OwnNode):
+        index = None  # it only says that the node is a receiver of its own
     return history, index, callee.name.text, arguments
 
 

@@ -6,8 +6,9 @@ from random import Random
 
 import pytest
 
-from dsmc import Options, check
+from dsmc import Options
 from dsmc.backends.c import RUNTIME
+from dsmc.checker.api import check
 from dsmc.reports.commands.check import _engine
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.generator import generate, load_text

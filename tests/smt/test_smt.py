@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.smt.values import Unsupported

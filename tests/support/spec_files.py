@@ -2,10 +2,11 @@
 
 from pathlib import Path
 
-from dsmc import check, load
+from dsmc import load
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.checker.api import compile_job, warnings
+from dsmc.checker.api import check, compile_job, warnings
 from dsmc.frontend.hints import suggest_bindings
+from dsmc.frontend.pitfalls import list_suspects
 from dsmc.frontend.project import Overrides, jobs_in
 from dsmc.frontend.typecheck.program import check_spec
 
@@ -29,6 +30,10 @@ def list_diagnostics(path: Path) -> tuple[Diagnostic, ...]:
     except Mistakes as mistakes:
         return mistakes.diagnostics
     return tuple(w for job in jobs for w in warnings(job))
+
+
+def find_pitfalls(program):
+    return [suspect.warning for suspect in list_suspects(program) if suspect.is_estimated]
 
 
 def list_errors(path):

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.backends.symbolic.paths import Explorer, UnsupportedError
+from dsmc.checker.api import check
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.schedule import SideWorkKind, Start
 from dsmc.checker.run import boundaries

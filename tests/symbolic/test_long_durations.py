@@ -6,7 +6,8 @@ import pytest
 
 from bench.planted.edits import Edit
 from bench.planted.planting import plant
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
+from dsmc.checker.api import check
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.run.engines import choose_engine
 from dsmc.frontend.variants import derive

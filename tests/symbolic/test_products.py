@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.backends.symbolic.paths import Explorer
+from dsmc.checker.api import check
 from dsmc.smt.linear import solver
 from dsmc.smt.linear.constraints import Constraint, is_nonlinear
 from tests.support.common import words

@@ -5,10 +5,10 @@ import weakref
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.c.toolchain.tinycc import CompileError
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.engine.outcome import PausedSearches, SearchConfig
 from dsmc.search.api import search
 from dsmc.search.goal import Goal

@@ -4,8 +4,9 @@ import math
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import race
 from dsmc.checker.plan.query import Query, Question, SystemFacts

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Limits, Options, check, load
+from dsmc import Limits, Options, load
 from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import check
 from dsmc.checker.plan import race
 from dsmc.checker.review import covering
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions

@@ -7,14 +7,14 @@ import pytest
 
 from bench.planted.edits import Skip
 from bench.planted.planting import plant
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.handles.interface import Question
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.machine import SymbolicMachine
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Condition, Path, UnsupportedError
 from dsmc.base.work import add_work
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.ledger import record_search
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import Cause

@@ -4,11 +4,11 @@ from random import Random
 
 import pytest
 
-from dsmc import Options, Verdict, check, load
+from dsmc import Options, Verdict, load
 from dsmc.backends.handles.interface import Question
 from dsmc.base.frozen import replace
 from dsmc.checker import ledger
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.ledger import record_search
 from dsmc.checker.plan.schedule import Funding, SideWorkKind, Start
 from dsmc.checker.plan.side_work import Scheduler

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.api import check
 from dsmc.traces import minimal
 from dsmc.traces.minimal.budget import LOOKED, Budget, Spent
 from dsmc.traces.minimal.values import list_smaller_values

@@ -5,6 +5,7 @@ import json
 import pytest
 
 import dsmc
+from dsmc.checker import api
 from tests.support.specs.explained import GUARD, THREAD
 
 STALE = """
@@ -22,7 +23,7 @@ def find_trace(tmp_path, text):
     path = tmp_path / "spec.dsm"
     path.write_text(text)
     (job,) = dsmc.load(path)
-    return next(r.trace for r in dsmc.check(job, dsmc.Options(threads=1)).results if r.trace)
+    return next(r.trace for r in api.check(job, dsmc.Options(threads=1)).results if r.trace)
 
 
 def list_decisions(trace):

@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Options, check, load
+from dsmc import Options, load
+from dsmc.checker.api import check
 
 #: Job 1 may be ready first, and the cursor then passes job 0. Undoing the later writes would not help.
 SCANNER = """type Job = 0..1

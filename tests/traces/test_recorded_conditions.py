@@ -7,6 +7,7 @@ import pytest
 
 import dsmc
 from dsmc.base.frozen import replace
+from dsmc.checker import api
 from dsmc.traces.record.phrases import Equation, Phrase, list_parts
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording import words
@@ -19,7 +20,7 @@ def check(tmp_path):
     def run(text):
         (tmp_path / "spec.dsm").write_text(text)
         (job,) = dsmc.load(tmp_path / "spec.dsm")
-        report = dsmc.check(job, dsmc.Options(engine="python", threads=1))
+        report = api.check(job, dsmc.Options(engine="python", threads=1))
         return job, next(result.trace for result in report.results if result.trace)
 
     return run
@@ -165,7 +166,7 @@ def test_a_failed_assertion_has_its_values(check, text):
 def test_an_assertion_that_fails_in_the_initialisation_has_its_values(tmp_path):
     (tmp_path / "spec.dsm").write_text("var n: 0..2 = 2; init { let k = 1; assert n < k; n := 0 }")
     (job,) = dsmc.load(tmp_path / "spec.dsm")
-    notes = [result.note for result in dsmc.check(job).results]
+    notes = [result.note for result in api.check(job).results]
     assert "during initialisation: `n < k` is false: 2 >= 1" in notes
 
 

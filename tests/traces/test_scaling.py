@@ -6,10 +6,10 @@ from random import Random
 
 import pytest
 
-from dsmc import Options, Overrides, check, load
+from dsmc import Options, Overrides, load
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.work import measure_work, meter_apart
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.cache.last import retrace
 from dsmc.ir.types import Role
 from dsmc.traces.runs.validate import validate

@@ -4,6 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker import api
 from dsmc.checker.api import compile_job
 from dsmc.checker.cache.last import retrace
 from dsmc.engine.outcome import Run
@@ -64,7 +65,7 @@ invariant once { Job.runs < 2 }""",
 
 def find_trace(path, duration, **options):
     (job,) = dsmc.load(path, dsmc.Overrides((f"T={duration}",)))
-    report = dsmc.check(job, dsmc.Options(engine="python", **options))
+    report = api.check(job, dsmc.Options(engine="python", **options))
     return next(result.trace for result in report.results if result.trace)
 
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc import Limits, Options, check
+from dsmc import Limits, Options
+from dsmc.checker.api import check
 from tests.support.explanations import edit, list_kinds
 from tests.support.laws.sentences.reading import FALSE, confirm_sentences
 from tests.support.laws.subject import Spec, Subject

@@ -1,6 +1,7 @@
 """The decisive step of a run does not depend on which other properties are checked."""
 
 import dsmc
+from dsmc.checker import api
 
 #: A redelivery after a timeout could still repair the lost update, but that timeout is a fault.
 LOST_UPDATE = """import "std/database.dsm"
@@ -24,8 +25,8 @@ quiescent both { db.rows[1] == {1, 2} }
 
 def test_a_fault_of_a_component_is_no_way_out(spec):
     (job,) = dsmc.load(spec(LOST_UPDATE))
-    together = dsmc.check(job).result("both").trace
-    alone = dsmc.check(job, dsmc.Options(properties=("both",))).result("both").trace
+    together = api.check(job).result("both").trace
+    alone = api.check(job, dsmc.Options(properties=("both",))).result("both").trace
 
     for trace in (together, alone):
         reads = [step.number for step in trace.steps if "db: read" in step.title]

@@ -8,6 +8,7 @@ _PATHS = "ir/test_flow.py::test_the_paths_are_those_of_the_executions"
 _RACE = "frontend/test_isolation_pitfalls.py::test_each_spelling_of_a_race_gets_the_warning"
 _SPELLINGS = "frontend/test_pitfall_spellings.py::test_"
 _EXAMPLE = "frontend/test_diagnostics.py::test_the_example_of_a_page_is_refused_and_mended"
+_DOUBTS = "checker/test_doubts.py::test_"
 _DEPENDENCES = "frontend.pitfalls.dependences"
 _ISOLATION = "frontend.pitfalls.isolation"
 
@@ -93,13 +94,17 @@ FAULTS = {
         f"{_SPELLINGS}a_commit_ends_only_its_own_path",
         Edit("frontend.pitfalls.recovery", " | still_open", ""),
     ),
-    "D865: a handler always commits": Fault(
-        f"{_SPELLINGS}a_handler_with_one_write_on_each_path",
-        Edit(
-            "frontend.pitfalls.recovery",
-            "True not in follow_paths(code, {False}, note_write)",
-            'find_events([code], history, "commit")',
-        ),
+    "doubts: an error lets a check pass": Fault(
+        f"{_DOUBTS}no_command_passes[check]",
+        Edit("base.diagnostics", " if not found.is_warning", " if False"),
+    ),
+    "doubts: the cache ignores that an `allow` is gone": Fault(
+        f"{_DOUBTS}the_cache_keeps_no_acceptance",
+        Edit("checker.review.hazards.examination", "(verdicts, unaccepted, ", "(verdicts, "),
+    ),
+    "doubts: a sample without the situation refutes it": Fault(
+        f"{_DOUBTS}a_search_finds_what_the_sample_misses[D805]",
+        Edit("checker.review.hazards.pitfalls", "if has_seen_all or ", "if True or "),
     ),
     "D806: a mutable local is constant": Fault(
         f"{_SPELLINGS}two_sends_on_one_path_of_start",

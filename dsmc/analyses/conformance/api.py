@@ -29,6 +29,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import Cause, Stop, catch_stop, cause_of, stop_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job
+from dsmc.frontend.static_warnings import refuse_static_doubts
 from dsmc.ir.types import Role
 
 #: How many orders of the lines that nodes have in several files are checked.
@@ -60,6 +61,7 @@ def check_logs(
         with enforce(limits.seconds, limits.memory):
             job = spec if isinstance(spec, Job) else take_only(load(spec))
             report = LogReport(job.name or name, LogVerdict.UNKNOWN)
+            refuse_static_doubts(job)
             paths = [logs] if isinstance(logs, str | Path) else list(logs)
             report = LogChecker(job, complete=complete).check(paths, rules, skew, limits.states)
     except (LimitReached, MemoryError) as error:

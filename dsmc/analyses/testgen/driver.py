@@ -20,6 +20,7 @@ from dsmc.checker.api import load
 from dsmc.checker.inputs.fault_lines import FaultLine
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.project import Job
+from dsmc.frontend.static_warnings import refuse_static_doubts
 from dsmc.traces.model import Trace
 
 
@@ -86,6 +87,7 @@ def check_code(
     """
     __tracebackhide__ = True  # for pytest
     job = spec if isinstance(spec, Job) else _load_only_job(spec)
+    refuse_static_doubts(job)
     if min_runs < 0 or minimise_runs < 0:
         raise AdapterError("`min_runs` and `minimise_runs` cannot be negative")
     if replay and (min_runs or require_coverage):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import difflib
 from collections.abc import Iterable
 
+from dsmc.base.diagnostics.severity import Severity, get_severity
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 
@@ -32,11 +33,18 @@ class Diagnostic(Frozen):
     label: str = ""
     help: str = ""
     notes: tuple[Note, ...] = ()
+    #: Whether this is only a warning whatever its code, as for a doubt that no search has confirmed yet.
+    is_advisory: bool = False
+
+    @property
+    def severity(self) -> Severity:
+        """What it does to a check."""
+        return Severity.WARNING if self.is_advisory else get_severity(self.code)
 
     @property
     def is_warning(self) -> bool:
-        """Is it no mistake? Warnings are told, and change nothing."""
-        return self.code.startswith("D8")
+        """Whether it leaves the spec valid, so that a check can have verdicts."""
+        return self.severity not in (Severity.ERROR, Severity.HEURISTIC)
 
     def __str__(self) -> str:
         place = f"{self.span}: " if self.span.source.name else ""
@@ -97,6 +105,12 @@ class Mistakes(Exception):
 
 
 SpecError = Mistakes
+
+
+def refuse_errors(diagnostics: Iterable[Diagnostic]) -> None:
+    """Raise `Mistakes` with the errors among some diagnostics, if there are any."""
+    if errors := tuple(dict.fromkeys(found for found in diagnostics if not found.is_warning)):
+        raise Mistakes(errors)
 
 
 def did_you_mean(name: str, known: Iterable[str]) -> str:

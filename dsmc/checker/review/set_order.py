@@ -1,49 +1,133 @@
-"""Says which loops make the verdicts rely on the order in which `for` visits a set.
+"""Finds the loops that may make the verdicts rely on the order in which `for` visits a set.
 
 Example: a hold-back buffer is scanned only once, with `for c in held { if ready(c) { … } }`. That delivers
-everything if the ascending order happens to be the causal one, but a hash set promises no order. The
-verdict stands, since a design may mean a sorted set, and a note names the loop. It needs no search.
+everything if the ascending order happens to be the causal one, but a hash set promises no order.
+
+A loop is suspected if its iterations may not commute. A search of the program in which such loops take any
+order then shows whether that matters. A design may mean a sorted set, so `allow` can accept the doubt.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from functools import partial
 
-from dsmc.base.caveats import Caveat, CaveatKind
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
 from dsmc.base.source import Span
+from dsmc.frontend.allowances import apply_allowances
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.routines import Routines
+from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_statement
+from dsmc.frontend.variants import derive
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of
+from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
-from dsmc.reduce.symmetry.commute import clash
+from dsmc.ir.traversal import remove_assignments, rewrite_block
 
 
-def list_order_assumptions(program: Program, system: System) -> Iterator[Caveat]:
-    """Yield a note for each of the user's loops over a set whose iterations may not commute.
+def suspect_loops(job: Job, system: System | None) -> list[Suspect]:
+    """Return the loops whose order may matter and that no `allow` accepts. One search decides them all."""
+    doubts = list(apply_allowances(check_set_order(job, system)))
+    safe_form = partial(_free_order, frozenset(doubt.span for doubt in doubts))
+    return [Suspect(doubt, safe_form=safe_form) for doubt in doubts]
+
+
+def check_set_order(job: Job, system: System | None = None) -> Iterator[Diagnostic]:
+    """Report each of the user's loops over a set whose iterations may not commute.
 
     `system` is the lowered program, in which sends, events and local variables have become assignments.
     A thread's loop is no loop there, so it is judged as it was written.
     """
+    program = unchosen(job)
+    loops = _group_loops(code_of(program))
+    spans = [span for span, (loop, *_) in loops.items() if _is_unordered(loop.domain)]
+    spans = list(filter(_is_written_by_user, spans))
+    if not spans:
+        return
+    from dsmc.reduce.symmetry.commute import clash
+
+    system = system or derive(job).system
     lowered = _group_loops((system.init, *(action.body for action in system.actions)))
-    for span, (written, *_) in _group_loops(code_of(program)).items():
-        if not _is_written_by_user(span) or not _is_unordered(written.domain):
-            continue
+    for span in spans:
         copies = lowered.get(span) or _list_copies_in_threads(program, span)
+        if _has_commuting_events(loops[span][0]):
+            copies = [_ignore_histories(loop, system) for loop in copies]
         # A fault adds copies that end early. Any order matters there, so all copies must agree.
         if copies and all(clash(loop, system.functions_by_name) is not None for loop in copies):
-            text = (
-                f"the verdicts may rely on the ascending order of the `for` on line {span.line};"
-                " to try every order, see `dsmc manual language loops-over-sets`"
+            yield Diagnostic(
+                "D881",
+                "a verdict may rely on the order in which this loop visits a set",
+                span,
+                "only the ascending order is tried",
+                "to try every order, write"
+                " `var left = S; while left != {} { pick x in left; left -= x; … }`",
             )
-            yield Caveat(CaveatKind.ASSUMPTION, text, span=span)
+
+
+def _has_commuting_events(loop: s.For) -> bool:
+    """Return whether a loop has events, and no guarantee can tell the order of the iterations from them.
+
+    That is so if they only apply updates, or only read and write the key that the loop is at.
+    """
+    statements = list(s.walk(loop.body))
+    events = [statement for statement in statements if isinstance(statement, s.Event)]
+    if not events or any(isinstance(statement, s.CallProc) for statement in statements):
+        return False
+    key = x.Local(loop.name, loop.type)
+
+    def accesses_own_key(event: s.Event) -> bool:
+        match event:
+            case s.Event(_, "does", "read" | "write", args=(accessed, _)):
+                return accessed == key or (isinstance(accessed, x.Convert) and accessed.of == key)
+        return False
+
+    only_applies = all((event.kind, event.method) == ("does", "apply") for event in events)
+    return only_applies or all(map(accesses_own_key, events))
+
+
+def _ignore_histories(loop: s.For, system: System) -> s.For:
+    """Return a loop without its effects on the observers of the guarantees."""
+    observers = {observer.variable for observer in system.observers if not observer.refines}
+    return replace(loop, body=remove_assignments(loop.body, observers))
+
+
+def _free_order(spans: frozenset[Span], program: Program) -> Program:
+    """Return the program in which each iteration of these loops picks any element that is left."""
+
+    def free(loop: s.Statement) -> s.Block:
+        if not isinstance(loop, s.For) or loop.span not in spans:
+            return (loop,)
+        element = x.Local(loop.name, loop.type)
+        name = own(f"left {loop.span.start}")
+        if isinstance(loop.domain.type, t.Set):
+            left = x.Local(name, loop.domain.type)
+            elements = loop.domain
+            rest = x.Apply(Op.MINUS, (left, x.Make(left.type, (element,))), left.type)
+        else:
+            assert isinstance(loop.domain.type, t.Seq | t.Bag)
+            left = x.Local(name, t.Bag(loop.type, loop.domain.type.bound))
+            binder = x.Binder(loop.name, loop.type, loop.domain, x.TRUE)
+            elements = x.Fold(x.Quantifier.BAG, (binder,), element, left.type)
+            rest = x.Apply(Op.BAG_REMOVE, (left, element), left.type)
+
+        take = (s.Pick(loop.name, loop.type, left), s.SetLocal(name, left.type, rest))
+        turn = own(f"turn {loop.span.start}")
+        freed = replace(loop, name=turn, domain=left, body=(*take, *loop.body))
+        return (s.SetLocal(name, left.type, elements), freed)
+
+    return map_all(program, lambda block: rewrite_block(block, free))
 
 
 def _is_written_by_user(loop: Span) -> bool:

@@ -123,6 +123,7 @@ def check(
     """
     from dsmc.analyses.conformance.api import LogChecker, take_only
     from dsmc.base.diagnostics import Mistakes
+    from dsmc.frontend.static_warnings import refuse_static_doubts
     from dsmc.reports.basis import Basis
     from dsmc.reports.commands.log import build_section, render_report, write_junit
 
@@ -133,6 +134,7 @@ def check(
     def run() -> None:
         try:
             with catch_stop() as caught:
+                refuse_static_doubts(take_only(jobs))
                 checker = LogChecker(take_only(jobs), complete=complete)
                 # A log may leave the bounds of the search.
                 basis = Basis(replace(checker.evaluate_configuration(), bounds=()))

@@ -20,8 +20,10 @@ from dsmc.cli.options import (
     many_checks,
     max_states,
     or_mistakes,
+    worst,
 )
 from dsmc.cli.process.json_output import print_json
+from dsmc.cli.running import choose_code_of_doubts
 from dsmc.cli.workers import parallel_options
 
 if TYPE_CHECKING:
@@ -60,7 +62,8 @@ def mutate(jobs: Sequence[Job], options: Options, as_json: bool) -> None:
         click.echo(render_text(build_document(found, bases)), nl=False)
     for warning in dict.fromkeys(w for basis in bases.values() for w in basis.warnings):
         click.echo(render(warning), err=True)
-    sys.exit(_code(found))
+    codes = [choose_code_of_doubts(basis.warnings) for basis in bases.values()]
+    sys.exit(worst([_code(found), *codes]))
 
 
 def _mutated(jobs: Sequence[Job], options: Options) -> Mutated:
@@ -79,12 +82,15 @@ def _mutated(jobs: Sequence[Job], options: Options) -> Mutated:
 
 
 def _find_bases(jobs: Sequence[Job], found: Mutated) -> dict[str, Basis]:
+    from dsmc.base.diagnostics import refuse_errors
     from dsmc.reports.basis import find_basis
 
-    return {
+    bases = {
         job.name: find_basis(job, [lasso for name, lasso in found.lassos if name == job.name])
         for job in jobs
     }
+    refuse_errors(found for basis in bases.values() for found in basis.warnings)
+    return bases
 
 
 def _code(found: Mutated) -> int:

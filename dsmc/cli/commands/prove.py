@@ -68,6 +68,7 @@ def prove(
     from dsmc.analyses.learning import Tuning
     from dsmc.analyses.pasting import mark_unpastable
     from dsmc.analyses.prove import prove as prove_job
+    from dsmc.checker.doubts import apply_doubts
     from dsmc.checker.options import Options, apply_settings
     from dsmc.checker.review.unseen_rows import list_unseen_rows
     from dsmc.engine.outcome import Limits
@@ -78,17 +79,23 @@ def prove(
     if math.isnan(budget):
         raise click.BadParameter("nan is not a number", param_hint="--budget")
 
-    def find_proof_basis(proof: Proof) -> Basis:
+    bases: list[Basis] = []
+
+    def review(proof: Proof) -> Proof:
         basis = find_basis(proof.job, proof.results).add_caveats(proof.notes)
         basis = basis.add_caveats(list_unseen_rows(proof.system))
-        return replace(basis, warnings=(*basis.warnings, *proof.warnings))
+        warnings = (*basis.warnings, *proof.warnings)
+        bases.append(replace(basis, warnings=warnings))
+        return apply_doubts(replace(proof, warnings=warnings))
 
     def ask(job: Job) -> Proof:
         limits = apply_settings(job, Options(limits=Limits(None, max_time, max_memory))).limits
         with enforce(limits.seconds, limits.memory):
             proof = prove_job(job, properties, most, limits.seconds, Tuning(budget, seed))
-            return mark_unpastable(proof, properties) if lemmas or as_json else proof
+            if lemmas or as_json:
+                proof = mark_unpastable(proof, properties)
+        return review(proof)
 
     build_document = partial(build_proof_document, detail=get_detail(), with_lemmas=lemmas)
     reporter = Reporter(build_document, proof_data, as_json, out, update_traces)
-    sys.exit(each(jobs, ask, code_of, reporter, find_proof_basis))
+    sys.exit(each(jobs, ask, code_of, reporter, lambda _: bases.pop()))

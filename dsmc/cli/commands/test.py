@@ -140,7 +140,7 @@ def test(
     jobs = [item for item in items if isinstance(item, Job)]
     if len(jobs) < len(items):
         left_out = jobs  # a file that did not load may have models of any spec
-    elif strict and jobs and not left_out:
+    elif jobs and not left_out:
         items, skipped = fail_unmodelled(jobs, skipped)
     cluster = stay_connected(cluster, workers, jobs)
     limits = Limits(max_states, max_time, max_memory)

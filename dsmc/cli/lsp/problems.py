@@ -10,9 +10,10 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.expectations import with_unknown
 from dsmc.cli.lsp.document import Document, list_file_names
-from dsmc.frontend.compile import program_of, warnings
+from dsmc.frontend.compile import program_of
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax import ast
 from dsmc.reports.library_places import locate_diagnostic
 
@@ -53,7 +54,7 @@ def _diagnose_job(job: Job) -> tuple[Diagnostic, ...]:
     """Return the errors and warnings that need no search."""
     try:
         program_of(job)
-        problems = warnings(job)
+        problems = estimate_warnings(job)
     except Mistakes as mistakes:
         problems = mistakes.diagnostics
     return problems if any(file.problems for file in job.files) else with_unknown(job, problems)
@@ -100,6 +101,12 @@ def find_fix(diagnostic: Diagnostic) -> Fix | None:
     if insertion := re.fullmatch("put `([^`]+)` before it", help):
         point = span._replace(end=span.start)
         return Fix(f"Insert `{insertion[1]}`", point, _pad(point, insertion[1]))
+    if allowance := re.search("add `(allow D[0-9]+)` to this line$", help):
+        start = span.source.text.rfind("\n", 0, span.start) + 1
+        line = span.source.line(span.line)
+        indent = line.removesuffix(line.lstrip())
+        point = Span(span.source, start, start)
+        return Fix(f"Insert `{allowance[1]}`", point, f"{indent}{allowance[1]}\n")
     if help == f"remove `{span.text}`":
         return Fix(f"Remove `{span.text}`", span, "")
     change = re.fullmatch(

@@ -60,7 +60,7 @@ def collect(
 def fail_unmodelled(
     jobs: Sequence[Job], skipped: Sequence[Skipped]
 ) -> tuple[list[Job | Case], list[Skipped]]:
-    """Turn each skipped spec with properties into a failed case, as `--strict` asks."""
+    """Turn each skipped spec with properties into a failed case."""
     failed = []
     still_skipped = []
     for entry in skipped:

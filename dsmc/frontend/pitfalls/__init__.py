@@ -3,8 +3,8 @@
 Example: no crash can interrupt `start`, so a broadcast there looks reliable whatever the faults are.
 
 Each check looks at one model, with its constants, faults and properties, and names the places where such
-a construct may matter. `checker/review/hazards/` confirms or refutes them on explored states. No check
-changes a verdict, but a warning may be all that tells a user not to rely on one.
+a construct may matter. `checker/review/hazards/` confirms or refutes them on explored states. Most of
+them are *doubts*, which keep a spec from passing (see `base/diagnostics/severity.py`).
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
+from dsmc.frontend.allowances import apply_allowances
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import (
     constants,
@@ -26,7 +27,7 @@ from dsmc.frontend.pitfalls import (
     shared_steps,
     threads,
 )
-from dsmc.frontend.pitfalls.suspect import Repeat, Suspect, Witness
+from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.ir.faults import SEPARATING
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
@@ -116,13 +117,6 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
     yield from map(Suspect, scenarios.check_partitions(program))
 
 
-def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
-    """Yield the warnings that are likely without a search. Only a search finds a repeat or a witness."""
-    for suspect in list_suspects(program):
-        if suspect.likely and not isinstance(suspect.situation, Repeat | Witness):
-            yield suspect.warning
-
-
 def has_partition(program: Program) -> bool:
     """Return whether a partition may occur."""
     return any(fault.name in SEPARATING and fault.limit != 0 for fault in program.faults)
@@ -135,6 +129,7 @@ def warn_of_guarantees(
     from dsmc.frontend.pitfalls import aborts, sessions
 
     inlined = procs(written)
-    yield from (suspect.warning for suspect in sessions.check_clients(inlined, promises))
+    suspects = sessions.check_clients(inlined, promises)
+    yield from apply_allowances(suspect.warning for suspect in suspects)
     if is_partitioned:
         yield from aborts.check_aborts(inlined, promises)

@@ -3,8 +3,10 @@
 Example: two workers take jobs from one `Queue`, and each records `b.deliver(job)`. Then `no_duplication`
 holds although both run the same job, and `exactly_once` requires that both run every job.
 
-A real broadcast must get no warning, so every delivery of the role has to come from a source that serves
-one node: a `Queue`, a `Topic` with one group, or a message that is sent to a single worker.
+A real broadcast must get no error, so every delivery of the role has to come from a source that serves
+one node: a `Queue`, a `Topic` with one group, or a message that is sent to a single worker. That misses
+workers that ask for their jobs, for example. If `no_duplication` is the only guarantee, nothing else would
+reveal them, so then every role of several nodes must name its receiver.
 """
 
 from __future__ import annotations
@@ -12,8 +14,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import Span
 from dsmc.frontend.guarantees import find_subject, has_destinations, list_events
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiver, is_whole
+from dsmc.frontend.pitfalls.threads import is_named
 from dsmc.frontend.pitfalls.traffic import find_events
 from dsmc.histories.declarations import Subject
 from dsmc.ir import expr as x
@@ -28,25 +32,35 @@ _BROKERS = ("prelude/std/queue.dsm", "prelude/std/topic.dsm")
 
 
 def check_workers(program: Program, written: Program) -> Iterator[Diagnostic]:
-    """Warn of each role that should be one receiver. `program` has its procedures inlined."""
-    judged = {promise.history for promise in program.promises if promise.guarantee != "no_creation"}
+    """Report each role that may be meant as one receiver. `program` has its procedures inlined."""
     for history in program.histories:
         name = history.name
-        if find_subject(history) is not Subject.BROADCAST or name not in judged:
+        guarantees = {promise.guarantee for promise in program.promises if promise.history == name}
+        guarantees.discard("no_creation")
+        if find_subject(history) is not Subject.BROADCAST or not guarantees:
             continue
+
+        named = {event.span for event in list_events(written, name) if is_named(event)}
         for code, written_code in zip(program.codes, written.codes, strict=True):
             role = code.role
             deliveries = find_events(list_blocks(code), name, "deliver")
-            if not deliveries or role.size < 2 or role in history.pools:
+            if role.size < 2 or not deliveries or any(event.span in named for event in deliveries):
                 continue
             if _consumes(written, written_code, name) or _is_dispatched_to(written, role, name):
-                yield Diagnostic(
-                    "D856",
-                    f"the nodes of `{role.name}` compete for messages, but `{name}` judges each alone",
-                    deliveries[0].span,
-                    "counts only for the node that runs it",
-                    f"write `{name}[{role.name}].deliver(…)`, so that the role is one receiver",
-                )
+                yield _describe("compete", role, name, deliveries[0].span)
+            elif guarantees == {"no_duplication"}:
+                yield _describe("may compete", role, name, deliveries[0].span)
+
+
+def _describe(verb: str, role: t.Role, history: str, delivery: Span) -> Diagnostic:
+    return Diagnostic(
+        "D856",
+        f"the nodes of `{role.name}` {verb} for messages, but `{history}` judges each alone",
+        delivery,
+        "counts only for the node that runs it",
+        f"write `{history}[{role.name}].deliver(…)`, so that the role is one receiver, or"
+        f" `{history}[self].deliver(…)` if each node may deliver the same message",
+    )
 
 
 def _consumes(written: Program, code: RoleCode, history: str) -> bool:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from functools import partial
+from itertools import product
 from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Note
@@ -52,6 +53,12 @@ def check_clients(program: Program, promises: Iterable[Promise]) -> Iterator[Sus
             if warning := _find_split(code, history):
                 joined = partial(_join_sessions, history, code.role)
                 yield Suspect(warning, safe_form=joined, skips_errors=True)
+
+
+def list_splits(program: Program) -> list[Diagnostic]:
+    """Return the split clients of all histories, since an analysis may try guarantees of its own on them."""
+    pairs = product(program.codes, program.histories)
+    return list(filter(None, (_find_split(code, history.name) for code, history in pairs)))
 
 
 def _find_split(code: RoleCode, history: str) -> Diagnostic | None:

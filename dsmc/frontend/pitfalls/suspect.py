@@ -53,5 +53,10 @@ class Suspect(Frozen):
     needs_fault: bool = False
     #: Some runs have no safe form and end in a range error there, so only the others count.
     skips_errors: bool = False
-    #: Whether the static estimate is enough where the safe form is too large to check.
+    #: Whether the static estimate is enough for an editor, and where the safe form cannot be compared.
     likely: bool = True
+
+    @property
+    def is_estimated(self) -> bool:
+        """Whether it can be shown without a search. Only a search finds a repeat or a witness."""
+        return self.likely and not isinstance(self.situation, Repeat | Witness)

@@ -12,6 +12,7 @@ from lark import Token
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Source, Span
+from dsmc.frontend.syntax.layout import UNSEEN
 
 #: What begins with one of these is a declaration, or a member of a role: it stands in no statement.
 _DECLARATIONS = frozenset(
@@ -20,7 +21,6 @@ _DECLARATIONS = frozenset(
     " QUIESCENT REACHABLE RECORD ROLE SCENARIO SPEC STABLE START STRONG SYMBOLS TIMEOUT TRANSITION"
     " TYPE VAR VOLATILE".split()
 )
-_TRIVIA = ("SPACE", "NEWLINE", "COMMENT", "DOC")
 
 
 def mended(tokens: list[Token], source: Source) -> tuple[list[Token], list[Diagnostic]]:
@@ -44,7 +44,7 @@ class _Mended:
         """The tokens with what is missing."""
         line, indented = 0, 0
         for token in tokens:
-            if token.type not in _TRIVIA:
+            if token.type not in UNSEEN:
                 if token.line != line:
                     line, indented = token.line or 0, (token.column or 1) - 1
                     self._close(self._missing_before(token, indented), token)
@@ -73,7 +73,7 @@ class _Mended:
         self._problems.append(_never_closed(self._open[-1][0], noticed, self._source))
         del self._open[-count:]
         place = len(self._out)
-        while place and self._out[place - 1].type in _TRIVIA:
+        while place and self._out[place - 1].type in UNSEEN:
             place -= 1
         braces = [Token.new_borrow_pos("RBRACE", "}", self._out[place - 1])] * count
         self._out[place:place] = braces

@@ -16,7 +16,7 @@ from dsmc.frontend.syntax.parser import parse, tokenize
 
 _INDENT = 2
 _CONTINUED = 4
-_COMMENTS = ("COMMENT", "DOC")
+_COMMENTS = ("COMMENT", "DOC", "ALLOW")
 _OPENING = ("LPAR", "LSQB", "_LSET", "_LBRACE")
 _CLOSING = ("RPAR", "RSQB", "_RSET", "_RBRACE")
 #: Operators that may be written close (`N-1`): as the author did, the same on both sides.
@@ -55,7 +55,11 @@ def format_source(name: str, text: str) -> str:
 
 
 def _words(tokens: list[Token]) -> list[str]:
-    return [str(t).rstrip() for t in tokens if t.type not in ("SPACE", "NEWLINE")]
+    return [_spell(t) for t in tokens if t.type not in ("SPACE", "NEWLINE")]
+
+
+def _spell(token: Token) -> str:
+    return " ".join(token.split()) if token.type == "ALLOW" else token.rstrip()
 
 
 # ---------------------------------------------------------------- lines of pieces
@@ -71,7 +75,7 @@ def _lines(source: Source) -> list[list[Piece]]:
             lines.append([])
         elif token.type != "SPACE":
             kind = kinds.get(id(token), "SEMICOLON" if token == ";" else token.type)
-            lines[-1].append(Piece(kind, str(token).rstrip(), _is_close(tokens, i)))
+            lines[-1].append(Piece(kind, _spell(token), _is_close(tokens, i)))
     return lines
 
 

@@ -6,6 +6,8 @@ from collections.abc import Sequence
 
 from lark import Token
 
+from dsmc.frontend.syntax.layout import UNSEEN
+
 CONSTRUCTORS = ("SET", "MAP", "OPTION", "SEQ", "BAG")
 #: After these `<` may begin what is inside a type.
 _GENERIC = (*CONSTRUCTORS, "NAME", "BROADCAST")
@@ -14,7 +16,6 @@ _IN_TYPES = (*CONSTRUCTORS, "NAME", "INT", "COMMA", "_DOTS", "LESSTHAN", "MORETH
              "PLUS", "MINUS", "STAR", "POWER", "SHIFT_LEFT", "SHIFT_RIGHT", "MESSAGE")  # fmt: skip
 #: These declare a name with its type and its first value.
 _DECLARING = ("VAR", "STABLE", "VOLATILE", "BUFFERED", "GHOST", "HISTORY", "CONST")
-_UNSEEN = ("SPACE", "NEWLINE", "COMMENT", "DOC")
 
 
 def type_ends(tokens: Sequence[Token], start: int) -> int | None:
@@ -36,7 +37,7 @@ def type_ends(tokens: Sequence[Token], start: int) -> int | None:
 
 def parted(tokens: Sequence[Token]) -> list[Token]:
     """The tokens with `>=` in two where it ends the type of a declaration: `var s: seq<T>=[]`."""
-    words = [token for token in tokens if token.type not in _UNSEEN]
+    words = [token for token in tokens if token.type not in UNSEEN]
     twice = {id(words[end]) for end in _ends_of_declared(words) if words[end] == ">="}
     if not twice:
         return list(tokens)

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from lark import Token
 
 #: What the parser does not see.
-_UNSEEN = ("DOC", "NEWLINE", "COMMENT", "SPACE")
+UNSEEN = ("DOC", "NEWLINE", "COMMENT", "ALLOW", "SPACE")
 _CLOSING = {"LPAR": "RPAR", "LSQB": "RSQB", "_LSET": "_RSET"}
 
 #: After these a value is expected: a `{` opens a set, and a newline does not end anything.
@@ -61,6 +61,8 @@ _ROUTINES = ("action", "deadline", "fair", "on", "process", "strong", "timeout")
 PUNCTUAL = rf"\bpunctual(?= +(?:{'|'.join(_ROUTINES)})\b)"
 #: For highlighting: `servers` before the name of a role.
 SERVERS = r"^servers(?= +[A-Za-z_])"
+#: The start of an allowance, such as `allow D871`.
+ALLOW = r"\ballow(?=[ \t]+D[0-9]+\b)"
 #: For highlighting: each of these words alone is a name.
 NEVER_STUCK = r"\bnever +stuck\b"
 #: Keywords only at the beginning of a declaration, a role member or a line of a model.
@@ -111,14 +113,14 @@ class Layout:
     def arrange(self, tokens: Iterable[Token]) -> Iterator[Token]:
         """The tokens that the parser shall see."""
         told = list(tokens)
-        words = [token for token in told if token.type not in _UNSEEN]
+        words = [token for token in told if token.type not in UNSEEN]
         following = iter([*words[1:], Token("", "")])
         for position, token in enumerate(told):
             if token.type == "DOC":
                 self._doc.append(token[2:].strip())
             elif token.type == "NEWLINE":
                 self._pending = self._pending or token
-            elif token.type not in _UNSEEN:
+            elif token.type not in UNSEEN:
                 after = next(following)
                 if token.type == "UNTIL" and self._pending and self._open[-1:] == ["code"]:
                     token = Token.new_borrow_pos("NAME", token.value, token)  # code has no formulas

@@ -148,18 +148,26 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     if method.name == UNKNOWN:
         made = replace(made, is_refusal=True)  # it is no response
     if method.name == "deliver":
-        _note_receiver(scope, of, member.of, env)
-    elif isinstance(member.of, ast.Index):
+        return (_deliver(scope, made, member.of, env),)
+    if isinstance(member.of, ast.Index):
         return _delegate(scope, made, member.of, ghost)
     return (made,)
+
+
+def _deliver(scope: Scope, event: s.Event, written: ast.Expr, env: Env) -> s.Event:
+    """Check the receiver of a delivery. If the spec names it, the event's client gets that place."""
+    _note_receiver(scope, scope.histories[event.history], written, env)
+    if isinstance(written, ast.Index):
+        return replace(event, client=event.client.at(written.key.span))
+    return event
 
 
 def _note_receiver(scope: Scope, history: History, written: ast.Expr, env: Env) -> None:
     """Record whether a delivery counts for its node, or for its role as in `b[Worker].deliver(m)`."""
     role = env.me.type if env.me else None
-    is_pooled = isinstance(written, ast.Index)
+    is_pooled = isinstance(written, ast.Index) and not isinstance(written.key, ast.OwnNode)
     if not isinstance(role, t.Role):
-        if is_pooled:
+        if isinstance(written, ast.Index):
             scope.problems.add("D531", written.span, "only a node of a role can deliver for it")
         return
 
@@ -169,8 +177,8 @@ def _note_receiver(scope: Scope, history: History, written: ast.Expr, env: Env) 
         case ast.Index(key=ast.Name(ident)) if ident.text == role.name:
             if role.size > 1 and role not in history.pools:
                 scope.histories[history.name] = replace(history, pools=(*history.pools, role))
-        case ast.Index(key=key):
-            message = f"a delivery can name only the role that runs it, `{role.name}`"
+        case ast.Index(key=key) if is_pooled:
+            message = f"a delivery can name only `self`, or the role that runs it, `{role.name}`"
             for_other = (
                 "to deliver for another node, send it a `synchronous` message, and write"
                 f" `{history.name}.deliver(…)` in its handler"

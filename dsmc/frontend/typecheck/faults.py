@@ -29,6 +29,7 @@ from dsmc.ir.faults import (
     MISCONFIGURE,
     MUTATE,
     REPLAYING,
+    SEPARATELY,
     SERVERS,
     TOGETHER,
     TORN,
@@ -286,6 +287,9 @@ def _check_clauses(scope: Scope, line: Fault, clause: ast.FaultClause) -> bool:
     if SERVERS in line.flags and line.groups:
         message = f"`{name} servers` tries every split of the servers, so it takes no groups"
         errors.append((clause.span, message, "remove either `servers` or the groups"))
+    if TOGETHER in line.flags and SEPARATELY in line.flags:
+        message = f"`{TOGETHER}` contradicts `{SEPARATELY}`"
+        errors.append((clause.span, message, "to allow both kinds of outage, write two lines"))
     if name == DRIFT and not _has_clocks(scope):
         help = "declare one in a role: `clock now: 0..8`"
         errors.append((clause.span, "`drift` requires a role with a clock or a timer", help))

@@ -18,8 +18,8 @@ from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import inside, mentions_suspects
 
 
-def report_ineffective(what: str, span: Span, reason: str, help: str = "") -> Diagnostic:
-    """Return the warning that something has no effect."""
+def report_ineffective(what: str, span: Span, reason: str, help: str = "remove it") -> Diagnostic:
+    """Return the error that something has no effect."""
     return Diagnostic("D840", f"{what} has no effect", span, reason, help)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
@@ -67,7 +68,14 @@ def find_solution_basis(table: run.Table) -> Basis:
     """State the values that were tried. Other constants may depend on them, so they stay as written."""
     tried = {name: sorted({row.values[name] for row in table.rows}) for name in table.names}
     values = {name: " or ".join(map(str, numbers)) for name, numbers in tried.items()}
-    warnings = (warning for row in table.rows if row.report for warning in row.report.warnings)
+    reports = [row.report for row in table.rows if row.report]
+    warnings = [warning for report in reports for warning in report.warnings]
+    # Some values may leave a fault nothing to strike, as one node does for a partition.
+    idle = Counter(warning.span for warning in warnings if warning.code == "D816")
+    for position, warning in enumerate(warnings):
+        if warning.code == "D816" and idle[warning.span] < len(reports):
+            warnings[position] = replace(warning, is_advisory=True)
+
     configuration = read_configuration(table.job, values)
     configuration = replace(configuration, defaults=configuration.defaults.difference(values))
     caveats = (caveat for row in table.rows if row.report for caveat in row.report.caveats)

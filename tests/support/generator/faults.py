@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.ir.faults import FAULTS, SERVERS, TOGETHER, TORN, UNTORN, Takes
+from dsmc.ir.faults import FAULTS, SEPARATELY, SERVERS, TOGETHER, TORN, UNTORN, Takes
 from tests.support.generator import constructs
 from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
@@ -59,10 +59,14 @@ def add_fault(draft, name=None):
         # Properties that are added later can change which of several roles are servers.
         # The shape `stores` covers such specs.
         words.remove(SERVERS)
+    if SEPARATELY in words:
+        words.remove(SEPARATELY)
     if TOGETHER in words and "," in target:
         words.remove(TOGETHER)
         if "synchronous" not in draft.text and draft.chance(0.8):
             clause.append(TOGETHER)
+        else:
+            clause.append(SEPARATELY)
     clause += [word for word in words if draft.chance(0.35)]
     if name != "drift" and not is_unlimited and _takes_condition(" ".join(clause)):
         if draft.risk and draft.chance(0.4):

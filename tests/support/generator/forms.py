@@ -211,7 +211,7 @@ STATEMENTS = (
     "let (X, Y) = @pair; if Y { @int := X }",
     "var X: Small = $int; if $bool { X := 0 }; @int := X",
     "pick X in 0..2 where X != $int; @int := X",
-    "for X in @set where X > 0 { @int := X }",
+    "for X in @set where X > 0 { @int := X } allow D881",
     "for X in $role { if X in @peers { @int := min(2, @int + 1) } }",
     "while @int > 0 { @int -= 1 }",
     "var X: 0..2 = 0; while X < 2 and (X == 0 or $bool) { X += 1 }; @int := X",

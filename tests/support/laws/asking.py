@@ -7,9 +7,9 @@ import tempfile
 from contextlib import suppress
 from dataclasses import replace as replace_field
 
-from dsmc import Limits, Mistakes, check
+from dsmc import Limits, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import program_of
+from dsmc.checker.api import check, program_of
 from dsmc.ir.system import Temporal
 from tests.support.fuzz.compare import force_pauses, name_sizes
 from tests.support.laws.edits import EDITS

@@ -5,8 +5,9 @@ from __future__ import annotations
 import math
 from itertools import product
 
-from dsmc import Mistakes, check
+from dsmc import Mistakes
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.frontend.typecheck.models import ExpectTolerance
 from tests.support.laws.faults import FaultLine, join_lines, list_lines
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.checker.comparison.strict.other_models import list_own_files
 from dsmc.checker.coverage.count import coverage
 from dsmc.checker.coverage.entries import mark_entries
 from dsmc.checker.coverage.points import Sort
+from dsmc.checker.inputs.other_models import list_own_files
 from dsmc.checker.options import Options
 from dsmc.checker.review.dead_code import CheckedModel, find_dead_code
 from dsmc.engine.outcome import Engine, Limits

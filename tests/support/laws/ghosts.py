@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from dsmc import Mistakes
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
@@ -16,7 +16,9 @@ from tests.support.meaning.rewrites import edit_text
 
 def _list_unmarked(subject, text):
     found = (
-        one for one in warnings(subject.load(text)) if one.code == "D851" and "ghost" in one.message
+        one
+        for one in estimate_warnings(subject.load(text))
+        if one.code == "D851" and "ghost" in one.message
     )
     return [one for one in found if one.span.source.text == text]
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from dataclasses import replace as replace_field
 
-from dsmc import Mistakes, check
+from dsmc import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import program_of
+from dsmc.checker.api import check, program_of
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from tests.support.laws.law import Law, compare_verdicts, confirm, differ, skip

@@ -6,8 +6,9 @@ paths that small specs never reach: merged messages, proofs, and the explanation
 
 from __future__ import annotations
 
-from dsmc import Limits, check
+from dsmc import Limits
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from tests.support.laws.law import AGREES, Law, differ
 from tests.support.laws.subject import ORDINARY, strip_model
 

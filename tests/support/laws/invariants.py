@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 
-from dsmc import check
 from dsmc.analyses.learning import Tuning, learn
 from dsmc.analyses.pasting import mark_unpastable
 from dsmc.analyses.prove import prove
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.ledger import is_witness
 from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.api import learn_invariant

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import dataclasses
 
-from dsmc import Reductions, check
+from dsmc import Reductions
 from dsmc.base.frozen import replace
-from dsmc.checker.api import compile_job
+from dsmc.checker.api import check, compile_job
 from dsmc.checker.details.kinds import Kind, classify_write
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from dsmc import check
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.cli.questions import Questions
 from dsmc.frontend.syntax import ast
 from tests.support.laws.law import AGREES, Law, confirm, differ

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 
-from dsmc import Limits, check
+from dsmc import Limits
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.reduce.plan import Reductions
 from tests.support.generator.shapes.sagas import FINISHES, HEADER
 from tests.support.laws.law import Law, confirm, skip

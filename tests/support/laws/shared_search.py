@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from unittest import mock
 
-from dsmc import check
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.comparison.strict.suite import SuiteReview
 from dsmc.checker.nested.purposes import SHARED_SEARCH
 from tests.support.laws.law import AGREES, Law, differ, skip

@@ -13,10 +13,10 @@ from unittest import mock
 
 from click.testing import CliRunner
 
-from dsmc import Limits, Mistakes, Options, Overrides, check, load
+from dsmc import Limits, Mistakes, Options, Overrides, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check_program, compile_job, program_of
+from dsmc.checker.api import check, check_program, compile_job, program_of
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.verdicts import Evidence
 from dsmc.cli import main

@@ -4,10 +4,10 @@ with wide values can be saved as a scenario.
 
 from __future__ import annotations
 
-from dsmc import check
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits, Run, SearchConfig, Verdict
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

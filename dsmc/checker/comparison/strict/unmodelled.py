@@ -1,4 +1,4 @@
-"""Finds the properties that a strict run would leave unchecked because their spec has no model.
+"""Finds the properties that `dsmc test` would leave unchecked because their spec has no model.
 
 `dsmc test` runs models. If a spec's last model is deleted, its invariants can break while CI stays green.
 """

@@ -1,20 +1,23 @@
-"""Warn of a clock that stops at its upper bound while time goes on.
+"""Finds a clock that stops at its upper bound while time goes on.
 
 Example: with `clock now: 0..5`, a thread that sleeps for ten ticks measures only five. So it never takes
 the branch `if now - began > 7`, and a property may hold for that reason alone.
 
-A spec that tests for the bound itself, as in `while now < END`, gets no warning. Nor does one that compares
+A spec that tests for the bound itself, as in `while now < END`, is not reported. Nor is one that compares
 the clock only with smaller constants, because those comparisons would not change if the clock went on.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.checker.review.hazards.enabled import compile_facts
 from dsmc.checker.review.hazards.sample import Sample, is_true
+from dsmc.checker.review.hazards.searches import Searches
 from dsmc.checker.review.hazards.timelock import list_ticks
+from dsmc.frontend.variants import derive
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -27,12 +30,14 @@ from dsmc.ir.protocol import Clock
 _MIRRORED = {Op.EQ: Op.EQ, Op.NE: Op.NE, Op.LT: Op.GT, Op.GT: Op.LT, Op.LE: Op.GE, Op.GE: Op.LE}
 
 
-def find_stopped_clocks(system: y.System, clocks: Sequence[Clock]) -> Iterator[Diagnostic]:
-    """Warn of each clock that stays at its upper bound while other clocks or timers go on.
+def find_stopped_clocks(
+    system: y.System, clocks: Sequence[Clock], searches: Searches
+) -> Iterator[Diagnostic]:
+    """Report each clock that stays at its upper bound while other clocks or timers go on.
 
-    That must happen in a sampled state, and the spec must read the clock without ever testing for the bound.
+    That must happen in a reachable state, and the spec must read the clock without testing for the bound.
     """
-    tick = next((tick for tick in list_ticks(system) if not tick.params), None)
+    tick = _find_common_tick(system)
     if tick is None:
         return
     advanced = s.assigned(tick.body)
@@ -44,12 +49,27 @@ def find_stopped_clocks(system: y.System, clocks: Sequence[Clock]) -> Iterator[D
         if not (may_fall_behind and _ignores_bound(system, clock)):
             continue
 
-        # The common tick advances the clocks of all nodes, so the first stands for the others.
-        now = read(system.variable(clock.variable), x.Lit(0, clock.role))
-        ticks_at_bound = conj(x.equal(now, x.number(clock.type.high)), system.within, tick.guard)
-        facts = compile_facts(sample.machine, [ticks_at_bound])
+        doubt = _describe(clock, system.variable(clock.variable).short_name)
+        facts = compile_facts(sample.machine, [_build_tick_at_bound(clock, system)])
         if any(is_true(facts(state), 0) for state in sample):
-            yield _describe(clock, system.variable(clock.variable).short_name)
+            yield doubt
+        elif not sample.complete:
+            program = derive(searches.job, properties=()).program
+            if searches.confirm_situation(doubt, program, partial(_build_tick_at_bound, clock)):
+                yield doubt
+
+
+def _find_common_tick(system: y.System) -> y.Action | None:
+    return next((tick for tick in list_ticks(system) if not tick.params), None)
+
+
+def _build_tick_at_bound(clock: Clock, system: y.System) -> x.Expr:
+    """Build the condition that time can pass although a clock is at its upper bound."""
+    tick = _find_common_tick(system)
+    assert tick is not None
+    # The common tick advances the clocks of all nodes, so the first stands for the others.
+    now = read(system.variable(clock.variable), x.Lit(0, clock.role))
+    return conj(x.equal(now, x.number(clock.type.high)), system.within, tick.guard)
 
 
 def _ignores_bound(system: y.System, clock: Clock) -> bool:

@@ -72,7 +72,7 @@ def _write_peer(rng, form, top, has_hub):
     receipt = choose(_RECEIPTS)
     write = "writes += 1; version := writes" + choose(("", "", "; flag := true"))
     if form == "guarantee":
-        write += "; b.send(1); b.deliver(1)"
+        write += "; b.send(1); b[self].deliver(1)"
         receipt = f"if n > version {{ b.deliver(1) }}; {choose((_MERGE, _MERGE, receipt))}"
     if rng.random() < 0.2:
         write += f"; broadcast State(version) to {targets}"

@@ -19,8 +19,9 @@ from contextlib import suppress
 from random import Random
 from typing import NamedTuple
 
-from dsmc import Mistakes, Options, check
+from dsmc import Mistakes, Options
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.frontend.typecheck.models import ExpectProperty
 from tests.support.laws import corpus
 from tests.support.laws.law import AGREES, differ, skip

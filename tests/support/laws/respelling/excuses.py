@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from dsmc import check
+from dsmc.checker.api import check
 from dsmc.checker.details.configuration import evaluate_configuration
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import find_parts

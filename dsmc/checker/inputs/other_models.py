@@ -27,14 +27,17 @@ def list_own_files(job: Job) -> set[str]:
 @raised_limits()
 def find_other_model(file: str, jobs: Sequence[Job]) -> Job | None:
     """Return a model that is not among the `jobs`, but has the same spec as one of them and uses `file`."""
+    return next((other for other in list_other_models(jobs) if file in list_own_files(other)), None)
+
+
+def list_other_models(jobs: Sequence[Job]) -> Iterator[Job]:
+    """Yield the models that are not among the `jobs`, but have the same spec as one of them."""
     known = {(os.path.realpath(job.path), job.name) for job in jobs}
     specs = [_identify_spec(job) for job in jobs]
     for other in _load_neighbours(jobs):
-        if (os.path.realpath(other.path), other.name) in known:
-            continue
-        if file in list_own_files(other) and _identify_spec(other) in specs:
-            return other
-    return None
+        is_known = (os.path.realpath(other.path), other.name) in known
+        if not is_known and _identify_spec(other) in specs:
+            yield other
 
 
 def _identify_spec(job: Job) -> set[str]:

@@ -1,0 +1,173 @@
+"""A spec with a doubt passes no command, and nothing holds in it."""
+
+import json
+
+import pytest
+
+import dsmc
+from dsmc.base.diagnostics.codes import CODES
+from dsmc.base.diagnostics.severity import SEVERITIES, Severity
+from dsmc.checker.cache.store import Cache, Store
+
+pytest_plugins = ["pytester"]
+
+FIRST_STATE = """const N = 1
+history h: register<0..1> = 0
+role A[2] { var n: 0..1; on start { n := 1 }; process { begin h.read; end h.read -> 0 } }
+ltl zero { A.1.n == 0 }
+invariant small { A.1.n <= N }
+model m { expect all hold }
+"""
+IDLE_FAULT = """const MOST = 1
+role A { var n: 0..2; action up when n < MOST { n += 1 } }
+faults { crash A at most 1 when self.n == 2 }
+invariant small { A.n <= MOST }
+"""
+
+
+def check(path, **options):
+    return dsmc.check(dsmc.load(path)[0], dsmc.Options(**options))
+
+
+def list_codes(report):
+    return [warning.code for warning in report.warnings]
+
+
+def test_the_table_has_only_codes_that_exist():
+    assert SEVERITIES.keys() <= CODES.keys()
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check",
+        "test",
+        "prove",
+        "simulate --runs 2",
+        "tolerate",
+        "classify",
+        "selfcheck",
+        "mutate",
+        "solve --for N --range N=1..2",
+    ],
+)
+def test_no_command_passes(run_dsmc, spec, command):
+    result = run_dsmc(*command.split(), spec(FIRST_STATE))
+    assert result.exit_code == 2, result.output
+    assert result.output.count("error[D880]") == 1
+    assert "holds" not in result.output
+
+
+@pytest.mark.parametrize("command", ["fmt", "lower", "graph"])
+def test_a_command_without_verdicts_works(run_dsmc, spec, command):
+    assert run_dsmc(command, spec(FIRST_STATE)).exit_code == 0
+
+
+def test_no_log_or_code_conforms(run_dsmc, spec, tmp_path):
+    path, log = spec(FIRST_STATE), tmp_path / "log.jsonl"
+    log.write_text("")
+    assert "error[D880]" in run_dsmc("log", "check", path, log).output
+    assert "error[D880]" in run_dsmc("drive", path, "--", "true").output
+    with pytest.raises(dsmc.SpecError, match="D880"):
+        dsmc.check_logs(path, log)
+    with pytest.raises(dsmc.SpecError, match="D880"):
+        dsmc.check_code(path, {})
+
+
+def test_pytest_fails(pytester):
+    pytester.makefile(".dsm", first=FIRST_STATE)
+    result = pytester.runpytest()
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*error[[]D880[]]*"])
+
+
+@pytest.mark.parametrize("code", ["D806", "D811", "D880", "D881", "D885"])
+def test_python_raises(spec, code):
+    with pytest.raises(dsmc.SpecError) as caught:
+        check(spec(CODES[code].wrong))
+    assert [error.code for error in caught.value.diagnostics] == [code]
+
+
+def test_a_counterexample_is_kept_but_nothing_holds_beside_it(run_dsmc, spec):
+    result = run_dsmc("check", spec(FIRST_STATE), "-D", "N=0", "--json")
+    (report,) = json.loads(result.stdout)
+    verdicts = {entry["name"]: entry["verdict"] for entry in report["properties"]}
+    assert result.exit_code == 1
+    assert (verdicts["small"], verdicts["zero"]) == ("violated", "unknown")
+    assert "error[D880]" in result.stderr
+
+
+def test_the_cache_keeps_no_acceptance(spec, tmp_path):
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    text = CODES["D881"].wrong + "\nfaults { crash A at most 1 when self.last == 0 }"
+    (accepted,) = dsmc.load(spec(text.replace("for k", "allow D881 for k")))
+    assert not dsmc.check(accepted, cache=cache).surprises
+    with pytest.raises(dsmc.SpecError, match="D881"):
+        dsmc.check(*dsmc.load(spec(text)), cache=cache)
+
+
+@pytest.mark.parametrize("command", ["check", "prove", "tolerate"])
+def test_a_fault_that_cannot_occur_is_unknown(run_dsmc, spec, command):
+    assert run_dsmc(command, spec(IDLE_FAULT)).exit_code == 3
+
+
+@pytest.mark.parametrize(
+    ("other", "word"),
+    [
+        ("const MOST = 2", "holds"),
+        ("const MOST = 0", "unknown"),
+        ("const MOST = 2; faults { crash A at most 0 when self.n == 2 }", "unknown"),
+    ],
+)
+def test_another_model_can_exercise_a_fault(spec, other, word):
+    report = check(spec(IDLE_FAULT + f"model one {{}}\nmodel other {{ {other} }}"))
+    assert list_codes(report) == ["D816"]
+    assert (report.result("small").word, bool(report.surprises)) == (word, word == "unknown")
+
+
+def test_another_value_of_solve_can_exercise_a_fault(run_dsmc, spec):
+    path = spec(IDLE_FAULT)
+    assert run_dsmc("solve", path, "--for", "MOST", "--range", "MOST=1..2").exit_code == 0
+    assert run_dsmc("solve", path, "--for", "MOST", "--range", "MOST=0..1").exit_code == 3
+
+
+@pytest.mark.parametrize(
+    ("expectation", "exit_code"), [("never_rings violated", 1), ("time_passes violated", 0)]
+)
+def test_stopped_time_is_a_violation_until_a_model_expects_it(
+    run_dsmc, spec, expectation, exit_code
+):
+    text = CODES["D813"].wrong + "\ninvariant never_rings { not A.busy }"
+    result = run_dsmc("check", spec(text + f"\nmodel m {{ expect {expectation} }}"))
+    assert result.exit_code == exit_code, result.output
+
+
+@pytest.fixture
+def tiny_sample(monkeypatch):
+    monkeypatch.setattr("dsmc.checker.review.hazards.sample.SAMPLE_STEPS", 1)
+    monkeypatch.setattr("dsmc.checker.review.hazards.pitfalls._SITUATION_STATES", 0)
+
+
+@pytest.mark.parametrize("code", ["D805", "D811", "D855"])
+@pytest.mark.usefixtures("tiny_sample")
+def test_a_search_finds_what_the_sample_misses(run_dsmc, spec, code):
+    result = run_dsmc("check", spec(CODES[code].wrong + "\ninvariant fine { true }"))
+    assert result.exit_code == (3 if SEVERITIES.get(code) is Severity.UNKNOWN else 2)
+    assert f"[{code}]" in result.stderr
+
+
+@pytest.mark.usefixtures("tiny_sample")
+def test_a_search_refutes_what_the_sample_leaves_open(spec):
+    text = CODES["D855"].wrong + "\nexplore while A.now < 3"
+    assert list_codes(check(spec(text))) == []
+
+
+def test_a_search_that_is_cut_short_leaves_the_verdicts_unknown(spec):
+    path = spec("""role A { var last: 0..4; on start { for k in {1, 2, 3, 4} { last := k } } }
+        quiescent ends_high { A.last != 0 }""")
+    assert not check(path).surprises
+
+    report = check(path, limits=dsmc.Limits(states=3))
+    assert list_codes(report) == ["D849"]
+    assert report.result("ends_high").word == "unknown"
+    assert [unmet.unknown for unmet in report.surprises] == [True]
